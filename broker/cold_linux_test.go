@@ -83,9 +83,8 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 		m := l.joinBy(remoting.LanguageJava, "G", "CONSUME_PASSIVELY", "CLUSTERING", expressionType, expression, "T")
 		l.evict(firstLogFile)
 		l.onLoop(func() {
-			if reply := m.pull("T", 0, 0, 0); strings.Count(string(reply.Body), body) != 3 {
-				l.t.Errorf("code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
-			}
+			reply := m.pull("T", 0, 0, 0)
+			assert.Equal(l.t, strings.Count(string(reply.Body), body), 3, "code %d, %q with %d bytes", reply.Code, reply.Remark, len(reply.Body))
 		})
 	}
 	pop := func(l *diskLab, order bool) {
@@ -184,9 +183,7 @@ func TestSlave_ServesColdPullsOffTheEventLoop(t *testing.T) {
 func TestColdLimits_Act(t *testing.T) {
 	t.Parallel()
 	l := newDiskLab(t)
-	for range 100 {
-		l.sendAll("T", "m")
-	}
+	l.sendAll("T", slices.Repeat([]string{"m"}, 100)...)
 	l.bury()
 	m := l.passively("G", "T")
 	l.mustConfigure("coldDataFlowControlEnable=true")

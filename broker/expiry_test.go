@@ -23,9 +23,7 @@ import (
 // keepExpired gives a group the attribute expired.to.dlq.
 func (l *lab) keepExpired(group string) {
 	l.t.Helper()
-	config := remoting.DefaultSubscriptionGroupConfig(group)
-	config.Attributes = map[string]string{"+expired.to.dlq": "true"}
-	l.call(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
+	l.mustEditGroup(group, "+expired.to.dlq=true")
 }
 
 func (l *lab) pullFrom(group, topic string, at int64) *remoting.Command {
@@ -55,8 +53,14 @@ func (l *lab) wantLagInT(group string, want int64) {
 // Each kind of message is there in the last ms of its minute and gone in the next, whichever says how long it lives.
 func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 	t.Parallel()
+	afterAMinute := func(more ...string) func(*lab, ...string) {
+		return func(l *lab, props ...string) {
+			l.advance(time.Minute)
+			l.sendTimer("T", "m", append(props, more...)...)
+		}
+	}
 	for name, leave := range map[string]func(l *lab, props ...string){
-		"plain": func(l *lab, props ...string) { l.advance(time.Minute); l.sendTimer("T", "m", props...) },
+		"plain": afterAMinute(),
 		"level": func(l *lab, props ...string) { l.sendTimer("T", "m", append(props, "DELAY", "5")...) },
 		"timer": func(l *lab, props ...string) { l.sendTimer("T", "m", append(props, "TIMER_DELAY_SEC", "60")...) },
 		"timer that is late": func(l *lab, props ...string) {
@@ -70,18 +74,9 @@ func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 			l.advance(time.Minute)
 			p.commit(h)
 		},
-		"due in the past": func(l *lab, props ...string) {
-			l.advance(time.Minute)
-			l.sendTimer("T", "m", append(props, "TIMER_DELIVER_MS", fmt.Sprint(startMs))...)
-		},
-		"due at 0": func(l *lab, props ...string) {
-			l.advance(time.Minute)
-			l.sendTimer("T", "m", append(props, "TIMER_DELIVER_MS", "0")...)
-		},
-		"named and due in the past": func(l *lab, props ...string) {
-			l.advance(time.Minute)
-			l.sendTimer("T", "m", append(props, "WMQ_TIMER_KEY", "k", "TIMER_DELIVER_MS", fmt.Sprint(startMs))...)
-		},
+		"due in the past":           afterAMinute("TIMER_DELIVER_MS", fmt.Sprint(startMs)),
+		"due at 0":                  afterAMinute("TIMER_DELIVER_MS", "0"),
+		"named and due in the past": afterAMinute("WMQ_TIMER_KEY", "k", "TIMER_DELIVER_MS", fmt.Sprint(startMs)),
 		"committed after its due time": func(l *lab, props ...string) {
 			p := l.produce("P")
 			h := p.prepare("T", "m", append(props, "TIMER_DELIVER_MS", fmt.Sprint(startMs+1000))...)
@@ -102,10 +97,7 @@ func TestExpiry_CountsFromTheDueTime(t *testing.T) {
 			l.advance(time.Minute)
 			pause(false)
 		},
-		"forwarded": func(l *lab, props ...string) {
-			l.advance(time.Minute)
-			l.sendTimer("T", "m", append(props, "WMQ_TTL_FROM", "1")...)
-		},
+		"forwarded": afterAMinute("WMQ_TTL_FROM", "1"),
 	} {
 		for _, ofTopic := range []bool{false, true} {
 			t.Run(fmt.Sprint(name, "/of the topic:", ofTopic), func(t *testing.T) {
@@ -279,8 +271,7 @@ func TestExpiry_ASlaveLeavesOutButMakesNoDeadLetter(t *testing.T) {
 }
 
 func TestExpiry_InLiteTopicsAndLightQueues(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t, "expired.to.dlq=true")
+	l := parallelLiteLab(t, "expired.to.dlq=true")
 	c := l.liteClient("G", "c").add("a")
 	l.sendTimer("T", "a.1", lightname.PropertyLite, "a", "WMQ_TTL", "1s")
 	l.sendTimer("T", "a.2", lightname.PropertyLite, "a")
@@ -339,9 +330,7 @@ func TestExpiry_ALongBacklog(t *testing.T) {
 	}
 	l.same(strings.Join(bodiesIn(l, reply), " "), "alive")
 	l.wantExpiredCount("G", batches*perBatch)
-	if requests > 50 { // a request for each scan would make 100
-		t.Errorf("the client has asked %d times", requests)
-	}
+	assert.AtMost(t, requests, 50) // a request for each scan would make 100
 }
 
 // Lag, deliveries and dead letters agree with a list of deadlines, although the group reads some offsets again.
@@ -409,7 +398,6 @@ func TestExpiry_ADrainWaitsOnlyForTheDeadLetters(t *testing.T) {
 	l.advance(time.Second)
 	var status remoting.DrainStatus
 	l.broker.CountHeld(&status)
-	if status.Unconsumed != 1 || len(status.Consumers) != 1 || status.Consumers[0].Group != "keeps" {
-		t.Fatalf("the drain waits for %d messages: %+v", status.Unconsumed, status.Consumers)
-	}
+	assert.Equal(t, status.Unconsumed, 1)
+	assert.EqualSlices(t, status.Consumers, []remoting.Backlog{{Group: "keeps", Topic: "T", Messages: 1}})
 }

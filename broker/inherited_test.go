@@ -17,13 +17,12 @@ import (
 // lastOf returns the names and values of the properties of a topic's last message, and its log offset.
 func (l *lab) lastOf(topic string) (named []string, commitLogOffset int64) {
 	l.t.Helper()
-	if err := l.broker.EachMessage(topic, func(v *message.View) error {
+	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
 		named, commitLogOffset = nil, v.CommitLogOffset
 		message.PropertyEach(v.Properties, func(name, value []byte) { named = append(named, string(name), string(value)) })
 		return nil
-	}); err != nil || named == nil {
-		l.t.Fatalf("%s has no message: %v", topic, err)
-	}
+	}))
+	require.True(l.t, named != nil, "%s has no message", topic)
 	return named, commitLogOffset
 }
 
@@ -77,9 +76,7 @@ func (l *lab) wantNoNamesPending() {
 	l.t.Helper()
 	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
 		rec, err := p.Read()
-		if bytes.Contains(rec.Properties, []byte("WMQ_TIMER_")) {
-			return fmt.Errorf("%s is listed as a named timer: %q", rec.Body, rec.Properties)
-		}
+		assert.False(l.t, bytes.Contains(rec.Properties, []byte("WMQ_TIMER_")), "%s is listed as a named timer", rec.Body)
 		return err
 	})
 	require.NoError(l.t, err)

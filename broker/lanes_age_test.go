@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func TestLanes_KeepExpiredMessagesLikeTheirBase(t *testing.T) {
@@ -55,9 +57,7 @@ func (l *lab) handOverTwoAges() {
 func (l *lab) wantPurged(beforeMs, want int64) {
 	l.t.Helper()
 	for _, dryRun := range []bool{true, false} {
-		if got, err := l.broker.Purge("T", beforeMs, dryRun); got != want || err != nil {
-			l.t.Fatalf("the purge counts %d messages (dry run: %v), want %d: %v", got, dryRun, want, err)
-		}
+		require.Equal(l.t, rig.Made(l.broker.Purge("T", beforeMs, dryRun)), want, "dry run: %v", dryRun)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -17,11 +16,7 @@ import (
 func (l *lab) editGroup(group string, edits ...string) *remoting.Command {
 	l.t.Helper()
 	config := remoting.DefaultSubscriptionGroupConfig(group)
-	config.Attributes = make(map[string]string)
-	for _, edit := range edits {
-		name, value, _ := strings.Cut(edit, "=")
-		config.Attributes[name] = value
-	}
+	config.Attributes = rig.Edits(edits...)
 	return l.ask(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
 }
 
@@ -49,10 +44,7 @@ func (l *lab) sendTo(topic string, queueID int32, body string, named ...string) 
 	l.t.Helper()
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 2,
-		QueueID: queueID,
-	}
-	for i := 0; i < len(named); i += 2 {
-		req.Properties = message.PropertyAppend(req.Properties, named[i], named[i+1])
+		QueueID: queueID, Properties: propertiesOf(named...),
 	}
 	var ext remoting.ExtWriter
 	req.EncodeV2(&ext)
@@ -99,9 +91,7 @@ func (l *lab) pullAt(group, topic string, queueID int32, at int64, most int32, t
 		return nil, at
 	}
 	var resp remoting.PullMessageResponse
-	if err := remoting.DecodeHeader(&reply.Ext, &resp); err != nil {
-		l.t.Fatal(reply.Remark, err)
-	}
+	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &resp))
 	return l.parseAll(reply.Body), resp.NextBeginOffset
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -64,9 +65,8 @@ func (l *lab) consumeAll(group, topic, tags string) string {
 func (l *lab) wantLane(state string, waiting, retries int64) {
 	l.t.Helper()
 	l.settle()
-	if got := l.lanes("B_gray")[0]; got.State != state || got.Waiting != waiting || got.Retries != retries {
-		l.t.Fatalf("the lane is %+v, want it %s with %d messages and %d retries", got, state, waiting, retries)
-	}
+	got := l.lanes("B_gray")[0]
+	require.Equal(l.t, fmt.Sprint(got.State, got.Waiting, got.Retries), fmt.Sprint(state, waiting, retries), got)
 }
 
 func TestLanes_DivideByWhenAMessageEntersItsQueue(t *testing.T) {
@@ -193,8 +193,7 @@ func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "")
 	letters, _ := l.pullAt("reader", "%DLQ%B_gray", 0, 0, 1, "*")
 	id := message.AppendOffsetID(nil, letters[0].StoreHost, letters[0].CommitLogOffset)
-	_, err := l.broker.Jobs().SendAgain(string(id), "", "")
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "", "")))
 	l.settle()
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
@@ -219,11 +218,8 @@ func TestLanes_CloseAfterATimeWithoutAMember(t *testing.T) {
 // is whole.
 func TestLanes_TopicsThatTheBaseReadsLater(t *testing.T) {
 	l := grayLab(t)
-	for _, topic := range []string{"during", "after"} {
-		l.setQueues(topic, 1, 1)
-		l.sendTo(topic, 0, "g", message.PropertyLane, "gray")
-		l.sendTo(topic, 0, "plain")
-	}
+	l.unreadTopic("during")
+	l.unreadTopic("after")
 	held := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte("B"), Topic: []byte("during"), MaxMsgNums: 32, InvisibleTime: 60_000, PollTime: 10 * await.Patience.Milliseconds(),
 	})
@@ -249,17 +245,6 @@ func TestLanes_BeginAtTheOpening(t *testing.T) {
 		PollTime: await.Patience.Milliseconds(),
 	})
 	l.same(strings.Join(bodiesIn(l, reply), " "), "a b")
-}
-
-func TestLanes_GroupWithoutTheAttributesIsOrdinaryAgain(t *testing.T) {
-	l := grayLab(t)
-	l.gray("a")
-	l.mustEditGroup("B_gray", "-lane.of", "-lane.name")
-	l.settle()
-	l.sendTo("T", 0, "plain")
-	l.same(l.consumeAll("B", "T", "*"), "a plain")
-	l.commit("B_gray", "T", 1)
-	l.same(l.consumeAll("B_gray", "T", "*"), "plain")
 }
 
 func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {

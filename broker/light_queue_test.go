@@ -43,10 +43,7 @@ func (l *lab) publish(body string, queues ...string) {
 }
 
 func (l *lab) pullLight(queue string, at int64) *remoting.Command {
-	return l.request(remoting.PullMessage, &remoting.PullMessageRequest{
-		ConsumerGroup: []byte(gatewayPull), Topic: []byte(queue), QueueOffset: at, MaxMsgNums: 32,
-		SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
-	})
+	return l.pullFrom(gatewayPull, queue, at)
 }
 
 // lightHolds compares the bodies in a light queue.

@@ -80,8 +80,7 @@ func TestLite_ASlaveShowsLagAndLetsNothingExpire(t *testing.T) {
 }
 
 func TestLite_SetsAreSavedUnasked(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.liteClient("G", "c").add("a")
 	await.Until(t, "the saved sets", func() bool {
 		_, err := l.disk.ReadFile("config/wheelmqLiteSubscriptions.json")

@@ -10,8 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
-
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -43,13 +41,11 @@ func (l *lab) makeParent(more string) {
 // bind makes a lite group of T. Each attribute is name=value.
 func (l *lab) bind(group string, attributes ...string) {
 	l.t.Helper()
-	config := remoting.DefaultSubscriptionGroupConfig(group)
-	config.Attributes = map[string]string{"+lite.bind.topic": "T"}
+	edits := []string{"+lite.bind.topic=T"}
 	for _, attribute := range attributes {
-		name, value, _ := strings.Cut(attribute, "=")
-		config.Attributes["+"+name] = value
+		edits = append(edits, "+"+attribute)
 	}
-	l.call(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
+	l.mustEditGroup(group, edits...)
 }
 
 func (l *lab) encode(v any) []byte {
@@ -282,14 +278,12 @@ func (c *liteClient) lost() string {
 	return strings.Join(names, " ")
 }
 
-// counter returns a metric without labels.
-func (l *lab) counter(name string) float64 {
-	l.t.Helper()
-	for _, f := range rig.Made(l.metrics.(prometheus.Gatherer).Gather()) {
-		if f.GetName() == name {
-			return f.GetMetric()[0].GetCounter().GetValue()
-		}
-	}
-	l.t.Fatalf("no metric %s", name)
-	return 0
+func parallelLiteLab(t *testing.T, groupAttributes ...string) *lab {
+	t.Parallel()
+	return liteLab(t, groupAttributes...)
+}
+
+func parallelSubscribedLab(t *testing.T, names ...string) (*lab, *liteClient) {
+	t.Parallel()
+	return subscribedLab(t, names...)
 }

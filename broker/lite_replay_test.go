@@ -65,7 +65,7 @@ var replayedDifferently = map[string]struct{ difference, answer string }{
 
 // replayedEdited holds the requests that are changed, so that the following ones meet the recorded state.
 var replayedEdited = map[string][2]string{
-	"broker:8":  {`wildcard\":\"false`, `wildcard\":\"true`}, // see TestLite_WildcardFalseIsFalse
+	"broker:8":  {`wildcard\":\"false`, `wildcard\":\"true`}, // see TestLite_AWildcardGroupGetsOldAndNewLiteTopics
 	"broker:28": {`"t1"`, `"t2"`},                            // see TestLite_ARepeatedAttemptGetsItsBatchAgain
 }
 
@@ -86,10 +86,7 @@ func TestLite_Replay(t *testing.T) {
 		r.play("file-queues", 1, 7)
 		r.play("file-queues", 8, 0) // of another run
 	})
-	t.Run("lost wake-up", func(t *testing.T) {
-		r := newReplay(t)
-		r.playLostWakeUp()
-	})
+	t.Run("lost wake-up", func(t *testing.T) { newReplay(t).playLostWakeUp() })
 	for place, e := range replayedDifferently {
 		if !slices.ContainsFunc(difference.All(), func(d difference.Difference) bool { return d.Name == e.difference }) {
 			t.Errorf("%s: %q is not a registered difference", place, e.difference)

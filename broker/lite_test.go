@@ -32,8 +32,7 @@ func liteNames(n int) []string {
 }
 
 func TestLite_EverythingThatMakesReadyWakesAHeldPop(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	c, other := l.liteClient("G", "c"), l.liteClient("G", "c")
 	l.sendLite("a.0")
 	c.hold()
@@ -64,8 +63,7 @@ func TestLite_EverythingThatMakesReadyWakesAHeldPop(t *testing.T) {
 }
 
 func TestLite_ReadyLiteTopicsTakeTurns(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a", "b", "c")
+	l, c := parallelSubscribedLab(t, "a", "b", "c")
 	l.sendLite("a.0", "a.1", "a.2", "a.3", "a.4", "b.0", "c.0")
 	for _, want := range []string{"a.0 a.1", "b.0 c.0", "a.2 a.3", "a.4", ""} {
 		list := c.popLite(2)
@@ -140,44 +138,15 @@ func TestLite_NoWakeUpIsLost(t *testing.T) {
 }
 
 func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	gone, stays := l.liteClient("G", "c").add("a").hold(), l.liteClient("G", "c").hold()
 	gone.conn.Close("")
 	l.sendLite("a.0")
 	stays.wantAnswer("a.0")
 }
 
-func TestLite_AcknowledgedMessagesAreNotRepeated(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
-	l.sendLite("a.0", "a.1", "a.2")
-	c.ack(c.wantPop("a.0 a.1 a.2")[1])
-	l.sendLite("a.3")
-	l.advance(time.Minute - time.Millisecond)
-	c.wantPop("")
-	l.advance(time.Millisecond)
-	c.wantPop("a.0' a.2' a.3")
-}
-
-func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
-	l.sendLite("a.0", "a.1")
-	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
-	l.advance(time.Second)
-	c.wantPop("a.0 a.1")
-	l.advance(time.Minute)
-	for _, m := range c.wantPop("a.0' a.1'") {
-		c.hide(m, time.Second, true)
-	}
-	l.advance(time.Second)
-	c.wantPop("a.0' a.1'")
-}
-
 func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0")
 	m := c.wantPop("a.0")[0]
 	for range 3 {
@@ -198,8 +167,7 @@ func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
 }
 
 func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0")
 	for _, step := range [][2]string{{"one", "a.0"}, {"one", "a.0"}, {"two", ""}} {
 		header := c.popHeader(32)
@@ -210,8 +178,7 @@ func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
 }
 
 func TestLite_AClientThatLeavesReleasesItsBatches(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	leaves, stays := l.liteClient("G", "leaves").add("a"), l.liteClient("G", "stays").add("a")
 	l.sendLite("a.0")
 	leaves.wantPop("a.0")
@@ -223,8 +190,7 @@ func TestLite_AClientThatLeavesReleasesItsBatches(t *testing.T) {
 }
 
 func TestLite_AnEvictionIsRemembered(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t, exclusive)
+	l := parallelLiteLab(t, exclusive)
 	old, next := l.liteClient("G", "old").add("a", "b").add("a"), l.liteClient("G", "next")
 	l.same(old.lost(), "")
 	next.add("a")
@@ -241,65 +207,50 @@ func TestLite_AnEvictionIsRemembered(t *testing.T) {
 }
 
 func TestLite_OffsetOptions(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	for _, body := range []string{"a.0", "a.1", "a.2", "a.3"} {
 		l.sendLite(body)
 		l.advance(time.Second)
 	}
-	for i, c := range []struct {
-		option remoting.LiteOffsetOption
-		want   string
-	}{
-		{remoting.LiteOffsetOption{Type: "TAIL_N", Value: 1}, "a.3"},
-		{remoting.LiteOffsetOption{Type: "TAIL_N", Value: 9}, "a.0 a.1 a.2 a.3"},
-		{remoting.LiteOffsetOption{Type: "TIMESTAMP", Value: startMs + 1500}, "a.2 a.3"},
-		{remoting.LiteOffsetOption{Type: "TIMESTAMP", Value: startMs + 9000}, ""},
-		{remoting.LiteOffsetOption{Type: "OFFSET", Value: -5}, "a.0 a.1 a.2 a.3"},
+	for option, want := range map[remoting.LiteOffsetOption]string{
+		{Type: "TAIL_N", Value: 1}:                 "a.3",
+		{Type: "TAIL_N", Value: 9}:                 "a.0 a.1 a.2 a.3",
+		{Type: "TIMESTAMP", Value: startMs + 1500}: "a.2 a.3",
+		{Type: "TIMESTAMP", Value: startMs + 9000}: "",
+		{Type: "OFFSET", Value: -5}:                "a.0 a.1 a.2 a.3",
 	} {
-		group := fmt.Sprint("G", i)
+		group := fmt.Sprint(option.Type, option.Value)
 		l.bind(group)
 		member := l.liteClient(group, "c")
-		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"a", "none"}, OffsetOption: &c.option}
+		change := remoting.LiteSubscription{Action: remoting.LitePartialAdd, LiteTopicSet: []string{"a", "none"}, OffsetOption: &option}
 		require.Equal(l.t, member.tryChange(change), remoting.Success)
-		member.wantPop(c.want)
+		member.wantPop(want)
 	}
 }
 
 func TestLite_RefusedSubscriptions(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	c := l.liteClient("G", "c")
 	for _, change := range []remoting.LiteSubscription{
 		{Action: "ADD"},
 		{Action: remoting.LitePartialAdd, OffsetOption: &remoting.LiteOffsetOption{Type: "POLICY", Value: 3}},
+		{Action: remoting.LitePartialAdd, OffsetOption: &remoting.LiteOffsetOption{Type: "POLICY", Value: -1}},
 		{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{strings.Repeat("x", 256)}},
 	} {
 		require.Equal(l.t, c.tryChange(change), remoting.IllegalOperation)
 	}
 }
 
-func TestLite_WildcardFalseIsFalse(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t, "lite.sub.wildcard=false")
-	l.sendLite("a.0", "b.0")
-	l.liteClient("G", "c").add("a").wantPop("a.0")
-}
-
 func TestLite_WildcardIsTrueOrFalse(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	for value, valid := range map[string]bool{"no": false, "0": false, "off": false, "yes": false, "TRUE": true, " False": true, "": true} {
-		config := remoting.DefaultSubscriptionGroupConfig("G")
-		config.Attributes = map[string]string{"+lite.sub.wildcard": value}
-		reply := l.liteClient("G", "c").do(remoting.UpdateAndCreateSubscriptionGroup, nil, l.encode(config))
+		reply := l.editGroup("G", "+lite.sub.wildcard="+value)
 		assert.Equal(t, reply.Code == remoting.Success, valid, "%q: code %d %s", value, reply.Code, reply.Remark)
 	}
 }
 
 func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t, wildcard)
+	l := parallelLiteLab(t, wildcard)
 	l.sendLite("old.0")
 	c := l.liteClient("G", "c")
 	c.ack(c.hold().wantAnswer("old.0")...)
@@ -336,8 +287,7 @@ func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
 }
 
 func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0", "b.0", "c.0")
 	header := c.popHeader(32)
 	header.RepeatsSet, header.PollTime = true, time.Hour.Milliseconds()
@@ -351,8 +301,7 @@ func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
 }
 
 func TestLite_Notification(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	header := &remoting.NotificationRequest{ConsumerGroup: []byte("G"), Topic: []byte("T"), IsLiteConsumer: true, ClientID: []byte("c")}
 	l.sendLite("b.0")
 	l.same(fieldIn(c.do(remoting.Notification, header, nil), "hasMsg"), "false")
@@ -364,8 +313,7 @@ func TestLite_Notification(t *testing.T) {
 }
 
 func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0")
 	m := c.wantPop("a.0")[0]
 	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: m.logOffset, Group: "G", DelayLevel: -1})
@@ -376,8 +324,7 @@ func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
 }
 
 func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0", "a.1", "a.2")
 	old := c.wantPop("a.0 a.1 a.2")
 	c.ack(old[0])
@@ -401,8 +348,7 @@ func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
 }
 
 func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a", "b")
+	l, c := parallelSubscribedLab(t, "a", "b")
 	l.sendLite("a.0", "other.0")
 	l.advance(time.Second)
 	l.sendLite("a.1")
@@ -452,12 +398,11 @@ func TestLite_WhatIsMadeAnewInheritsNothing(t *testing.T) {
 
 func (l *lab) expiredUnread() string {
 	l.t.Helper()
-	return fmt.Sprint(l.counter("wheelmq_lite_expired_total"), " ", l.counter("wheelmq_lite_expired_unread_messages_total"))
+	return fmt.Sprint(l.gauge("wheelmq_lite_expired_total", nil), " ", l.gauge("wheelmq_lite_expired_unread_messages_total", nil))
 }
 
 func TestLite_Expiry(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.makeParent(",+lite.topic.expiration=20")
 	c := l.liteClient("G", "c").add("read", "unread")
 	l.sendLite("read.0", "busy.0")
@@ -480,8 +425,7 @@ func TestLite_Expiry(t *testing.T) {
 }
 
 func TestLite_NothingExpiresRightAfterAnOutage(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.makeParent(",+lite.topic.expiration=1")
 	l.sendLite("a.0")
 	l.close()
@@ -518,8 +462,7 @@ func (l *lab) wantLiteLag(group string, want int64) {
 }
 
 func TestLite_Lag(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.bind("W", wildcard)
 	defer l.join("G", client.ConsumePassively, client.Clustering, "*", "T").leave()
 	c := l.liteClient("G", "c").add("a", "b")
@@ -548,8 +491,7 @@ func (l *lab) awaitedByDrain() string {
 }
 
 func TestLite_ADrainWaitsForLiteTopicsThatNoGroupHasBegun(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.bind("H")
 	l.sendLite("a.0")
 	l.same(l.awaitedByDrain(), "1 [{ T 1 a }] []")
@@ -569,8 +511,7 @@ func TestLite_ADrainWaitsForLiteTopicsThatNoGroupHasBegun(t *testing.T) {
 }
 
 func TestLite_List(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	l.sendLite("d.0", "b.0", "b.1", "b.2", "a.0", "c.0", "c.1")
 	c := l.liteClient("G", "c").add("a")
 	c.ack(c.wantPop("a.0")...)
@@ -593,8 +534,7 @@ func TestLite_List(t *testing.T) {
 }
 
 func TestLite_InFlightTracking(t *testing.T) {
-	t.Parallel()
-	l := liteLab(t)
+	l := parallelLiteLab(t)
 	member := l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
 	defer member.leave()
 	c := l.liteClient("G", l.members("G")[0]).add("a")

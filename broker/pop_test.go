@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"fmt"
 	"maps"
 	"testing"
 
@@ -9,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,26 +28,15 @@ func (l *lab) pop(group string, most int32, order bool) (head remoting.PopMessag
 // TestPop_Lag checks the lag, in-flight and ready metrics of pop groups.
 func TestPop_Lag(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	l.open(1_800_000_000_000)
-	defer l.close()
+	l := opened(t)
 	l.sendMany(5)
-	for _, c := range []struct {
-		group string
-		order bool
-	}{{"free", false}, {"ordered", true}} {
-		head := l.pop(c.group, 3, c.order)
-		var ext remoting.ExtWriter
-		ack := remoting.AckMessageRequest{
-			ConsumerGroup: []byte(c.group), Topic: []byte("T"), Offset: 0,
-			ExtraInfo: fmt.Appendf(nil, "0 %d 60000 %d 0 broker-a 0 0", head.PopTime, head.ReviveQID),
-		}
-		remoting.EncodeHeader(&ext, &ack)
-		l.call(remoting.AckMessage, &ext, nil)
+	for group, order := range map[string]bool{"free": false, "ordered": true} {
+		head := l.pop(group, 3, order)
+		l.ackIn(group, "T", 0, 0, head.PopTime, order)
 		for name, want := range map[string]float64{
 			"rocketmq_consumer_lag_messages": 4, "rocketmq_consumer_inflight_messages": 2, "rocketmq_consumer_ready_messages": 2,
 		} {
-			assert.Equal(t, l.figure(name, c.group), want, "%s of group %s", name, c.group)
+			assert.Equal(t, l.figure(name, group), want, "%s of group %s", name, group)
 		}
 	}
 }
@@ -61,8 +50,7 @@ func (l *lab) figure(name, group string) float64 {
 // gauge is the gauge of a name that has at least these labels.
 func (l *lab) gauge(name string, want map[string]string) float64 {
 	l.t.Helper()
-	families, err := l.metrics.(prometheus.Gatherer).Gather()
-	require.NoError(l.t, err)
+	families := rig.Made(l.metrics.(prometheus.Gatherer).Gather())
 	for _, f := range families {
 		for _, m := range f.GetMetric() {
 			labels := make(map[string]string)

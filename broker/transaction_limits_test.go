@@ -22,11 +22,7 @@ import (
 
 // A half message is refused if its properties would be too long at the commit.
 func TestTransaction_AdmittedIsCommitted(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.config.StartDeliverTimeEnable = true
-	l.openUntilTheEnd()
-	p := l.produce("P")
+	_, p := producerLab(t, "startDeliverTimeEnable=true")
 	at := strconv.FormatInt(startMs+50_000, 10)
 	for _, asks := range [][2]string{
 		{"KEYS", "none"}, {"DELAY", "2"}, {"TIMER_DELAY_MS", "5000"}, {"TIMER_DELAY_SEC", "5"}, {"TIMER_DELIVER_MS", at}, {"__STARTDELIVERTIME", at},
@@ -48,24 +44,20 @@ func TestTransaction_AdmittedIsCommitted(t *testing.T) {
 
 // Clients cannot change the transaction offsets.
 func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	h := p.prepare("T", "K")
-	for _, req := range []struct {
-		code   int32
-		fields []string
-	}{
-		{remoting.UpdateConsumerOffset, []string{"consumerGroup", "CID_RMQ_SYS_TRANS", "topic", message.TopicTransHalf, "queueId", "0", "commitOffset", "1"}},
-		{remoting.InvokeBrokerToResetOffset, []string{"group", "CID_RMQ_SYS_TRANS", "topic", message.TopicTransHalf, "timestamp", "-1", "isForce", "true"}},
-		{remoting.CloneGroupOffset, []string{"srcGroup", "G", "destGroup", "CID_RMQ_SYS_TRANS", "topic", message.TopicTransHalf, "offline", "true"}},
+	const own = "CID_RMQ_SYS_TRANS"
+	for code, fields := range map[int32][]string{
+		remoting.UpdateConsumerOffset:      {"consumerGroup", own, "topic", message.TopicTransHalf, "queueId", "0", "commitOffset", "1"},
+		remoting.InvokeBrokerToResetOffset: {"group", own, "topic", message.TopicTransHalf, "timestamp", "-1", "isForce", "true"},
+		remoting.CloneGroupOffset:          {"srcGroup", "G", "destGroup", own, "topic", message.TopicTransHalf, "offline", "true"},
 	} {
 		var ext remoting.ExtWriter
-		for i := 0; i < len(req.fields); i += 2 {
-			ext.String(req.fields[i], req.fields[i+1])
+		for i := 0; i < len(fields); i += 2 {
+			ext.String(fields[i], fields[i+1])
 		}
-		reply := p.do(req.code, &ext, nil)
-		assert.Equal(t, reply.Code, remoting.NoPermission, "request %d: code %d, %s", req.code, reply.Code, reply.Remark)
+		reply := p.do(code, &ext, nil)
+		assert.Equal(t, reply.Code, remoting.NoPermission, "request %d: code %d, %s", code, reply.Code, reply.Remark)
 	}
 	require.NoError(t, l.broker.Save())
 	l.kill()
@@ -76,12 +68,8 @@ func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 
 // When a commit races with giving up, exactly one wins.
 func TestTransaction_EndsOnce(t *testing.T) {
-	t.Parallel()
+	l, p := producerLab(t, "transactionCheckMax=1", "transactionTimeOut=1000", "transactionCheckInterval=1000")
 	const rounds, each = 40, 50
-	l := newLab(t)
-	l.config.TransactionCheckMax, l.config.TransactionTimeOut, l.config.TransactionCheckInterval = 1, 1000, 1000
-	l.openUntilTheEnd()
-	p := l.produce("P")
 	for round := range rounds {
 		halves := make([]half, each)
 		for i := range halves {

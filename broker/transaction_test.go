@@ -59,9 +59,7 @@ func (l *lab) restart() {
 
 // A commit is stored once however often it is repeated, and a rollback never.
 func TestTransaction_Ends(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	// The first record of the log.
 	first := p.prepare("T", "first")
 	yes, no := p.prepare("T", "yes", "TAGS", "A", "__WMQ_SRC", "forged"), p.prepare("T", "no")
@@ -91,9 +89,7 @@ func TestTransaction_Ends(t *testing.T) {
 
 // A master that has handed over cannot write its last op record. It still stops without an error and doubles nothing.
 func TestTransaction_StopsOnSealedStore(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	yes, no := p.prepare("T", "yes"), p.prepare("T", "no")
 	p.commit(yes)
 	l.broker.Store().Seal(errors.New("handed over"))
@@ -105,15 +101,12 @@ func TestTransaction_StopsOnSealedStore(t *testing.T) {
 
 // A committed message has the same fields and properties as in RocketMQ.
 func TestTransaction_Committed(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	h := p.prepare("T", "K1", "KEYS", "k", "REAL_TOPIC", "Forged", "TRANSACTION_CHECK_TIMES", "9")
 	p.commit(h)
 	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
-		if v.SysFlag != message.SysFlagCommit || v.PreparedTransactionOffset != h.commitLogOffset {
-			t.Errorf("sysFlag %d, prepared at %d, want 8 and %d", v.SysFlag, v.PreparedTransactionOffset, h.commitLogOffset)
-		}
+		assert.Equal(t, v.SysFlag, message.SysFlagCommit)
+		assert.Equal(t, v.PreparedTransactionOffset, h.commitLogOffset)
 		got := make(map[string]string)
 		message.PropertyEach(v.Properties, func(name, value []byte) { got[string(name)] = string(value) })
 		for name, want := range map[string]string{
@@ -128,26 +121,24 @@ func TestTransaction_Committed(t *testing.T) {
 
 // TestTransaction_Refused checks every field that a producer names, in RocketMQ's order.
 func TestTransaction_Refused(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p, other := l.produce("P"), l.produce("Other")
+	l, p := producerLab(t)
+	other := l.produce("Other")
 	l.send("T", 0, "plain", 0)
 	h := p.prepare("T", "K")
 	for name, tc := range map[string]struct {
-		p    *producer
-		h    half
-		code int32
+		p *producer
+		h half
 	}{
-		"another group":     {other, h, remoting.SystemError},
-		"another offset":    {p, half{h.queueOffset + 1, h.commitLogOffset, "K"}, remoting.SystemError},
-		"no record":         {p, half{h.queueOffset, h.commitLogOffset + 1, "K"}, remoting.SystemError},
-		"no half message":   {p, half{0, 0, "K"}, remoting.SystemError},
-		"behind the log":    {p, half{h.queueOffset, 1 << 40, "K"}, remoting.SystemError},
-		"before everything": {p, half{h.queueOffset, -1, "K"}, remoting.SystemError},
+		"another group":     {other, h},
+		"another offset":    {p, half{h.queueOffset + 1, h.commitLogOffset, "K"}},
+		"no record":         {p, half{h.queueOffset, h.commitLogOffset + 1, "K"}},
+		"no half message":   {p, half{0, 0, "K"}},
+		"behind the log":    {p, half{h.queueOffset, 1 << 40, "K"}},
+		"before everything": {p, half{h.queueOffset, -1, "K"}},
 	} {
 		for _, how := range []int32{message.SysFlagCommit, message.SysFlagRollback} {
 			reply := tc.p.end(tc.h, how, false)
-			assert.Equal(t, reply.Code, tc.code, "%s: code %d, %s", name, reply.Code, reply.Remark)
+			assert.Equal(t, reply.Code, remoting.SystemError, "%s: code %d, %s", name, reply.Code, reply.Remark)
 		}
 	}
 	l.want("T", "plain")
@@ -157,11 +148,7 @@ func TestTransaction_Refused(t *testing.T) {
 
 // Checks start after transactionTimeOut, repeat every interval and end by giving up, also across a restart.
 func TestTransaction_Checks(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.config.TransactionCheckMax = 4
-	l.openUntilTheEnd()
-	p := l.produce("P")
+	l, p := producerLab(t, "transactionCheckMax=4")
 	h := p.prepare("T", "K")
 	var asked []question
 	for i, step := range []time.Duration{5999 * time.Millisecond, 30 * time.Second, 30 * time.Second, 31 * time.Second} {
@@ -214,21 +201,14 @@ func (l *lab) resume() {
 		id = message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)
 		return nil
 	}))
-	var ext remoting.ExtWriter
-	req := remoting.ResumeCheckHalfMessageRequest{MsgID: string(id)}
-	remoting.EncodeHeader(&ext, &req)
-	l.call(remoting.ResumeCheckHalfMessage, &ext, nil)
+	l.must(remoting.ResumeCheckHalfMessage, &remoting.ResumeCheckHalfMessageRequest{MsgID: string(id)})
 }
 
 // The immunity time delays checks without reducing their number. After it, only the answer to a check ends the
 // transaction.
 func TestTransaction_Immunity(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.config.TransactionCheckMax, l.config.TransactionCheckInterval = 3, 3000
-	l.openUntilTheEnd()
-	p := l.produce("P")
-	long := p.prepare("T", "long", "CHECK_IMMUNITY_TIME_IN_SECONDS", "30")
+	l, p := producerLab(t, "transactionCheckMax=3", "transactionCheckInterval=3000")
+	p.prepare("T", "long", "CHECK_IMMUNITY_TIME_IN_SECONDS", "30")
 	p.prepare("T", "short", "CHECK_IMMUNITY_TIME_IN_SECONDS", "1")
 	early := p.prepare("T", "early", "CHECK_IMMUNITY_TIME_IN_SECONDS", "60")
 	l.advance(59 * time.Second)
@@ -238,34 +218,24 @@ func TestTransaction_Immunity(t *testing.T) {
 	}
 	assert.EqualSlices(t, at, []string{"short 1", "short 4", "short 7", "long 30", "long 33", "long 36"}, "asked")
 	l.want(message.TopicTransCheckMax, "short", "long")
-	reply := p.end(early, message.SysFlagCommit, false)
-	assert.Equal(t, reply.Code, remoting.Success, reply.Remark)
+	assert.Equal(t, p.end(early, message.SysFlagCommit, false).Code, remoting.Success)
 	l.want("T", "early")
 	late := p.prepare("T", "late", "CHECK_IMMUNITY_TIME_IN_SECONDS", "8")
 	l.advance(8001 * time.Millisecond)
-	if reply := p.end(late, message.SysFlagCommit, false); reply.Code != remoting.IllegalOperation {
-		t.Errorf("after its time: %d, %s", reply.Code, reply.Remark)
-	}
-	if reply := p.end(late, message.SysFlagRollback, true); reply.Code != remoting.Success {
-		t.Errorf("the answer to a check: %d, %s", reply.Code, reply.Remark)
-	}
-	_ = long
+	assert.Equal(t, p.end(late, message.SysFlagCommit, false).Code, remoting.IllegalOperation)
+	assert.Equal(t, p.end(late, message.SysFlagRollback, true).Code, remoting.Success)
 	l.want("T", "early")
 }
 
 // Once the sender is gone, checks rotate over its group. No check counts while the group is empty.
 func TestTransaction_Producers(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.config.TransactionCheckMax = 2
-	l.openUntilTheEnd()
-	a, b := l.produce("P"), l.produce("P")
+	l, a := producerLab(t, "transactionCheckMax=2")
+	b := l.produce("P")
 	l.produce("Other")
 	l.produce("P").sendHalf().leave()
 	l.advance(36 * time.Second)
-	if n, m := len(a.questions()), len(b.questions()); n != 1 || m != 1 {
-		t.Errorf("asked %d and %d times, want once each", n, m)
-	}
+	assert.Len(t, a.questions(), 1)
+	assert.Len(t, b.questions(), 1)
 	h := a.prepare("T", "L")
 	a.leave()
 	b.leave()
@@ -283,9 +253,7 @@ func TestTransaction_Producers(t *testing.T) {
 
 // A transaction without a producer is given up after fileReservedTime.
 func TestTransaction_Expires(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	p.prepare("T", "K", "CHECK_IMMUNITY_TIME_IN_SECONDS", "1000000")
 	l.advance(72*time.Hour - time.Millisecond)
 	l.want(message.TopicTransCheckMax)
@@ -299,15 +267,12 @@ func TestTransaction_Expires(t *testing.T) {
 
 // TestTransaction_Delays begins a delay with the commit, unless the instant is absolute.
 func TestTransaction_Delays(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	at := strconv.FormatInt(startMs+8000, 10)
 	level, relative := p.prepare("T", "level", "DELAY", "2"), p.prepare("T", "relative", "TIMER_DELAY_MS", "1500")
 	absolute, past := p.prepare("T", "absolute", "TIMER_DELIVER_MS", at), p.prepare("T", "past", "TIMER_DELIVER_MS", strconv.FormatInt(startMs+1000, 10))
 	for _, refused := range [][2]string{{"DELAY", "x"}, {"TIMER_DELAY_SEC", "259201"}} {
-		reply := p.trySend("T", "refused", refused[0], refused[1])
-		assert.Equal(t, reply.Code, remoting.MessageIllegal, "%v: code", refused)
+		assert.Equal(t, p.trySend("T", "refused", refused[0], refused[1]).Code, remoting.MessageIllegal, "%v: code", refused)
 	}
 	l.advance(4 * time.Second)
 	for _, h := range []half{level, relative, absolute, past} {
@@ -329,4 +294,15 @@ func TestTransaction_Delays(t *testing.T) {
 	}
 	l.advance(time.Hour)
 	l.want("T", "past", "relative", "absolute", "level")
+}
+
+// producerLab begins a parallel test with a producer of the group P.
+func producerLab(t *testing.T, settings ...string) (*lab, *producer) {
+	t.Parallel()
+	l := newLab(t)
+	for _, setting := range settings {
+		require.Equal(t, rig.Made(l.config.Set(setting)), "")
+	}
+	l.openUntilTheEnd()
+	return l, l.produce("P")
 }

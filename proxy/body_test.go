@@ -23,10 +23,8 @@ func gzipped(text string) string {
 }
 
 func TestCompressedBody_IsWhatItsLabelSays(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.createTopic("NORMAL", 1)
-	u := l.connect()
+	l := parallelLab(t)
+	u := l.createTopic("NORMAL", 1).connect()
 	receive := func(sent string) *v2.Message {
 		u.send(sent, &v2.SystemProperties{BodyEncoding: v2.Encoding_GZIP})
 		m := u.poll()().messages[0]

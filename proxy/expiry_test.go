@@ -9,8 +9,7 @@ import (
 
 func TestExpiry_EndsTheRetriesAndRefusesABadValue(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("NORMAL", 1)
-		u := l.connect()
+		u := l.createTopic("NORMAL", 1).connect()
 		m := newMessage("code", nil)
 		m.UserProperties = map[string]string{"WMQ_TTL": "90"}
 		refused := u.trySend(m).GetStatus()

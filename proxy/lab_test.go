@@ -109,11 +109,12 @@ func (l *lab) admin(code int32, header remoting.Header, body string) (*remoting.
 	return conn.Call(l.Context(), code, &ext, []byte(body))
 }
 
-func (l *lab) createTopic(kind string, queues int32) {
+func (l *lab) createTopic(kind string, queues int32) *lab {
 	must(l.admin(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
 		Topic: "T", DefaultTopic: "TBW102", ReadQueueNums: queues, WriteQueueNums: queues, Perm: 6, TopicFilterType: "SINGLE_TAG",
 		Attributes: "+message.type=" + kind,
 	}, ""))
+	return l
 }
 
 const (
@@ -290,4 +291,13 @@ func (u *user) change(handle string, d time.Duration) *v2.ChangeInvisibleDuratio
 
 func (u *user) route(endpoints *v2.Endpoints) *v2.QueryRouteResponse {
 	return must(u.QueryRoute(u.ctx, &v2.QueryRouteRequest{Topic: topic, Endpoints: endpoints}))
+}
+
+func parallelLab(t *testing.T, settings ...string) *lab {
+	t.Parallel()
+	return newLab(t, settings...)
+}
+
+func bothConnected(t *testing.T, test func(*lab, *user), settings ...string) {
+	both(t, func(l *lab) { test(l, l.connect()) }, settings...)
 }

@@ -25,9 +25,8 @@ func TestAdmission_RefusesAndThenAcceptsForAsLong(t *testing.T) {
 	now.nowMs += refusalTime.Milliseconds() - 1
 	assert.True(t, a.admit() == nil, "a connection is admitted too early")
 	now.nowMs++
-	if a.admit() == nil || a.turnAway() {
-		t.Error("a connection is not admitted and kept")
-	}
+	assert.NotEqual(t, a.admit(), nil)
+	assert.False(t, a.turnAway(), "a connection is not admitted and kept")
 	now.nowMs += refusalTime.Milliseconds()
 	assert.True(t, a.turnAway(), "the clients are not turned away again")
 	now.nowMs -= 60_000

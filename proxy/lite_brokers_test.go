@@ -139,8 +139,7 @@ func TestLite_SubscriptionThatOneBrokerRefusesIsTakenBack(t *testing.T) {
 
 func TestLite_ClientThatReturnsFindsItsSet(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect()
+		u := l.createLite().connect()
 		u.declare(v2.ClientType_LITE_PUSH_CONSUMER)
 		u.subscribe("a")
 		l.equal(u.conn.Close(), nil)

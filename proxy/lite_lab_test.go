@@ -15,7 +15,7 @@ import (
 )
 
 // createLite makes T a parent and G a lite group with two attempts and further attributes, each name=value.
-func (l *lab) createLite(attributes ...string) {
+func (l *lab) createLite(attributes ...string) *lab {
 	l.createTopic("LITE", 1)
 	changes := map[string]string{"+lite.bind.topic": "T"}
 	for _, attribute := range attributes {
@@ -23,6 +23,7 @@ func (l *lab) createLite(attributes ...string) {
 		changes["+"+name] = value
 	}
 	l.createGroup(ordered + `,"retryMaxTimes":1,"attributes":` + string(must(json.Marshal(changes))))
+	return l
 }
 
 // anotherBroker starts the broker group "second", with the same topic and group, and waits for its route.

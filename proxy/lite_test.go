@@ -19,8 +19,7 @@ import (
 
 func TestLite_DeliversTheSubscribedInOrder(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect().subscribe("a", "b")
+		u := l.createLite().connect().subscribe("a", "b")
 		u.sendLite("other", "x")
 		u.sendLite("a", "0", "1")
 		u.sendLite("b", "2")
@@ -48,8 +47,7 @@ func TestLite_DeliversTheSubscribedInOrder(t *testing.T) {
 
 func TestLite_OffsetOptions(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect()
+		u := l.createLite().connect()
 		for name, option := range map[string]*v2.OffsetOption{
 			"at":   {OffsetType: &v2.OffsetOption_Offset{Offset: 1}},
 			"max":  {OffsetType: &v2.OffsetOption_Policy_{Policy: v2.OffsetOption_MAX}},
@@ -100,8 +98,7 @@ func names(prefix string, n int) (list []string) {
 
 func TestLite_Refusals(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite("lite.sub.client.quota=2")
-		u := l.connect()
+		u := l.createLite("lite.sub.client.quota=2").connect()
 		for _, name := range []string{"a/b", "a$b", " ", strings.Repeat("n", 65)} {
 			l.status(u.trySend(newMessage("m", &v2.SystemProperties{LiteTopic: &name})), v2.Code_ILLEGAL_LITE_TOPIC)
 			l.status(u.trySubscribe(name), v2.Code_ILLEGAL_LITE_TOPIC)
@@ -125,19 +122,15 @@ func TestLite_Refusals(t *testing.T) {
 }
 
 func TestLite_AdditionsHaveARate(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, "maxSyncLiteSubscriptionRate=1")
-	l.createLite()
-	u := l.connect()
+	l := parallelLab(t, "maxSyncLiteSubscriptionRate=1")
+	u := l.createLite().connect()
 	await.Until(t, "a refusal", func() bool { return u.trySubscribe("a").Status.Code == v2.Code_TOO_MANY_REQUESTS })
 	l.status(u.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "a"), v2.Code_OK)
 }
 
 func TestLite_SetsCountInTheMemoryBudget(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.createLite()
-	u := l.connect().subscribe(names("n", 1000)...)
+	l := parallelLab(t)
+	u := l.createLite().connect().subscribe(names("n", 1000)...)
 	u.declare(v2.ClientType_LITE_PUSH_CONSUMER)
 	const empty = `wheelmq_memory_used_bytes{kind="subscriptions"} 0`
 	l.equal(strings.Contains(l.metrics(), empty), false)
@@ -151,10 +144,8 @@ func (u *user) terminate() {
 }
 
 func TestLite_SlowListenerGetsItsMessageOnce(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.createLite()
-	u := l.connect().subscribe("a")
+	l := parallelLab(t)
+	u := l.createLite().connect().subscribe("a")
 	u.sendLite("a", "0")
 	handles := u.takeLite("a:0", autoRenew)
 	for range 10 {
@@ -165,22 +156,16 @@ func TestLite_SlowListenerGetsItsMessageOnce(t *testing.T) {
 }
 
 func TestLite_RemoteBrokerRenewsTheLiteTopicsMessage(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, "defaultInvisibleTimeMills=1000").anotherProxy()
-	l.createLite()
-	u := l.connect().subscribe("a")
+	l := parallelLab(t, "defaultInvisibleTimeMills=1000").anotherProxy()
+	u := l.createLite().connect().subscribe("a")
 	u.sendLite("a", "0")
 	handles := u.takeLite("a:0", autoRenew)
 	// The broker's clock runs only here. The second renewal from now has begun after each step.
-	renewals := func() int {
-		_, rest, _ := strings.Cut(l.metrics(), "\nwheelmq_grpc_renewals_total ")
-		return must(strconv.Atoi(strings.Fields(rest)[0]))
-	}
 	for range 2 {
 		l.advance(700 * time.Millisecond)
 		u.nothingAfter(0)
-		before := renewals()
-		await.Until(t, "renewals", func() bool { return renewals() >= before+2 })
+		before := l.renewals()
+		await.Until(t, "renewals", func() bool { return l.renewals() >= before+2 })
 	}
 	l.status(u.ack(handles...), v2.Code_OK)
 	u.nothingAfter(time.Hour)
@@ -188,8 +173,7 @@ func TestLite_RemoteBrokerRenewsTheLiteTopicsMessage(t *testing.T) {
 
 func TestLite_SuspendCostsNoAttemptAndTheLastMakesADeadLetter(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect().subscribe("a")
+		u := l.createLite().connect().subscribe("a")
 		u.sendLite("other", "x") // the parent's offsets are not the lite topic's
 		u.sendLite("a", "0")
 		l.status(must(u.ChangeInvisibleDuration(u.ctx, &v2.ChangeInvisibleDurationRequest{
@@ -233,8 +217,7 @@ func TestLite_TerminationGivesBatchesBack(t *testing.T) {
 
 func TestLite_LostClientKeepsItsSetAndLosesItsBatch(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect().subscribe("a")
+		u := l.createLite().connect().subscribe("a")
 		u.sendLite("a", "m")
 		u.receiveOne(1, autoRenew)
 		l.equal(u.conn.Close(), nil)
@@ -268,8 +251,7 @@ func TestLite_ExclusiveTakeoverTellsTheHolder(t *testing.T) {
 
 func TestLite_WildcardMemberJoinsWithItsFirstReceive(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite("lite.sub.wildcard=true")
-		u := l.connect()
+		u := l.createLite("lite.sub.wildcard=true").connect()
 		u.sendLite("old", "0")
 		u.consumeLite("old:0", autoRenew)
 		l.contains(u.trySubscribe("a").Status.Message, "not supported for this group")
@@ -281,8 +263,7 @@ func TestLite_WildcardMemberJoinsWithItsFirstReceive(t *testing.T) {
 func TestLite_FullPushConsumerWaitsForRoom(t *testing.T) {
 	for profile, want := range map[string]v2.Code{"": v2.Code_MESSAGE_NOT_FOUND, "5.5.0": v2.Code_FORBIDDEN} {
 		l := newLab(t, "maxLiteRenewNumPerChannel=1", "profile="+profile)
-		l.createLite()
-		u := l.connect().subscribe("a", "b")
+		u := l.createLite().connect().subscribe("a", "b")
 		u.sendLite("a", "0", "1")
 		handles := u.takeLite("a:0 a:1", autoRenew)
 		u.sendLite("b", "2")
@@ -298,8 +279,7 @@ func TestLite_FullPushConsumerWaitsForRoom(t *testing.T) {
 
 func TestLite_TakesDelayedNamedAndRecurringMessages(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createLite()
-		u := l.connect().subscribe("a")
+		u := l.createLite().connect().subscribe("a")
 		l.equal(fmt.Sprint(u.route(nil).MessageQueues[0].AcceptMessageTypes), "[LITE DELAY]")
 		delayed := func(body string, liteTopic *string, properties map[string]string) *v2.SendMessageResponse {
 			now := time.Now()

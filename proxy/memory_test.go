@@ -35,8 +35,7 @@ func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
 // Together the requests exceed the budget, and gRPC sends a little of each in turn.
 func TestManyLargeRequests_KeepTheirConnection(t *testing.T) {
 	l := newLab(t, "memoryLimit=335544320")
-	l.createTopic("NORMAL", 1)
-	u := l.connect()
+	u := l.createTopic("NORMAL", 1).connect()
 	request := &v2.SendMessageRequest{Messages: []*v2.Message{{Body: make([]byte, 5<<20)}}} // refused, so that the store stays small
 	var answered atomic.Int64
 	var sending sync.WaitGroup

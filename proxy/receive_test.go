@@ -20,14 +20,14 @@ import (
 )
 
 // bothOrders runs a test for an ordered and an unordered group in both arrangements.
-func bothOrders(t *testing.T, test func(*lab), settings ...string) {
+func bothOrders(t *testing.T, test func(*lab, *user), settings ...string) {
 	t.Parallel()
 	for name, members := range map[string]string{"ordered": ordered, "unordered": unordered} {
 		t.Run(name, func(t *testing.T) {
 			both(t, func(l *lab) {
 				l.createTopic("NORMAL", 1)
 				l.createGroup(members + `,"retryMaxTimes":2`)
-				test(l)
+				test(l, l.connect())
 			}, settings...)
 		})
 	}
@@ -50,8 +50,7 @@ func TestReceive_ReturnsWhatWasSent(t *testing.T) {
 }
 
 func TestReceive_CancelledCallCostsNoAttempt(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		gone, cancel := u.within(time.Hour)
 		gone.poll()
 		l.awaitPolls("1")
@@ -80,7 +79,7 @@ func (l *lab) stall() (*user, context.CancelFunc) {
 }
 
 func TestReceive_UnreadMessagesAreBoundedAndGoBackUncounted(t *testing.T) {
-	bothOrders(t, func(l *lab) {
+	bothOrders(t, func(l *lab, _ *user) {
 		u, cancel := l.stall()
 		l.status(u.poll()(), v2.Code_TOO_MANY_REQUESTS)
 		cancel()
@@ -95,8 +94,7 @@ func TestReceive_UnreadMessagesAreBoundedAndGoBackUncounted(t *testing.T) {
 
 func TestReceive_EndsBeforeTheDeadline(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("NORMAL", 1)
-		u := l.connect()
+		u := l.createTopic("NORMAL", 1).connect()
 		await.Until(l, "an answer in time", func() bool { // a loaded machine may miss one
 			ctx, cancel := context.WithTimeout(u.ctx, 700*time.Millisecond)
 			defer cancel()
@@ -114,7 +112,7 @@ func TestReceive_EndsBeforeTheDeadline(t *testing.T) {
 }
 
 func TestReceive_NeedsNoSettingsAfterARestart(t *testing.T) {
-	bothOrders(t, func(l *lab) {
+	bothOrders(t, func(l *lab, _ *user) {
 		l.connect().send("m", nil)
 		handle := l.connect().receiveOne(1, autoRenew)
 		l.equal(l.proxy.Restart(l.Context()), nil)
@@ -146,8 +144,7 @@ func TestReceive_Filters(t *testing.T) {
 }
 
 func TestRetries_EndInTheDeadLetters(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		u.send("m", nil)
 		for attempt := range int32(3) {
 			l.status(u.change(u.receiveOne(attempt+1, autoRenew), time.Second), v2.Code_OK)
@@ -161,7 +158,7 @@ func TestRetries_EndInTheDeadLetters(t *testing.T) {
 }
 
 func TestForward_MakesOneDeadLetterOfTheNamedTopic(t *testing.T) {
-	bothOrders(t, func(l *lab) {
+	bothOrders(t, func(l *lab, _ *user) {
 		u, other := l.connect(), newMessage("other", nil)
 		other.Topic = &v2.Resource{Name: "Other"}
 		u.trySend(other)
@@ -178,8 +175,7 @@ func TestForward_MakesOneDeadLetterOfTheNamedTopic(t *testing.T) {
 }
 
 func TestAck_TakesAnEarlierHandle(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		u.send("m", nil)
 		first := u.receiveOne(1)
 		l.advance(time.Second)
@@ -191,8 +187,7 @@ func TestAck_TakesAnEarlierHandle(t *testing.T) {
 
 // The handle of a deleted topic's message settles nothing in its successor, even if the clock has not moved.
 func TestHandle_BelongsToOneMessage(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		for _, between := range []time.Duration{0, time.Second} {
 			u.send("old", nil)
 			old := u.receiveOne(1)
@@ -210,8 +205,7 @@ func TestHandle_BelongsToOneMessage(t *testing.T) {
 }
 
 func TestForward_RefusesTheHandleOfAnotherMessage(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		u.send("new", nil)
 		// After a cut of the log an earlier message had the same offsets.
 		earlier := must(convert.ParseHandle(u.receiveOne(1)))
@@ -251,18 +245,15 @@ func (l *lab) makeTopicAnew() {
 }
 
 func TestRenewal_KeepsTheHandleValidAtAnyProxy(t *testing.T) {
-	bothOrders(t, func(l *lab) {
+	bothOrders(t, func(l *lab, _ *user) {
 		u, elsewhere := l.connect(), l.anotherProxy().connect()
 		u.send("m", nil)
 		handle := u.receiveOne(1, autoRenew)
-		renewals := func() int {
-			return must(strconv.Atoi(regexp.MustCompile(`renewals_total (\d+)`).FindStringSubmatch(l.metrics())[1]))
-		}
 		for range 2 {
 			u.nothingAfter(90 * time.Millisecond)
 			// A proxy alone renews in real time. One renewal may have begun before the clock moved.
-			before := renewals()
-			await.Until(l, "renewals", func() bool { return l.proxy == l.broker || renewals() >= before+2 })
+			before := l.renewals()
+			await.Until(l, "renewals", func() bool { return l.proxy == l.broker || l.renewals() >= before+2 })
 		}
 		l.status(elsewhere.change(handle, time.Hour), v2.Code_OK)
 		l.status(elsewhere.ack(handle), v2.Code_OK)
@@ -272,8 +263,7 @@ func TestRenewal_KeepsTheHandleValidAtAnyProxy(t *testing.T) {
 }
 
 func TestRenewal_EndsAfterItsLimit(t *testing.T) {
-	t.Parallel()
-	u := newLab(t).connect()
+	u := parallelLab(t).connect()
 	u.send("m", nil)
 	handle := u.receiveOne(1, autoRenew)
 	u.nothingAfter(3*time.Hour - time.Second)
@@ -284,8 +274,7 @@ func TestRenewal_EndsAfterItsLimit(t *testing.T) {
 }
 
 func TestRenewal_IsBoundedPerClient(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		u.trySend(newMessage("a", nil), newMessage("b", nil))
 		handle := u.receiveOne(1, autoRenew)
 		l.status(u.poll(autoRenew)(), v2.Code_TOO_MANY_REQUESTS)
@@ -295,11 +284,11 @@ func TestRenewal_IsBoundedPerClient(t *testing.T) {
 }
 
 func TestConsumer_ThatLeavesGivesItsMessagesBack(t *testing.T) {
-	bothOrders(t, func(l *lab) {
+	bothOrders(t, func(l *lab, _ *user) {
 		polite, killed := l.connect(), l.connect()
 		polite.send("m", nil)
 		polite.receiveOne(1, autoRenew)
-		l.status(must(polite.NotifyClientTermination(polite.ctx, &v2.NotifyClientTerminationRequest{Group: group})), v2.Code_OK)
+		polite.terminate()
 		killed.receiveOne(1, autoRenew)
 		l.equal(killed.conn.Close(), nil)
 		// Behind a load balancer the connection outlives the client.
@@ -313,8 +302,7 @@ func TestConsumer_ThatLeavesGivesItsMessagesBack(t *testing.T) {
 }
 
 func TestConsumer_ThatIsSilentLosesItsMessages(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		u.declare(v2.ClientType_PUSH_CONSUMER)
 		u.send("m", nil)
 		u.receiveOne(1, autoRenew)
@@ -324,8 +312,7 @@ func TestConsumer_ThatIsSilentLosesItsMessages(t *testing.T) {
 
 func TestPull_AndOffsets(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("NORMAL", 1)
-		u := l.connect()
+		u := l.createTopic("NORMAL", 1).connect()
 		queue := u.route(nil).MessageQueues[0]
 		pull := func(offset int64, wait time.Duration) func() string {
 			stream := must(u.PullMessage(u.ctx, &v2.PullMessageRequest{
@@ -356,4 +343,8 @@ func TestPull_AndOffsets(t *testing.T) {
 			l.equal(found.Offset, want)
 		}
 	})
+}
+
+func (l *lab) renewals() int {
+	return must(strconv.Atoi(regexp.MustCompile(`renewals_total (\d+)`).FindStringSubmatch(l.metrics())[1]))
 }

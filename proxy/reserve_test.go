@@ -10,8 +10,7 @@ import (
 )
 
 func TestReserve_AHeldMessageIsSettledAfterItsTime(t *testing.T) {
-	bothOrders(t, func(l *lab) {
-		u := l.connect()
+	bothOrders(t, func(l *lab, u *user) {
 		for range 3 {
 			u.send("old", &v2.SystemProperties{})
 		}

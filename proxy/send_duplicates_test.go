@@ -31,8 +31,7 @@ func (l *lab) repeats(got, first *v2.SendResultEntry) {
 
 func TestDuplicates_GetTheFirstAnswer(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("NORMAL", 1)
-		u := l.connect()
+		u := l.createTopic("NORMAL", 1).connect()
 		first := u.sendOnce(withKey("a", nil))[0]
 		l.repeats(u.sendOnce(withKey("a", nil))[0], first)
 		batch := u.sendOnce(withKey("b", nil), withKey("a", nil), withKey("c", nil), withKey("b", nil))
@@ -52,8 +51,7 @@ func TestDuplicates_GetTheFirstAnswer(t *testing.T) {
 }
 
 func TestDuplicates_OfATransactionEndHarmlessly(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		half := func() *v2.Message { return withKey("k", &v2.SystemProperties{MessageType: v2.MessageType_TRANSACTION}) }
 		l.status(u.end(u.sendOnce(half())[0].TransactionId, v2.TransactionResolution_ROLLBACK), v2.Code_OK)
 		m := half()

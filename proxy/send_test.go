@@ -37,8 +37,7 @@ func TestRoute_NamesTheEndpointThatTheClientUsed(t *testing.T) {
 }
 
 func TestTopic_IsThereAsSoonAsItIsCreated(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		l.status(u.route(nil), v2.Code_TOPIC_NOT_FOUND)
 		l.status(u.trySend(newMessage("m", nil)), v2.Code_TOPIC_NOT_FOUND)
 		l.createTopic("NORMAL", 2)
@@ -52,8 +51,7 @@ func TestTopic_IsThereAsSoonAsItIsCreated(t *testing.T) {
 }
 
 func TestTopic_TakesTheTypeOfItsFirstMessage(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		l.equal(len(u.route(nil).MessageQueues[0].AcceptMessageTypes), 4)
 		early := u.poll()
 		l.awaitMetric("streams 1")
@@ -86,8 +84,7 @@ func TestTopic_SpansBrokersInOtherProcesses(t *testing.T) {
 
 func TestSend_BatchOfOneMessageGroupStaysInItsQueue(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("FIFO", 8)
-		u := l.connect()
+		u := l.createTopic("FIFO", 8).connect()
 		of := func(group, body string) *v2.Message {
 			return newMessage(body, &v2.SystemProperties{MessageGroup: &group})
 		}
@@ -125,8 +122,7 @@ func TestDelay_IsDueAtItsMillisecondUnlessRecalled(t *testing.T) {
 }
 
 func TestDelay_RoundsUpToALevel(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		u.send("m", delayed(45*time.Minute))
 		u.nothingAfter(59 * time.Minute)
 		l.advance(time.Minute + time.Millisecond)
@@ -170,8 +166,7 @@ func TestTransaction_OrphanGoesToAnotherProducerAfterARestart(t *testing.T) {
 }
 
 func TestFaults_ApplyToGRPCCalls(t *testing.T) {
-	t.Parallel()
-	u := newLab(t).connect()
+	u := parallelLab(t).connect()
 	for code, want := range map[int32]v2.Code{
 		remoting.SystemBusy: v2.Code_TOO_MANY_REQUESTS, remoting.FlushDiskTimeout: v2.Code_MASTER_PERSISTENCE_TIMEOUT,
 	} {
@@ -184,8 +179,7 @@ func TestFaults_ApplyToGRPCCalls(t *testing.T) {
 }
 
 func TestNamedTimers_CreateADelayTopic(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		for name, value := range map[string]string{"WMQ_TIMER_CANCEL": "true", "WMQ_REPEAT": "@every 24h"} {
 			m := newMessage("m", nil)
 			m.Topic, m.UserProperties = &v2.Resource{Name: name}, map[string]string{"WMQ_TIMER_KEY": "k", name: value}
@@ -197,8 +191,7 @@ func TestNamedTimers_CreateADelayTopic(t *testing.T) {
 
 func TestNamedTimers_OnADelayTopic(t *testing.T) {
 	both(t, func(l *lab) {
-		l.createTopic("DELAY", 1)
-		u := l.connect()
+		u := l.createTopic("DELAY", 1).connect()
 		send := func(sys *v2.SystemProperties, name, value string) *v2.SendMessageResponse {
 			m := newMessage("m", sys)
 			m.UserProperties = map[string]string{"WMQ_TIMER_KEY": "k", name: value}

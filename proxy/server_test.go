@@ -55,8 +55,7 @@ func TestTools_SeeAndAskAGRPCConsumer(t *testing.T) {
 }
 
 func TestEmptyRequests_GetAStatus(t *testing.T) {
-	t.Parallel()
-	u := newLab(t).connect()
+	u := parallelLab(t).connect()
 	for _, method := range v2.MessagingService_ServiceDesc.Methods {
 		var response v2.HeartbeatResponse // the status is the first field of every response
 		name := "/apache.rocketmq.v2.MessagingService/" + method.MethodName
@@ -72,8 +71,7 @@ func TestEmptyRequests_GetAStatus(t *testing.T) {
 }
 
 func TestStreamsClientsAndRequests_AreBounded(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, "grpcMaxStreams=1", "grpcMaxClients=1", "grpcMaxInboundMessageSize=2000")
+	l := parallelLab(t, "grpcMaxStreams=1", "grpcMaxClients=1", "grpcMaxInboundMessageSize=2000")
 	u := l.connect()
 	stream, _ := u.declare(v2.ClientType_SIMPLE_CONSUMER)
 	l.status(l.connect().route(nil), v2.Code_TOO_MANY_REQUESTS)
@@ -88,8 +86,7 @@ func TestStreamsClientsAndRequests_AreBounded(t *testing.T) {
 }
 
 func TestConnection_MayPingButMustAnswerPings(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, "grpcKeepAliveMillis=1000")
+	l := parallelLab(t, "grpcKeepAliveMillis=1000")
 	conn := must(net.Dial("tcp", l.proxy.GRPCAddr()))
 	defer conn.Close()
 	const (
@@ -104,8 +101,7 @@ func TestConnection_MayPingButMustAnswerPings(t *testing.T) {
 }
 
 func TestConnection_ThatIsIdleIsClosed(t *testing.T) {
-	t.Parallel()
-	u := newLab(t, "grpcClientIdleTimeMills=300").connect()
+	u := parallelLab(t, "grpcClientIdleTimeMills=300").connect()
 	u.route(nil)
 	u.equal(u.conn.WaitForStateChange(u.ctx, connectivity.Ready), true)
 }
@@ -115,8 +111,7 @@ func (u *user) serving() bool {
 }
 
 func TestStop_AnswersPollsAndAwaitsAcknowledgements(t *testing.T) {
-	both(t, func(l *lab) {
-		u := l.connect()
+	bothConnected(t, func(l *lab, u *user) {
 		stream, _ := u.declare(v2.ClientType_PUSH_CONSUMER)
 		u.send("m", nil)
 		handle, waiting := u.receiveOne(1, autoRenew), u.poll()
@@ -151,8 +146,7 @@ func TestKill_EndsStreamsAndKeepsThePort(t *testing.T) {
 }
 
 func TestProxyAlone_NeedsOneLivingNameServer(t *testing.T) {
-	t.Parallel()
-	l, dead := newLab(t), "namesrvAddr="+freeport.Addr(t)
+	l, dead := parallelLab(t), "namesrvAddr="+freeport.Addr(t)
 	alone := wheelmq.Config{WithoutBroker: true, WithoutNameServer: true}
 	l.proxy = l.start(alone, "grpcPort=-1", dead)
 	l.equal(l.proxy.Health().State, health.Down)
@@ -186,8 +180,7 @@ func TestProxyAlone_EndsThePollsAtAFormerMaster(t *testing.T) {
 }
 
 func TestProxyAlone_SpendsNoPollOnALookupAtASilentMaster(t *testing.T) {
-	t.Parallel()
-	l := newLab(t).anotherProxy()
+	l := parallelLab(t).anotherProxy()
 	u := l.connect()
 	u.send("m", nil)
 	must(l.broker.Control().AddFault(fault.Rule{Code: remoting.GetSubscriptionGroupConfig, DropReply: true}))
@@ -196,8 +189,7 @@ func TestProxyAlone_SpendsNoPollOnALookupAtASilentMaster(t *testing.T) {
 }
 
 func TestProxyAlone_ThatReachesNothingTurnsItsClientsAway(t *testing.T) {
-	t.Parallel()
-	l := newLab(t).anotherProxy()
+	l := parallelLab(t).anotherProxy()
 	u := l.connect()
 	u.send("m", nil)
 	l.equal(l.broker.Close(t.Context()), nil)

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -36,20 +35,16 @@ func ask(t *testing.T, r *client.Registry, c remoting.Conn, within time.Duration
 	t.Helper()
 	got := make(chan heard, 1)
 	q := client.Question{Code: remoting.GetConsumerRunningInfo, Within: within}
-	err := r.Ask(c, &q, func(answer *remoting.Command, err error) { got <- heard{answer, err} })
-	require.NoError(t, err)
+	require.NoError(t, r.Ask(c, &q, func(answer *remoting.Command, err error) { got <- heard{answer, err} }))
 	return got
 }
 
 func TestAsk(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	answers := func(_ context.Context, code int32) (*remoting.Command, error) {
 		return &remoting.Command{Code: code}, nil
 	}
-	if got := <-ask(t, r, &asked{answer: answers}, 0); got.err != nil || got.answer.Code != remoting.GetConsumerRunningInfo {
-		t.Errorf("%+v", got)
-	}
+	assert.DeepEqual(t, <-ask(t, r, &asked{answer: answers}, 0), heard{answer: &remoting.Command{Code: remoting.GetConsumerRunningInfo}})
 	got := <-ask(t, r, &asked{answer: silent}, time.Millisecond)
 	assert.ErrorIs(t, got.err, context.DeadlineExceeded, "a silent client")
 	got = <-ask(t, r, &conn{}, 0)
@@ -57,15 +52,10 @@ func TestAsk(t *testing.T) {
 }
 
 func TestCloseEndsCalls(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	got := ask(t, r, &asked{answer: silent}, time.Hour)
 	require.NoError(t, r.Close())
-	select {
-	case h := <-got:
-		assert.ErrorIs(t, h.err, context.Canceled, "the call ended with")
-	default:
-		t.Error("Close did not wait for the call")
-	}
+	require.Equal(t, len(got), 1, "calls that Close has waited for")
+	assert.ErrorIs(t, (<-got).err, context.Canceled)
 	assert.ErrorIs(t, r.Ask(&asked{}, &client.Question{}, nil), client.ErrStopping, "a call after Close")
 }

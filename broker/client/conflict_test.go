@@ -42,14 +42,7 @@ func TestDifferentSubscriptionsAreWarnedOf(t *testing.T) {
 		hook.Reset()
 		step.do()
 		entries := hook.AllEntries()
-		if step.want == nil {
-			assert.Equal(t, len(entries), 0, step.name)
-			continue
-		}
-		if len(entries) != 1 {
-			t.Errorf("%s: %d warnings, want one", step.name, len(entries))
-			continue
-		}
+		require.Len(t, entries, min(len(step.want), 1), step.name)
 		for key, want := range step.want {
 			assert.Equal(t, entries[0].Data[key], want, "%s: %s", step.name, key)
 		}

@@ -7,7 +7,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -21,7 +23,7 @@ type restarts struct {
 }
 
 func newRestarts(t *testing.T) *restarts {
-	t.Helper()
+	t.Parallel()
 	r := &restarts{t: t, wire: clock.NewVirtual(1_000_000), dir: persist.In(region.NewMemory(), "config")}
 	r.begin()
 	t.Cleanup(func() { _ = r.Close() })
@@ -29,10 +31,7 @@ func newRestarts(t *testing.T) *restarts {
 }
 
 func (r *restarts) begin() {
-	r.t.Helper()
-	var err error
-	r.Registry, err = client.New(client.Options{WireClock: r.wire, Log: testlog.Quiet(), Config: r.dir})
-	require.NoError(r.t, err)
+	r.Registry = rig.Made(client.New(client.Options{WireClock: r.wire, Log: testlog.Quiet(), Config: r.dir}))
 	r.Start()
 }
 
@@ -61,7 +60,6 @@ func (r *restarts) want(when string, expected bool, ids ...string) {
 }
 
 func TestMembersOverRestart(t *testing.T) {
-	t.Parallel()
 	r := newRestarts(t)
 	a, b, c := &conn{id: 1}, &conn{id: 2}, &conn{id: 3}
 	for id, conn := range map[string]*conn{"a": a, "b": b, "c": c} {
@@ -82,16 +80,15 @@ func TestMembersOverRestart(t *testing.T) {
 	r.Unregister(&conn{id: 9}, "c", "", "g")
 	r.want("c ends before a heartbeat", true, "a", "b")
 	assert.Equal(t, a.notified(t, "g"), 1, "a is told this many times that c has left")
-	wait(t, func() bool { _, armed := r.wire.Next(); return armed })
+	await.Until(t, "a timer", func() bool { _, armed := r.wire.Next(); return armed })
 	r.wire.Set(r.wire.NowMillis() + 34_999)
 	r.want("before the time of b is over", true, "a", "b")
 	r.wire.Set(r.wire.NowMillis() + 1)
-	wait(t, func() bool { return a.notified(t, "g") == 1 })
+	await.Until(t, "the notification", func() bool { return a.notified(t, "g") == 1 })
 	r.want("b has not come", false, "a")
 }
 
 func TestMembersOverTwoRestarts(t *testing.T) {
-	t.Parallel()
 	r := newRestarts(t)
 	a, b := &conn{id: 1}, &conn{id: 2}
 	r.Heartbeat(a, beat("a", sub("T", "*", 1)))
@@ -106,7 +103,7 @@ func TestMembersOverTwoRestarts(t *testing.T) {
 }
 
 func TestWhoIsNotExpected(t *testing.T) {
-	t.Parallel()
+	r := newRestarts(t)
 	for name, stop := range map[string]func(*restarts, *conn){
 		"down too long":        func(r *restarts, c *conn) { r.restart(30_001, c) },
 		"killed":               func(r *restarts, c *conn) { r.ConnClosed(c); r.end(100) },
@@ -115,7 +112,6 @@ func TestWhoIsNotExpected(t *testing.T) {
 		"killed later":         func(r *restarts, c *conn) { r.restart(100, c); r.end(100) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			r := newRestarts(t)
 			a := &conn{id: 1}
 			r.Heartbeat(a, beat("a", sub("T", "*", 1)))
@@ -123,7 +119,6 @@ func TestWhoIsNotExpected(t *testing.T) {
 			r.want(name, false)
 		})
 	}
-	r := newRestarts(t)
 	a, each := &conn{id: 1}, beat("a", sub("T", "*", 1))
 	each.Consumers[0].MessageModel = client.Broadcasting
 	r.Heartbeat(a, each)

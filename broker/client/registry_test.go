@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,11 +25,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // conn records the frames it is sent.
 type conn struct {
-	id uint64
+	id     uint64
+	closed atomic.Bool
 
-	mu     sync.Mutex // guards frames and closed
+	mu     sync.Mutex // guards frames
 	frames [][]byte
-	closed bool
 }
 
 func (c *conn) ID() uint64                 { return c.id }
@@ -41,16 +42,8 @@ func (c *conn) Send(frame []byte) error {
 	return nil
 }
 func (c *conn) SendParts([]byte, [][]byte, func()) error { return nil }
-func (c *conn) Close(string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.closed = true
-}
-func (c *conn) Closed() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.closed
-}
+func (c *conn) Close(string)                             { c.closed.Store(true) }
+func (c *conn) Closed() bool                             { return c.closed.Load() }
 
 // notified returns how many notifications came since the last call.
 func (c *conn) notified(t *testing.T, group string) int {
@@ -87,8 +80,7 @@ func beat(id string, subs ...*client.Subscription) *client.Beat {
 }
 
 func TestMembershipChangesNotifyEveryone(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	a, b := &conn{id: 1}, &conn{id: 2}
 	steps := []struct {
 		name         string
@@ -126,8 +118,7 @@ func TestWhoIsNotNotified(t *testing.T) {
 		"producers only": func(c *client.Consumer) { c.Group = "other" },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := open(t, clock.NewVirtual(0))
+			r := parallelRegistry(t)
 			a, b := &conn{id: 1}, &conn{id: 2}
 			first := beat("a", sub("T", "*", 1))
 			first.Consumers[0].MessageModel = client.Broadcasting
@@ -141,8 +132,7 @@ func TestWhoIsNotNotified(t *testing.T) {
 }
 
 func TestSubscriptionIsTheLastToArrive(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	a, b, c := &conn{id: 1}, &conn{id: 2}, &conn{id: 3}
 	want := func(when, tag string) {
 		t.Helper()
@@ -167,19 +157,15 @@ func TestSubscriptionIsTheLastToArrive(t *testing.T) {
 }
 
 func TestHeartbeatWithoutSubscriptions(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	a := &conn{id: 1}
-	lean := func() *client.Beat {
-		h := beat("a")
-		h.Fingerprint, h.WithoutSub = 77, true
-		return h
-	}
-	assert.True(t, r.Heartbeat(a, lean()), "a lean heartbeat of an unknown group does not ask for the subscriptions")
+	lean := beat("a")
+	lean.Fingerprint, lean.WithoutSub = 77, true
+	assert.True(t, r.Heartbeat(a, lean), "a lean heartbeat of an unknown group does not ask for the subscriptions")
 	full := beat("a", sub("T", "*", 1))
 	full.Fingerprint = 77
 	r.Heartbeat(a, full)
-	assert.False(t, r.Heartbeat(a, lean()), "a lean heartbeat with the known fingerprint asks for the subscriptions")
+	assert.False(t, r.Heartbeat(a, lean), "a lean heartbeat with the known fingerprint asks for the subscriptions")
 	assert.True(t, r.Group([]byte("g")).Subscription([]byte("T")) != nil, "a lean heartbeat dropped the subscriptions")
 }
 
@@ -190,29 +176,24 @@ func TestSilentClientsAreClosed(t *testing.T) {
 	silent, alive := &conn{id: 1}, &conn{id: 2}
 	r.Heartbeat(silent, beat("silent", sub("T", "*", 1)))
 	r.Heartbeat(alive, beat("alive", sub("T", "*", 1)))
-	wait(t, func() bool { _, armed := wire.Next(); return armed })
+	await.Until(t, "a timer", func() bool { _, armed := wire.Next(); return armed })
 	wire.Set(100_000)
 	r.Heartbeat(alive, beat("alive", sub("T", "*", 1)))
 	alive.notified(t, "g")
 	wire.Set(120_000)
-	wait(t, silent.Closed)
+	await.Until(t, "the close", silent.Closed)
 	assert.False(t, alive.Closed(), "a live client is closed")
-	wait(t, func() bool { return alive.notified(t, "g") == 1 })
+	await.Until(t, "the notification", func() bool { return alive.notified(t, "g") == 1 })
 	assert.EqualSlices(t, r.Group([]byte("g")).ClientIDs(), []string{"alive"}, "members")
 }
 
 func TestHeartbeatOfAClosedConnectionLeavesNothing(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
-	c := &conn{id: 1, closed: true}
+	r := parallelRegistry(t)
+	c := &conn{id: 1}
+	c.Close("")
 	r.Heartbeat(c, beat("a", sub("T", "*", 1)))
 	require.True(t, r.Group([]byte("g")) == nil, "a closed connection is a member")
 	assert.True(t, r.Producers("p") == nil, "a closed connection is a member")
-}
-
-func wait(t *testing.T, cond func() bool) {
-	t.Helper()
-	await.Until(t, "the condition", cond)
 }
 
 // countedConn counts how often the registry looks at any connection.
@@ -245,8 +226,7 @@ func TestConnClosed_LooksOnlyAtItsOwnGroups(t *testing.T) {
 }
 
 func TestGroups_FollowTheSubscriptionsOfAllMembers(t *testing.T) {
-	t.Parallel()
-	r := open(t, clock.NewVirtual(0))
+	r := parallelRegistry(t)
 	subscribe := func(c *conn, topic string) {
 		subscriptions := []*client.Subscription{{Topic: topic, Expression: "*"}}
 		r.Heartbeat(c, &client.Beat{ClientID: topic, Consumers: []client.Consumer{{Group: "g", Subscriptions: subscriptions}}})
@@ -265,4 +245,9 @@ func TestGroups_FollowTheSubscriptionsOfAllMembers(t *testing.T) {
 	expect("[] [] [g]")
 	r.Unregister(one, "C", "", "g")
 	expect("[] [] []")
+}
+
+func parallelRegistry(t *testing.T) *client.Registry {
+	t.Parallel()
+	return open(t, clock.NewVirtual(0))
 }

@@ -50,9 +50,8 @@ func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
 	table.Reset("j", "T", 0, 2)
 	table.Reset("j", "T", 1, 2)
 	table.Clone("i", "j", "T")
-	if table.Resetting() || table.Query(b("j"), b("T"), 0) != 9 || table.Query(b("j"), b("T"), 1) != offset.None {
-		t.Error("cloned offsets do not replace those that were reset")
-	}
+	assert.False(t, table.Resetting(), "after a clone")
+	assert.DeepEqual(t, table.Committed("j", "T"), map[int32]int64{0: 9})
 	assert.EqualSlices(t, table.Groups("T"), []string{"i", "j"}, "groups")
 }
 
@@ -93,7 +92,6 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 	assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "0 true")
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the client takes it over")
 	table.TakeReset("g", "T", 0, 10)
-	if taken := table.Commit(b("g"), b("T"), 0, 3); taken != offset.Stored || table.Resetting() {
-		t.Errorf("afterwards: %v", taken)
-	}
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 3), offset.Stored)
+	assert.False(t, table.Resetting())
 }

@@ -6,7 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"slices"
 	"strconv"
 	"testing"
 
@@ -72,25 +71,21 @@ func TestSavedHalfASecondAfterAChangeAndOnClose(t *testing.T) {
 	dir, wire := t.TempDir(), clock.NewVirtual(0)
 	path := filepath.Join(dir, "consumerOffset.json")
 	saved := func() string {
-		content, err := os.ReadFile(path)
-		if err != nil {
-			return ""
-		}
+		content, _ := os.ReadFile(path) // empty before the first save
 		return string(content)
 	}
 	table := open(t, dir, wire)
 	table.Start()
 	for _, n := range []int64{5, 7} {
 		table.Commit(b("g"), b("T"), 1, n)
-		wait(t, func() bool { _, armed := wire.Next(); return armed })
+		await.Until(t, "a timer", func() bool { _, armed := wire.Next(); return armed })
 		at, _ := wire.Next()
-		late := at - wire.NowMillis()
-		assert.AtMost(t, late, 500)
+		assert.AtMost(t, at-wire.NowMillis(), 500)
 		before := saved()
 		wire.Set(at)
-		wait(t, func() bool { return saved() != before })
+		await.Until(t, "the save", func() bool { return saved() != before })
 	}
-	wait(t, func() bool { _, armed := wire.Next(); return !armed }) // nothing to save, nothing to wait for
+	await.Until(t, "no timer", func() bool { _, armed := wire.Next(); return !armed }) // nothing to save, nothing to wait for
 
 	table.Commit(b("g"), b("T"), 1, 6)
 	require.NoError(t, table.Close())
@@ -116,20 +111,15 @@ func TestOffsetsPastTheDataAreTakenBack(t *testing.T) {
 	assert.Equal(t, len(hook.AllEntries()), 2, "lines were logged, want one for each of 2 corrections")
 	// A table without End shows the file as it is.
 	onDisk := open(t, dir, wire)
-	for _, tc := range []struct {
-		topic string
-		queue int32
-		want  int64
-	}{{"T", 0, 7}, {"T", 1, 3}, {"gone", 0, 0}} {
-		assert.Equal(t, onDisk.Query(b("g"), b(tc.topic), tc.queue), tc.want, "%s@%d: offset", tc.topic, tc.queue)
-	}
+	assert.DeepEqual(t, onDisk.Committed("g", "T"), map[int32]int64{0: 7, 1: 3})
+	assert.Equal(t, onDisk.Query(b("g"), b("gone"), 0), 0)
 }
 
 // No content of the file keeps the broker from starting.
 func TestUnreadableFile(t *testing.T) {
 	t.Parallel()
 	for name, content := range map[string]string{"empty": "", "zeros": "\x00\x00", "torn": `{"offsetTable":{"T@g":{0:`, "a list": "[]"} {
-		for _, backup := range []bool{true, false} {
+		for backup, want := range map[bool]int64{true: 4, false: offset.None} {
 			dir := t.TempDir()
 			path := filepath.Join(dir, "consumerOffset.json")
 			if backup {
@@ -140,10 +130,6 @@ func TestUnreadableFile(t *testing.T) {
 			wire := clock.NewVirtual(0)
 			table, err := offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(dir)})
 			require.NoError(t, err, name)
-			want := offset.None
-			if backup {
-				want = 4
-			}
 			assert.Equal(t, table.Query(b("g"), b("T"), 0), want, "%s, backup %v: offset", name, backup)
 			said := hook.LastEntry() != nil
 			assert.NotEqual(t, said, backup, name)
@@ -163,11 +149,6 @@ func TestReadsTheRealBrokersFile(t *testing.T) {
 	assert.Equal(t, table.Query(b("GC_two"), b("%RETRY%GC_two"), 0), 9, "offset")
 }
 
-func wait(t *testing.T, cond func() bool) {
-	t.Helper()
-	await.Until(t, "the condition", cond)
-}
-
 // A scan of the table for each name would not end within the test's timeout.
 func TestRows_AreFoundWithoutAScan(t *testing.T) {
 	t.Parallel()
@@ -179,9 +160,8 @@ func TestRows_AreFoundWithoutAScan(t *testing.T) {
 	for i := 0; i < n; i += 2 {
 		first, second, topic := "g"+strconv.Itoa(i), "g"+strconv.Itoa(i+1), "T"+strconv.Itoa(i/2)
 		table.DeleteGroup(first)
-		if groups, topics := table.Groups(topic), table.Topics(second); !slices.Equal(groups, []string{second}) || !slices.Equal(topics, []string{topic}) {
-			t.Fatalf("%s has %v, and %s has %v", topic, groups, second, topics)
-		}
+		require.EqualSlices(t, table.Groups(topic), []string{second})
+		require.EqualSlices(t, table.Topics(second), []string{topic})
 		table.DeleteTopic(topic)
 		left := len(table.Groups(topic)) + len(table.Topics(first)) + len(table.Topics(second))
 		require.AtMost(t, left, 0, "rows of %s are left", topic)
@@ -206,9 +186,7 @@ func TestSave_WritesTheSnapshotWithoutAllocatingPerRow(t *testing.T) {
 			t.Fatal(err)
 		}
 	})
-	if allocations > rows/10 {
-		t.Errorf("a save of %d rows allocates %v times", rows, allocations)
-	}
+	assert.AtMost(t, allocations, rows/10)
 	var saved offset.Snapshot
 	text, err := os.ReadFile(filepath.Join(dir, "consumerOffset.json"))
 	require.NoError(t, errors.Join(err, json.Unmarshal(text, &saved)))

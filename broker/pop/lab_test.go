@@ -1,8 +1,8 @@
 package pop_test
 
 import (
+	"errors"
 	"flag"
-	"fmt"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -77,7 +77,9 @@ func newLab(t reporter) *lab {
 	return &lab{t: t, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), journalFile: 64 << 10}
 }
 
-func opened(t testing.TB) *lab {
+// opened begins a parallel test.
+func opened(t *testing.T) *lab {
+	t.Parallel()
 	l := newLab(t)
 	l.open()
 	t.Cleanup(l.close)
@@ -101,7 +103,7 @@ func (l *lab) open() {
 		WireClock: clock.Real{}, Clock: l.clock, Log: log, Config: tables, Differences: differences, End: l.end,
 		Before: func() error {
 			if l.unsaved.Load() {
-				return fmt.Errorf("refused")
+				return errors.New("refused")
 			}
 			if l.service == nil {
 				return nil
@@ -133,15 +135,13 @@ func (l *lab) end(topicName string, queueID int32) int64 {
 
 func (l *lab) close() {
 	l.t.Helper()
-	for _, end := range []func() error{l.service.Close, l.offsets.Close, l.store.Close} {
-		require.NoError(l.t, end())
-	}
+	require.NoError(l.t, errors.Join(l.service.Close(), l.offsets.Close(), l.store.Close()))
 }
 
 // Put implements due.Appender.
 func (l *lab) Put(rec *message.Record, origin appender.Origin, done store.Completion) (store.PutResult, bool, error) {
 	if l.refuse.Load() {
-		return store.PutResult{}, false, fmt.Errorf("refused")
+		return store.PutResult{}, false, errors.New("refused")
 	}
 	res, pending, err := l.appender.Put(rec, origin, done)
 	if after := l.afterPut.Load(); after != nil {
@@ -172,12 +172,11 @@ func (l *lab) Park(rec *message.Record, _, reason string) error {
 func (l *lab) send(topicName string, queueID int32, bodies ...string) {
 	l.t.Helper()
 	for _, body := range bodies {
-		var props []byte
 		rec := message.Record{
-			Topic: topicName, QueueID: queueID, Body: []byte(body), Properties: message.PropertyAppend(props, message.PropertyTags, "A"),
+			Topic: topicName, QueueID: queueID, Body: []byte(body), Properties: message.PropertyAppend(nil, message.PropertyTags, "A"),
 			BornHost: netip.MustParseAddrPort("127.0.0.1:1"), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), BornTimestamp: l.clock.NowMillis(),
 		}
-		done := make(landed, 1)
+		done := make(store.Results, 1)
 		res, pending, err := l.appender.Put(&rec, appender.FromClient, done)
 		require.NoError(l.t, err)
 		if pending {
@@ -186,10 +185,6 @@ func (l *lab) send(topicName string, queueID int32, bodies ...string) {
 		require.True(l.t, res.OK(), "put: %v", res.Status)
 	}
 }
-
-type landed chan store.PutResult
-
-func (c landed) PutDone(res store.PutResult) { c <- res }
 
 // handle is a receipt handle with its message.
 type handle struct {
@@ -261,9 +256,7 @@ func (l *lab) popAs(k pop.Key, n int, invisibleMs int64, order bool, attempt str
 func (l *lab) read(q *store.ConsumeQueue, h *handle) {
 	l.t.Helper()
 	u, ok := q.Unit(h.offset)
-	if !ok {
-		l.t.Fatalf("unit %d cannot be read", h.offset)
-	}
+	require.True(l.t, ok, "unit %d cannot be read", h.offset)
 	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
 	defer slice.Release()
 	v := rig.Made(message.Parse(slice.Bytes))

@@ -117,13 +117,10 @@ func (m *model) popSome(rt *rapid.T) {
 	n, ms := rapid.IntRange(1, 8).Draw(rt, "n"), invisible(rt)
 	got := m.pop(window, n, ms)
 	want := m.bodies[m.cursor:min(m.cursor+n, len(m.bodies))]
-	if len(got) != len(want) {
-		rt.Fatalf("popped %q, want %q", bodies(got), want)
-	}
+	require.Equal(rt, len(got), len(want))
 	for i, h := range got {
-		if h.body != want[i] || h.times != 0 {
-			rt.Fatalf("popped %q, want %q", bodies(got), want)
-		}
+		require.Equal(rt, h.body, want[i])
+		require.Equal(rt, h.times, 0)
 		m.flights[h.offset] = flying{h.body, 0, h.popTime + ms, h.popTime}
 	}
 	m.cursor += len(got)

@@ -1,6 +1,7 @@
 package pop_test
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -11,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -34,7 +36,6 @@ func wantBodies(t *testing.T, got []handle, want string) {
 }
 
 func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b", "c")
 	handles := l.pop(window, 2, 5000)
@@ -54,9 +55,8 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 		got, _ := message.PropertyGet([]byte(back[0].props), name)
 		assert.Equal(t, string(got), want, name)
 	}
-	if back[0].times != 1 || l.ack(handles[1]) {
-		t.Errorf("it was consumed %d times, or a late acknowledgement has an effect", back[0].times)
-	}
+	assert.Equal(t, back[0].times, 1)
+	assert.False(t, l.ack(handles[1]), "it was consumed %d times, or a late acknowledgement has an effect", back[0].times)
 	wantBodies(t, l.pop(window, 32, 1000), "c")
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 3, "the group's offset")
 }
@@ -79,7 +79,6 @@ func TestPop_MoreThanABatchComesBackOnce(t *testing.T) {
 }
 
 func TestPop_AfterItsRetriesAMessageIsDead(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a")
 	for k, times := window, int32(0); times <= 16; k, times = retry, times+1 {
@@ -93,7 +92,6 @@ func TestPop_AfterItsRetriesAMessageIsDead(t *testing.T) {
 }
 
 func TestPop_AChangedMessageHasANewHandle(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b")
 	handles := l.pop(window, 2, 5000)
@@ -102,12 +100,10 @@ func TestPop_AChangedMessageHasANewHandle(t *testing.T) {
 	if !ok || later.popTime != startMs+1 || l.ack(handles[0]) {
 		t.Fatalf("changed: %v, %+v; or the old handle is valid", ok, later)
 	}
-	if _, ok := l.change(handles[0], 1); ok {
-		t.Fatal("the old handle changes it again")
-	}
-	if _, ok := l.change(handles[1], 0); !ok {
-		t.Fatal("the second one is not changed")
-	}
+	_, ok = l.change(handles[0], 1)
+	require.False(t, ok, "the old handle changes it again")
+	_, ok = l.change(handles[1], 0)
+	require.True(t, ok, "the second one is not changed")
 	l.settle()
 	wantBodies(t, l.pop(retry, 32, 1000), "b")
 	l.turn(59_999)
@@ -117,7 +113,6 @@ func TestPop_AChangedMessageHasANewHandle(t *testing.T) {
 }
 
 func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b", "c", "d")
 	handles := l.popAs(window, 2, 5000, true, "one")
@@ -142,7 +137,6 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 }
 
 func TestPop_FollowsAReset(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b", "c")
 	first := l.pop(window, 3, 5000)
@@ -160,7 +154,6 @@ func TestPop_FollowsAReset(t *testing.T) {
 }
 
 func TestPop_ARefusedCopyIsTriedAgain(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a")
 	l.pop(window, 1, 100)
@@ -181,9 +174,7 @@ func TestPop_NothingComesBackOfADeletedTopic(t *testing.T) {
 	for after := range int64(20) {
 		l := newLab(t)
 		l.open()
-		for range 40 {
-			l.send("T", 0, "a")
-		}
+		l.send("T", 0, slices.Repeat([]string{"a"}, 40)...)
 		l.pop(window, 40, 1000)
 		var puts atomic.Int64
 		on := make(chan struct{})
@@ -196,21 +187,16 @@ func TestPop_NothingComesBackOfADeletedTopic(t *testing.T) {
 		l.clock.Set(l.clock.NowMillis() + 1000)
 		<-on
 		l.service.DeleteTopic("T")
-		_, err := l.topics.Delete(retry.Topic)
-		require.NoError(t, err)
+		require.NoError(t, rig.Err(l.topics.Delete(retry.Topic)))
 		l.settle()
-		if l.topics.GetString(retry.Topic) != nil {
-			t.Fatalf("the retry topic is there again, with %d messages", puts.Load())
-		}
+		require.Equal(t, l.topics.GetString(retry.Topic), nil)
 		l.close()
 	}
 }
 
 // An unordered pop takes an expired block. A late acknowledgement must not rewind the group, even after a restart.
 func TestPop_WithoutOrderBehindOrder(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a", "b", "c", "d")
 	late := l.popAs(window, 2, 1000, true, "")
 	l.turn(1000)
@@ -220,19 +206,16 @@ func TestPop_WithoutOrderBehindOrder(t *testing.T) {
 	l.open()
 	assert.False(t, l.ack(late[1]), "a late acknowledgement has an effect after a restart")
 	wantBodies(t, l.pop(window, 8, 60_000), "d")
-	l.close()
 }
 
 func TestStall_WithholdsRetries(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a")
 	l.pop(window, 1, 1000)
 	l.stall.on.Store(true)
 	l.turn(1000)
-	if got := l.pop(retry, 1, 1000); len(got) != 0 || !l.stall.hit.Load() {
-		t.Fatalf("retried %q during a stall; reported as withheld: %v", bodies(got), l.stall.hit.Load())
-	}
+	wantBodies(t, l.pop(retry, 1, 1000), "")
+	require.True(t, l.stall.hit.Load(), "reported as withheld")
 	l.stall.on.Store(false)
 	l.settle()
 	assert.Equal(t, bodies(l.pop(retry, 1, 1000)), "a")
@@ -240,7 +223,6 @@ func TestStall_WithholdsRetries(t *testing.T) {
 
 // A consumer that acknowledges everything but the first message gets no new one.
 func TestOrdered_NothingOvertakesAnUnacknowledgedHead(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	for i := range 10 {
 		l.send("O", 0, strconv.Itoa(i))

@@ -2,6 +2,7 @@ package pop_test
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -14,9 +15,7 @@ import (
 
 // TestRecover_ACopyThatAPowerCutTookIsMadeAgain: the journal is durable, the copy is not.
 func TestRecover_ACopyThatAPowerCutTookIsMadeAgain(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a", "b")
 	l.pop(window, 2, 100)
 	require.NoError(l.t, l.store.Flush())
@@ -33,14 +32,11 @@ func TestRecover_ACopyThatAPowerCutTookIsMadeAgain(t *testing.T) {
 	}
 	handles := l.pop(retry, 32, 100)
 	assert.Equal(t, len(handles), 2, "messages came back")
-	l.close()
 }
 
 // A power cut removed messages that were already acknowledged. New messages at their offsets are delivered.
 func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a")
 	require.NoError(l.t, l.store.Flush())
 	l.send("T", 0, "b", "c")
@@ -54,12 +50,9 @@ func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
 	l.open()
 	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
 	l.send("T", 0, "d", "e")
-	if got := l.pop(window, 3, 60_000); len(got) != 2 || got[0].body != "d" {
-		t.Errorf("popped %q", bodies(got))
-	}
+	wantBodies(t, l.pop(window, 3, 60_000), "d e")
 	l.turn(60_000)
 	assert.Equal(t, len(l.pop(retry, 8, 1000)), 3)
-	l.close()
 }
 
 // spoiledAfterPops leaves a closed service that handed out n messages one by one, with the bytes from..to of
@@ -67,9 +60,7 @@ func TestRecover_WhatAPowerCutTookOfAQueueIsForgotten(t *testing.T) {
 func (l *lab) spoiledAfterPops(n, from, to int) {
 	l.t.Helper()
 	l.open()
-	for range n {
-		l.send("T", 0, "a")
-	}
+	l.send("T", 0, slices.Repeat([]string{"a"}, n)...)
 	for range n {
 		l.pop(window, 1, 60_000)
 	}
@@ -113,46 +104,33 @@ func TestRecover_OneWrongBitLosesNothing(t *testing.T) {
 	}
 }
 
-func TestRecover_ALostDeclarationIsTold(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.spoiledAfterPops(3, 72, 76)
-	l.open()
-	assert.Contains(t, l.health.Report().Parts["pop"].Reason, "of 1 queue are unknown", "told")
-	l.close()
-}
-
-// The first pop records are damaged, so the start of the loss is unknown.
+// The declaration or the first pop records are damaged, so the start of the loss is unknown.
 func TestRecover_WhatCannotBeKnownIsTold(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
 	// The window is declared first; its cursor and the first pops follow.
-	l.spoiledAfterPops(20, 64+7+8, 200)
-	l.open()
-	assert.Contains(t, l.health.Report().Parts["pop"].Reason, "of 1 queue are unknown", "told")
-	l.close()
+	for _, c := range []struct{ pops, from, to int }{{3, 72, 76}, {20, 64 + 7 + 8, 200}} {
+		l := newLab(t)
+		l.spoiledAfterPops(c.pops, c.from, c.to)
+		l.open()
+		assert.Contains(t, l.health.Report().Parts["pop"].Reason, "of 1 queue are unknown", "told")
+		l.close()
+	}
 }
 
 // Without a journal the consumer offsets apply.
 func TestRecover_WithoutAJournalGroupsGoOnWhereTheyWere(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a", "b", "c")
 	l.pop(window, 2, 60_000)
 	l.close()
 	require.NoError(l.t, l.disk.Remove("pop"))
 	l.open()
-	got := l.pop(window, 8, 1000)
-	assert.Equal(t, bodies(got), "c", "popped")
-	l.close()
+	wantBodies(t, l.pop(window, 8, 1000), "c")
 }
 
 // A deleted group that returns starts as a new one.
 func TestRecover_WhatIsDeletedStaysDeleted(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a", "b", "c")
 	l.pop(window, 2, 1000)
 	l.service.DeleteGroup("G")
@@ -161,16 +139,12 @@ func TestRecover_WhatIsDeletedStaysDeleted(t *testing.T) {
 	l.open()
 	l.turn(1000)
 	assert.Equal(t, len(l.pop(retry, 8, 1000)), 0)
-	got := l.pop(window, 8, 1000)
-	assert.Equal(t, bodies(got), "a b c", "popped")
-	l.close()
+	wantBodies(t, l.pop(window, 8, 1000), "a b c")
 }
 
 // A pop that races with the deletion of its group gets nothing.
 func TestRecover_APopDuringADeletionLeavesNothing(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a")
 	w, _, err := l.service.Acquire(window, func() int64 { return 0 })
 	require.NoError(l.t, err)
@@ -182,24 +156,18 @@ func TestRecover_APopDuringADeletionLeavesNothing(t *testing.T) {
 	w.Release()
 	l.close()
 	l.open()
-	if got := l.health.Report().Parts["pop"]; got.State != health.Up || got.Reason != "" {
-		t.Errorf("pop is %+v after a restart", got)
-	}
-	l.close()
+	assert.DeepEqual(t, l.health.Report().Parts["pop"], health.Result{State: health.Up})
 }
 
 // Acknowledged messages before the first in-flight one are not repeated.
 func TestHandBack_GroupsBeginAtTheFirstMessageInFlight(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	l.send("T", 0, "a", "b", "c", "d")
 	handles := l.pop(window, 3, 60_000)
 	l.ack(handles[0])
 	l.ack(handles[2])
 	assert.Equal(t, fmt.Sprint(l.service.HandBack()), "1 1", "queues, messages")
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the group begins at")
-	l.close()
 }
 
 // TestRecover_AKillBetweenTheClosingsRepeatsNothing: pops are closed, and the server is killed before it

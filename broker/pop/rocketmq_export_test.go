@@ -35,7 +35,6 @@ func (l *lab) handOver() (bodies []string) {
 
 // Exported checkpoints omit acknowledged messages.
 func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	for i := range 50 {
 		l.send("T", 0, fmt.Sprint(i))
@@ -67,7 +66,6 @@ func TestHandOver_OfCheckpointsThatAreTakenOver(t *testing.T) {
 
 // A block keeps its counts, deadlines and handles through export and import, and is imported once.
 func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b", "c", "d")
 	l.popAs(window, 3, 1000, true, "one")

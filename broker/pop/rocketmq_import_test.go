@@ -30,9 +30,7 @@ func checkpointOf(start, popTime int64, bits int, diffs string) string {
 
 // The import covers an existing checkpoint, a later one, and acknowledgements before and after them.
 func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	l.open()
+	l := opened(t)
 	for i := range 9 {
 		l.send("T", 0, fmt.Sprint(i))
 	}
@@ -42,7 +40,6 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	l.offsets.Commit([]byte("G"), []byte("T"), 0, 6)
 	l.close()
 	l.open() // the revive topic is there from the beginning
-	defer func() { l.close() }()
 	l.settle()
 	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
 	assert.False(t, l.ack(handle{key: window, offset: 5, popTime: popTime}), "what nobody knows of is acknowledged with effect")

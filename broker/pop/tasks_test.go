@@ -16,7 +16,9 @@ func TestTasks_ChangesLeaveNothingBehind(t *testing.T) {
 	const years, changes = int64(1) << 39, int64(3 * pop.SweepFrom)
 	for name, order := range map[string]bool{"in order": true, "in any order": false} {
 		for step := range int64(2) {
-			l := opened(t)
+			l := newLab(t)
+			l.open()
+			t.Cleanup(l.close)
 			l.send("T", 0, "a", "b")
 			h := l.popAs(window, 2, years, order, "")[0]
 			for i := range changes {
@@ -37,7 +39,6 @@ func TestTasks_ChangesLeaveNothingBehind(t *testing.T) {
 
 // When the message with the latest deadline is acknowledged, the block expires with the others.
 func TestTasks_WhatBlockedLongestIsAcknowledged(t *testing.T) {
-	t.Parallel()
 	l := opened(t)
 	l.send("T", 0, "a", "b")
 	handles := l.popAs(window, 2, 60_000, true, "")

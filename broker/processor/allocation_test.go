@@ -15,15 +15,10 @@ import (
 // The race detector makes sync.Pool drop items, so it cannot run this test.
 func TestSendsAndPulls_AllocateNothing(t *testing.T) {
 	sends, pulls := newSendLab(t, false), newLab(t)
-	for range 40 {
-		pulls.put("T", 0, "A", "body")
-	}
+	pulls.putMany(40, "A", "body")
 	props := properties("UNIQ_KEY", "7F00000100000000", "TAGS", "A", "KEYS", "k")
 	item := append(append(make([]byte, 19), 1, 'x', 0, byte(len(props))), props...)
-	pull := map[string]string{
-		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "0", "maxMsgNums": "32", "sysFlag": "4",
-		"commitOffset": "0", "suspendTimeoutMillis": "0", "subVersion": "0", "subscription": "A",
-	}
+	pull := pulls.pullFields(0, ext{"subscription": "A"})
 	for name, serve := range map[string]func(){
 		"send": served(t, sends.routes, remoting.SendMessageV2, sendHeader("T", 0, props), []byte("x")),
 		"spread send": served(t, sends.routes, remoting.SendMessageV2,
@@ -31,9 +26,7 @@ func TestSendsAndPulls_AllocateNothing(t *testing.T) {
 		"batch": served(t, sends.routes, remoting.SendBatchMessage, sendHeader("T", 0, ""), bytes.Repeat(item, 10)),
 		"pull":  served(t, pulls.routes, remoting.PullMessage, pull, nil),
 	} {
-		if n := testing.AllocsPerRun(2000, serve); n > 0 {
-			t.Errorf("a %s allocates %v times", name, n)
-		}
+		assert.Equal(t, testing.AllocsPerRun(2000, serve), 0, name)
 	}
 }
 
@@ -55,9 +48,7 @@ func TestHeldPull_AllocatesNothing(t *testing.T) {
 	var frames [][]byte
 	for offset := range runs + 1 {
 		cmd := remoting.Command{Code: remoting.PullMessage, Version: remoting.Version}
-		for key, value := range l.pullFields(int64(offset), ext{"sysFlag": "6", "suspendTimeoutMillis": "1000"}) {
-			cmd.Ext.Set(key, value)
-		}
+		setFields(&cmd, l.pullFields(int64(offset), ext{"sysFlag": "6", "suspendTimeoutMillis": "1000"}))
 		frames = append(frames, remoting.AppendCommand(nil, &cmd))
 	}
 	record := message.Record{Topic: "T", Body: []byte("x"), BornHost: socket.RemoteAddr(), StoreHost: socket.LocalAddr(), Attended: true}
@@ -71,9 +62,8 @@ func TestHeldPull_AllocatesNothing(t *testing.T) {
 		l.store.Put(&record, nil)
 		l.polls.Attend()
 	})
-	if n > 0 || socket.replies != runs+1 {
-		t.Errorf("%d held pulls were answered, with %v allocations each", socket.replies, n)
-	}
+	assert.Equal(t, n, 0, "allocations")
+	assert.Equal(t, socket.replies, runs+1)
 }
 
 // signallingSocket reports each reply.
@@ -94,9 +84,7 @@ func deferredAllocations(t *testing.T, routes []remoting.Route, code int32, head
 	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	socket := &signallingSocket{replied: make(chan struct{}, 1)}
 	ex := remoting.Exchange{Req: remoting.Command{Code: code, Version: remoting.Version, Body: []byte("x")}}
-	for key, value := range header {
-		ex.Req.Ext.Set(key, value)
-	}
+	setFields(&ex.Req, header)
 	return testing.AllocsPerRun(500, func() {
 		ex.Begin(socket)
 		if router.Serve(&ex); !ex.Deferred() {

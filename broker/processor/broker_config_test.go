@@ -8,15 +8,14 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestUpdateBrokerConfig(t *testing.T) {
 	t.Parallel()
-	differences, err := difference.NewSet("5.5.0")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet("5.5.0"))
 	var full error
 	live, _ := config.NewLive(config.Default(), nil, func(map[string]config.Override) error { return full })
 	routes := (&processor.BrokerConfig{Config: live, Differences: differences, Log: testlog.Quiet()}).Routes()

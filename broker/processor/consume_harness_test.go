@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -21,11 +22,11 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // conn records what it is sent, decoded.
 type conn struct {
-	id uint64
+	id     uint64
+	closed atomic.Bool
 
-	mu     sync.Mutex // guards sent and closed
-	sent   []remoting.Command
-	closed bool
+	mu   sync.Mutex // guards sent
+	sent []remoting.Command
 }
 
 func (c *conn) ID() uint64                 { return c.id }
@@ -35,9 +36,7 @@ func (c *conn) LocalAddr() netip.AddrPort  { return netip.MustParseAddrPort("127
 func (c *conn) Send(frame []byte) error { return c.SendParts(frame, nil, nil) }
 
 func (c *conn) SendParts(head []byte, parts [][]byte, release func()) error {
-	for _, part := range parts {
-		head = append(head, part...)
-	}
+	head = append(head, slices.Concat(parts...)...)
 	if release != nil {
 		release()
 	}
@@ -51,17 +50,8 @@ func (c *conn) SendParts(head []byte, parts [][]byte, release func()) error {
 	return nil
 }
 
-func (c *conn) Close(string) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.closed = true
-}
-
-func (c *conn) Closed() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.closed
-}
+func (c *conn) Close(string) { c.closed.Store(true) }
+func (c *conn) Closed() bool { return c.closed.Load() }
 
 // take returns and removes what was sent.
 func (c *conn) take() []remoting.Command {
@@ -82,18 +72,14 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 	var ex remoting.Exchange
 	ex.Begin(c)
 	ex.Req.Code, ex.Req.Opaque, ex.Req.Version = code, 7, remoting.Version
-	for key, value := range fields {
-		ex.Req.Ext.Set(key, value)
-	}
+	setFields(&ex.Req, fields)
 	ex.Req.Body = []byte(body)
 	remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
 	if ex.Deferred() {
 		return nil
 	}
 	frame := remoting.AppendReplyHead(nil, ex.Req.Opaque, &ex.Reply)
-	for _, part := range ex.Reply.Parts {
-		frame = append(frame, part...)
-	}
+	frame = append(frame, slices.Concat(ex.Reply.Parts...)...)
 	if ex.Reply.Release != nil {
 		ex.Reply.Release()
 	}
@@ -157,4 +143,10 @@ func group(name string) *subscription.Config {
 
 func plain(name string, queues int32) *topic.Config {
 	return &topic.Config{TopicName: name, ReadQueueNums: queues, WriteQueueNums: queues, Perm: topic.PermRead | topic.PermWrite}
+}
+
+func setFields(cmd *remoting.Command, fields ext) {
+	for key, value := range fields {
+		cmd.Ext.Set(key, value)
+	}
 }

@@ -11,13 +11,12 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestConsumeStats(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.topics["U"] = plain("U", 1)
 	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "fresh"}).Body)
 	assert.Equal(t, got, `{"offsetTable":{},"consumeTps":0}`, "a group without progress")
@@ -39,8 +38,7 @@ func TestConsumeStats(t *testing.T) {
 }
 
 func TestConsumeStatsOfAssignedQueues(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 1)
 	l.clients.Heartbeat(&conn{id: 99}, &client.Beat{ClientID: "me", Version: remoting.Version, Consumers: []client.Consumer{{
@@ -51,8 +49,7 @@ func TestConsumeStatsOfAssignedQueues(t *testing.T) {
 }
 
 func TestConsumeStatsOfAList(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.topics["U"] = plain("U", 1)
 	l.join(client.Clustering, "T", "*", 1)
 	got := string(l.admin(remoting.GetConsumeStats, ext{"consumerGroup": "g", "topicList": "U; ;gone"}).Body)
@@ -62,8 +59,7 @@ func TestConsumeStatsOfAList(t *testing.T) {
 }
 
 func TestConsumeStatsOfTheBroker(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.groups["empty"] = group("empty")
 	l.topics["U"] = plain("U", 1)
 	l.topics["U"].Order = true
@@ -92,12 +88,10 @@ func (w popsOf) WindowOf(k pop.Key) (pop.Info, bool) {
 
 // showWaiting adds the counts of popped and delayed messages.
 func TestConsumeStats_Waiting(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	l.commit("g", "T", "1")
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
+	differences := rig.Made(difference.NewSet(""))
 	stats := &processor.ConsumeStats{
 		BrokerName: "broker-a", Clients: l.clients, Offsets: l.offsets, Topics: l.topics, Store: l.store, Stats: l.stats, Clock: l.time, Differences: differences,
 		Pops:      popsOf{{Group: "g", Topic: "T", QueueID: 0}: {InFlight: 3, InOrder: 1}},
@@ -116,8 +110,7 @@ func TestConsumeStats_Waiting(t *testing.T) {
 }
 
 func TestConsumeTimeSpan(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for range 3 {
 		l.put("T", 0, "", "x")
 		l.time.Set(l.time.NowMillis() + 1000)

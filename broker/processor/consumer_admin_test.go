@@ -16,21 +16,17 @@ func (l *lab) admin(code int32, fields ext) *remoting.Command {
 }
 
 func TestWhoConsumesATopic(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.offsets.Commit([]byte("offline"), []byte("T"), 0, 2)
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 2)
 	l.join(client.Clustering, "T", "*", 1)
-	got := string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body)
-	assert.Equal(t, got, `{"groupList":["g","offline"]}`, "groups")
-	got = string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body)
-	assert.Equal(t, got, `{"groupList":[]}`, "groups of an unknown topic")
+	assert.Equal(t, string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body), `{"groupList":["g","offline"]}`)
+	assert.Equal(t, string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body), `{"groupList":[]}`)
 	assert.Equal(t, string(l.admin(343, ext{"group": "offline"}).Body), `{"topicList":["T"]}`, "topics")
 }
 
 func TestProducersAndSubscriptions(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	assert.Equal(t, string(l.admin(remoting.GetAllProducerInfo, nil).Body), `{"data":{}}`, "producers")
 	l.clients.Heartbeat(&conn{id: 5}, &client.Beat{ClientID: "p", Version: 513, Language: remoting.LanguageGo, Producers: []string{"P"}})
 	const want = `{"data":{"P":[{"clientId":"p","language":"GO","lastUpdateTimestamp":1000000,"remoteIP":"/127.0.0.1:4000","version":513}]}}`

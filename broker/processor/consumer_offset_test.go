@@ -25,8 +25,7 @@ func (l *lab) commit(groupName, topicName, offset string) *remoting.Command {
 }
 
 func TestQueryWithoutAnOffset(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "history")
 	const boot = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"
 	reply := l.query("new", "T", "0")
@@ -53,8 +52,7 @@ func TestQueryAfterPullsWithoutACommit(t *testing.T) {
 }
 
 func TestQueryOfAQueueWhoseBeginningIsCold(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putMany(50, "", "x")
 	routes := (&processor.ConsumerOffset{Topics: l.topics, Groups: l.groups, Offsets: l.offsets, Store: l.store, HotBytes: 1000}).Routes()
 	reply := request(t, routes, &conn{}, remoting.QueryConsumerOffset, ext{"consumerGroup": "g", "topic": "T", "queueId": "0"}, "")
@@ -62,8 +60,7 @@ func TestQueryOfAQueueWhoseBeginningIsCold(t *testing.T) {
 }
 
 func TestCommits(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	wantReply(t, l.commit("unknown", "T", "1"), remoting.SubscriptionGroupNotExist, "Group unknown not exist!")
 	wantReply(t, l.commit("g", "unknown", "1"), remoting.TopicNotExist, "Topic unknown not exist!")

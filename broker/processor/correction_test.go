@@ -6,13 +6,12 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestCorrectionOffsets(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	commit := func(group, topic string, queueID int32, offset int64) {
 		l.offsets.Commit([]byte(group), []byte(topic), queueID, offset)
 	}
@@ -21,9 +20,7 @@ func TestCorrectionOffsets(t *testing.T) {
 	commit("behind", "T", 1, 7)
 	commit("left", "T", 0, 1)
 	commit("ahead", "other", 0, 2)
-	differences, err := difference.NewSet("")
-	require.NoError(t, err)
-	routes := (&processor.Correction{Offsets: l.offsets, Store: l.store, Differences: differences}).Routes()
+	routes := (&processor.Correction{Offsets: l.offsets, Store: l.store, Differences: rig.Made(difference.NewSet(""))}).Routes()
 	for _, tt := range []struct {
 		fields ext
 		want   string

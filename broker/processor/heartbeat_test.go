@@ -2,7 +2,6 @@ package processor_test
 
 import (
 	"encoding/json"
-	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -22,13 +21,12 @@ type clients struct {
 	routes   []remoting.Route
 }
 
-func newClients(t testing.TB) *clients {
-	t.Helper()
+func newClients(t *testing.T) *clients {
+	t.Parallel()
 	registry := rig.Made(client.New(client.Options{WireClock: clock.NewVirtual(0), Log: testlog.Quiet()}))
 	c := &clients{registry: registry, topics: topics{}}
 	beat := &processor.Heartbeat{Clients: registry, Groups: groups{"g": group("g")}, Topics: c.topics, Log: testlog.Quiet()}
-	differences := rig.Made(difference.NewSet(""))
-	admin := &processor.ConsumerAdmin{Clients: registry, Differences: differences}
+	admin := &processor.ConsumerAdmin{Clients: registry, Differences: rig.Made(difference.NewSet(""))}
 	c.routes = append(beat.Routes(), admin.Routes()...)
 	return c
 }
@@ -39,14 +37,12 @@ const javaHeartbeat = `{"clientID":"me","consumerDataSet":[{"consumeFromWhere":"
 	"heartbeatFingerprint":0,"producerDataSet":[{"groupName":"p"}],"withoutSub":false}`
 
 func TestHeartbeatRegisters(t *testing.T) {
-	t.Parallel()
 	c := newClients(t)
 	me := &conn{id: 1}
 	reply := request(t, c.routes, me, remoting.HeartBeat, nil, javaHeartbeat)
 	wantReply(t, reply, remoting.Success, "")
-	if v2, changed := field(reply, "IS_SUPPORT_HEART_BEAT_V2"), field(reply, "IS_SUB_CHANGE"); v2 != "true" || changed != "true" {
-		t.Errorf("IS_SUPPORT_HEART_BEAT_V2 %s, IS_SUB_CHANGE %s; want true, true", v2, changed)
-	}
+	assert.Equal(t, field(reply, "IS_SUPPORT_HEART_BEAT_V2"), "true")
+	assert.Equal(t, field(reply, "IS_SUB_CHANGE"), "true")
 	assert.True(t, c.topics["%RETRY%g"] != nil, "the group has no retry topic")
 	assert.True(t, c.registry.Group([]byte("unknown")) == nil, "a group that may not be created is online")
 	sent := me.take()
@@ -68,7 +64,6 @@ func TestHeartbeatRegisters(t *testing.T) {
 }
 
 func TestUnregisterFreesTheGroup(t *testing.T) {
-	t.Parallel()
 	c := newClients(t)
 	me := &conn{id: 1}
 	request(t, c.routes, me, remoting.HeartBeat, nil, javaHeartbeat)
@@ -88,19 +83,16 @@ func TestUnregisterFreesTheGroup(t *testing.T) {
 }
 
 func TestGoClientsSendHashesAsText(t *testing.T) {
-	t.Parallel()
 	c := newClients(t)
 	const body = `{"clientID":"go","consumerDataSet":[{"groupName":"g","consumeType":"CONSUME_PASSIVELY","messageModel":"Clustering",
 		"subscriptionDataSet":[{"topic":"T","subString":"TagA","codeSet":["2598919"],"tagsSet":["TagA"],"subVersion":1796003105008000000,"expressionType":"TAG"}]}]}`
 	wantReply(t, request(t, c.routes, &conn{id: 1}, remoting.HeartBeat, nil, body), remoting.Success, "")
 	s := c.registry.Group([]byte("g")).Subscription([]byte("T"))
-	if s == nil || s.Version != 1796003105008000000 || !slices.Equal(s.Codes, []int32{2598919}) {
-		t.Errorf("subscription %+v", s)
-	}
+	assert.Equal(t, s.Version, 1796003105008000000)
+	assert.EqualSlices(t, s.Codes, []int32{2598919})
 }
 
 func TestBrokenHeartbeats(t *testing.T) {
-	t.Parallel()
 	c := newClients(t)
 	for _, body := range []string{"", "{bad json", "[]", "null"} {
 		reply := request(t, c.routes, &conn{id: 1}, remoting.HeartBeat, nil, body)
@@ -113,11 +105,10 @@ func TestBrokenHeartbeats(t *testing.T) {
 }
 
 func TestCheckClientConfig(t *testing.T) {
-	t.Parallel()
-	served, refused := newClients(t), newClients(t)
-	served.routes = (&processor.Heartbeat{PropertyFilter: func() bool { return true }}).Routes()
+	refused := newClients(t).routes
+	served := (&processor.Heartbeat{PropertyFilter: func() bool { return true }}).Routes()
 	for _, tt := range []struct {
-		clients               *clients
+		routes                []remoting.Route
 		expressionType, which string
 		code                  int32
 		remark                string
@@ -133,7 +124,6 @@ func TestCheckClientConfig(t *testing.T) {
 		body := rig.Made(json.Marshal(map[string]any{"clientId": "me", "group": "g", "subscriptionData": map[string]any{
 			"topic": "T", "subString": tt.which, "expressionType": tt.expressionType,
 		}}))
-		reply := request(t, tt.clients.routes, &conn{id: 1}, remoting.CheckClientConfig, nil, string(body))
-		wantReply(t, reply, tt.code, tt.remark)
+		wantReply(t, request(t, tt.routes, &conn{id: 1}, remoting.CheckClientConfig, nil, string(body)), tt.code, tt.remark)
 	}
 }

@@ -8,8 +8,7 @@ import (
 )
 
 func TestHousekeeping(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	l.put("T", 1, "", "x")
 	l.put("forgotten", 0, "", "x")

@@ -6,7 +6,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,8 +23,7 @@ func (l *lab) wantOffset(group, topicName, queueID, want string) {
 }
 
 func TestResetOffset(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	l.put("T", 0, "", "y")
 	const key = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"T"}:`
@@ -47,9 +45,8 @@ func TestResetOffset(t *testing.T) {
 
 // A stale commit may arrive at any time until the client pulls from the new offset.
 func TestResetIsKeptUntilItIsFollowed(t *testing.T) {
-	t.Parallel()
 	const ignored = "Offset has been previously reset"
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putMany(5, "", "x")
 	l.commit("g", "T", "5")
 	l.reset(ext{"timestamp": "0"})
@@ -67,41 +64,29 @@ func TestResetIsKeptUntilItIsFollowed(t *testing.T) {
 	l.commit("g", "T", "0")
 	assert.Len(t, member.take(), 0, "it is told again")
 	l.wantOffset("g", "T", "0", "0")
-	reply := l.pull(member, 0, ext{"sysFlag": "5", "commitOffset": "0"})
-	wantReply(t, reply, remoting.Success, "FOUND")
+	wantReply(t, l.pull(member, 0, ext{"sysFlag": "5", "commitOffset": "0"}), remoting.Success, "FOUND")
 	wantReply(t, l.commit("g", "T", "4"), remoting.Success, "")
 	l.wantOffset("g", "T", "0", "4")
 	wantReply(t, l.pull(member, 5, nil), remoting.PullNotFound, "OFFSET_OVERFLOW_ONE")
 }
 
 func TestResetWakesHeldPulls(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	member := l.join(client.Clustering, "T", "*", 1)
 	other := &conn{id: 77}
-	held := ext{"sysFlag": "6", "suspendTimeoutMillis": "15000"}
-	for _, c := range []*conn{member, other} {
-		fields := ext{"sysFlag": held["sysFlag"], "suspendTimeoutMillis": held["suspendTimeoutMillis"]}
-		if c == other {
-			l.groups["h"] = group("h")
-			fields["consumerGroup"] = "h"
-		}
-		reply := l.pull(c, 1, fields)
-		require.True(t, reply == nil, "the pull is answered: %+v", reply)
+	l.groups["h"] = group("h")
+	for c, name := range map[*conn]string{member: "g", other: "h"} {
+		require.Equal(t, l.pull(c, 1, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000", "consumerGroup": name}), nil)
 	}
 	member.take()
 	l.reset(ext{"timestamp": "0"})
-	await.Until(t, "the answer to the held pull", func() bool {
-		sent := member.take()
-		return len(sent) == 1 && sent[0].Code == remoting.PullOffsetMoved && field(&sent[0], "nextBeginOffset") == "0"
-	})
+	wantPulled(t, answered(t, member), remoting.PullOffsetMoved, "OFFSET_RESET", 0, 0, 1)
 	assert.Len(t, other.take(), 0, "another group is woken")
 }
 
 func TestPushedReset(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.pushedResets = true
 	l.serve()
 	l.topics["T"] = plain("T", 1)
@@ -125,8 +110,7 @@ func TestPushedReset(t *testing.T) {
 }
 
 func TestCloneOffsets(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.topics["U"] = plain("U", 1)
 	l.offsets.Commit([]byte("g"), []byte("T"), 1, 4)
 	l.offsets.Commit([]byte("g"), []byte("U"), 0, 5)

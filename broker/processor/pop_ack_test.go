@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -31,20 +30,12 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
 		l := newPopLab(t, func(o *processor.PopOptions) { o.SyncFlush = sync })
-		for _, body := range []string{"a", "b", "c"} {
-			l.put("T", 1, "", body)
-		}
-		c := &conn{id: 1}
+		l.putEach(1, "a", "b", "c")
 		done := func(code int32, fields ext, body string) *remoting.Command {
 			t.Helper()
 			all := ext{"consumerGroup": "g", "topic": "T"}
 			maps.Copy(all, fields)
-			if reply := request(t, l.routes, c, code, all, body); reply != nil {
-				return reply
-			}
-			var sent []remoting.Command
-			await.Until(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-			return &sent[0]
+			return exchange(t, l.routes, code, all, body)
 		}
 		got := l.pop(nil)
 		wantReply(t, done(remoting.AckMessage, poppedHandle(got, "0"), ""), remoting.Success, "")
@@ -61,8 +52,7 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 }
 
 func TestPopAck_Refused(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	l.put("T", 0, "", "a")
 	const good = "0 1796003290480 15000 4 0 broker-a 0 0"
 	for _, code := range []int32{remoting.AckMessage, remoting.ChangeMessageInvisibleTime} {
@@ -97,8 +87,7 @@ func TestPopAck_Refused(t *testing.T) {
 
 // The bitmap is far longer than a long queue.
 func TestPopAck_ABatchOfAnySize(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	const messages = 700
 	l.putMany(messages, "", "a")
 	var popTime string
@@ -120,35 +109,26 @@ func TestPopAck_ServesWithoutAllocating(t *testing.T) {
 	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	var ex remoting.Exchange
 	ex.Req.Code = remoting.AckMessage
-	ex.Req.Ext.Set("consumerGroup", "g")
-	ex.Req.Ext.Set("topic", "T")
-	for name, value := range poppedHandle(got, "0") {
-		ex.Req.Ext.Set(name, value)
-	}
+	setFields(&ex.Req, ext{"consumerGroup": "g", "topic": "T"})
+	setFields(&ex.Req, poppedHandle(got, "0"))
 	c := &conn{}
-	if n := testing.AllocsPerRun(100, func() {
+	allocations := testing.AllocsPerRun(100, func() {
 		ex.Begin(c)
 		router.Serve(&ex)
-	}); n > 0 {
-		t.Errorf("an acknowledgement allocates %v times", n)
-	}
-	if ex.Reply.Code != remoting.Success {
-		t.Errorf("code %d %s", ex.Reply.Code, ex.Reply.Remark)
-	}
+	})
+	assert.Equal(t, allocations, 0)
+	assert.Equal(t, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
 }
 
 func TestPopAck_OfARetryTopicPoppedDirectly(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	const retry = "%RETRY%g_T"
 	l.put(retry, 0, "", "a")
 	handle := poppedHandle(l.pop(ext{"topic": retry}), "0")
 	handle["topic"], handle["queueId"] = "%RETRY%g_"+retry, "0"
-	before := l.pops.InFlight("g", retry)
+	assert.Equal(t, l.pops.InFlight("g", retry), 1)
 	wantReply(t, l.request(&conn{}, remoting.AckMessage, handle), remoting.Success, "")
-	if after := l.pops.InFlight("g", retry); before != 1 || after != 0 {
-		t.Errorf("%d in flight before the acknowledgement and %d after it", before, after)
-	}
+	assert.Equal(t, l.pops.InFlight("g", retry), 0)
 }
 
 // FuzzPopHandle checks that any handle or bitmap gets a specific reply and leaves other messages alone.

@@ -4,6 +4,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -13,18 +14,14 @@ func BenchmarkPopAndAck(b *testing.B) {
 	l := newPopLab(b)
 	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	c := &conn{id: 1}
-	for range b.N {
-		l.put("T", 0, "", "0123456789012345678901234567890123456789")
-	}
+	l.putMany(b.N, "", "0123456789012345678901234567890123456789")
 	pop := ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "-1", "maxMsgNums": "32", "invisibleTime": "60000", "pollTime": "0", "bornTime": "0", "initMode": "0",
 		"exp": "*", "expType": "TAG", "order": "false",
 	}
 	var popEx, ackEx remoting.Exchange
 	popEx.Req.Code, ackEx.Req.Code = remoting.PopMessage, remoting.AckMessage
-	for key, value := range pop {
-		popEx.Req.Ext.Set(key, value)
-	}
+	setFields(&popEx.Req, pop)
 	frame := make([]byte, 0, 1<<16)
 	b.ReportAllocs()
 	b.ResetTimer()
@@ -52,7 +49,5 @@ func BenchmarkPopAndAck(b *testing.B) {
 		at += n
 	}
 	b.StopTimer()
-	if n := l.pops.InFlight("g", "T"); n != 0 {
-		b.Errorf("%d are in flight", n)
-	}
+	assert.Equal(b, l.pops.InFlight("g", "T"), 0)
 }

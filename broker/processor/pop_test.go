@@ -13,7 +13,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
@@ -81,51 +80,46 @@ func (l *popLab) request(c *conn, code int32, fields ext) *remoting.Command {
 func (l *popLab) pop(fields ext) *remoting.Command {
 	l.t.Helper()
 	c := &conn{id: 1}
-	reply := l.request(c, remoting.PopMessage, fields)
-	if reply != nil {
+	if reply := l.request(c, remoting.PopMessage, fields); reply != nil {
 		return reply
 	}
-	var sent []remoting.Command
-	await.Until(l.t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-	return &sent[0]
+	return answered(l.t, c)
 }
 
 // popped formats the bodies and offsets of a reply.
-func popped(t testing.TB, reply *remoting.Command) string {
-	t.Helper()
-	var all []string
+func popped(reply *remoting.Command) string {
+	return strings.Join(bodiesOf(reply), " ") + " | " + field(reply, "startOffsetInfo") + " | " + field(reply, "msgOffsetInfo")
+}
+
+func bodiesOf(reply *remoting.Command) (all []string) {
 	for body := reply.Body; len(body) > 0; {
-		v := rig.Made(message.Parse(body))
+		v := rig.Made(message.ParseVerify(body))
 		all = append(all, string(v.Body))
 		body = body[v.Size:]
 	}
-	return strings.Join(all, " ") + " | " + field(reply, "startOffsetInfo") + " | " + field(reply, "msgOffsetInfo")
+	return all
 }
 
 func TestPop_PassesOverWhatNobodyWants(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
-	for i := range 900 {
-		tag := "B"
-		if i%899 == 0 {
-			tag = "A"
-		}
-		l.put("T", 1, tag, strconv.Itoa(i))
+	l := parallelPopLab(t)
+	l.put("T", 1, "A", "0")
+	for range 898 {
+		l.put("T", 1, "B", "x")
 	}
+	l.put("T", 1, "A", "899")
 	first := l.pop(ext{"exp": "A", "expType": "TAG"})
-	assert.Equal(t, popped(t, first), "0 | 0 1 0 | 0 1 0", "first")
+	assert.Equal(t, popped(first), "0 | 0 1 0 | 0 1 0", "first")
 	assert.Equal(t, field(first, "restNum"), "100", "first")
-	assert.Equal(t, popped(t, l.pop(ext{"exp": "A"})), "899 | 0 1 800 | 0 1 899", "second")
+	assert.Equal(t, popped(l.pop(ext{"exp": "A"})), "899 | 0 1 800 | 0 1 899", "second")
 	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 900, "the group is at")
 }
 
 // A held pop continues by itself when its filter matches nothing within the scan limit.
 func TestPop_HeldOneGoesOnByItself(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	l.putMany(2000, "B", "x")
 	l.put("T", 0, "A", "wanted")
-	assert.Equal(t, popped(t, l.pop(ext{"exp": "A", "pollTime": "10000"})), "wanted | 0 0 1600 | 0 0 2000", "popped")
+	assert.Equal(t, popped(l.pop(ext{"exp": "A", "pollTime": "10000"})), "wanted | 0 0 1600 | 0 0 2000", "popped")
 }
 
 // Retries of both name formats are delivered under the original topic.
@@ -134,13 +128,12 @@ func TestPop_RetryTopicsOfBothVersions(t *testing.T) {
 	for _, actual := range []bool{false, true} {
 		l := newPopLab(t, func(o *processor.PopOptions) { o.ActualRetryTopic = actual })
 		l.topics["%RETRY%g+T"] = plain("%RETRY%g+T", 1)
-		for name, body := range map[string]string{"%RETRY%g_T": "one", "%RETRY%g+T": "two"} {
-			l.put(name, 0, "A", body)
-		}
+		l.put("%RETRY%g_T", 0, "A", "one")
+		l.put("%RETRY%g+T", 0, "A", "two")
 		l.put("T", 1, "A", "zero")
 		reply := l.pop(nil)
 		now := l.time.NowMillis()
-		require.Equal(t, popped(t, reply), "zero one two | 0 1 0;1 0 0;2 0 0 | 0 1 0;1 0 0;2 0 0", "popped")
+		require.Equal(t, popped(reply), "zero one two | 0 1 0;1 0 0;2 0 0 | 0 1 0;1 0 0;2 0 0", "popped")
 		body := reply.Body
 		for _, flag := range []string{"0", "1", "2"} {
 			v := rig.Made(message.ParseVerify(body))
@@ -160,19 +153,15 @@ func TestPop_RetryTopicsOfBothVersions(t *testing.T) {
 // TestPop_ByPriority reads the highest queue first in topics with priorities.
 func TestPop_ByPriority(t *testing.T) {
 	t.Parallel()
-	for _, low := range []bool{false, true} {
+	for low, want := range map[bool][]string{false: {"3", "2", "1", "0"}, true: {"0", "1", "2", "3"}} {
 		l := newPopLab(t, func(o *processor.PopOptions) { o.LowQueuesFirst = low })
 		l.topics["T"] = plain("T", 4)
 		l.topics["T"].Attributes = map[string]string{"message.type": "PRIORITY"}
-		want := []string{"3", "2", "1", "0"}
-		if low {
-			want = []string{"0", "1", "2", "3"}
-		}
 		for q := range 4 {
 			l.put("T", int32(q), "", strconv.Itoa(q))
 		}
 		for _, body := range want {
-			got, _, _ := strings.Cut(popped(t, l.pop(ext{"maxMsgNums": "1"})), " ")
+			got, _, _ := strings.Cut(popped(l.pop(ext{"maxMsgNums": "1"})), " ")
 			assert.Equal(t, got, body, "low queues first %v: popped", low)
 		}
 	}
@@ -180,50 +169,36 @@ func TestPop_ByPriority(t *testing.T) {
 
 // An offset outside the queue moves to the nearest end.
 func TestPop_OffsetsAreCorrected(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	l.put("T", 0, "", "a")
 	l.offsets.Commit([]byte("g"), []byte("T"), 0, 77)
-	assert.Equal(t, popped(t, l.pop(nil)), " |  | ", "popped")
+	assert.Equal(t, popped(l.pop(nil)), " |  | ", "popped")
 	l.put("T", 0, "", "b")
-	assert.Equal(t, popped(t, l.pop(nil)), "b | 0 0 1 | 0 0 1", "popped")
+	assert.Equal(t, popped(l.pop(nil)), "b | 0 0 1 | 0 0 1", "popped")
 }
 
 // A pop is held until a message arrives, a retry is due, or it times out.
 func TestPop_TurnsAndTimes(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	first, second := &conn{id: 1}, &conn{id: 2}
 	for _, c := range []*conn{first, second} {
 		require.True(t, l.request(c, remoting.PopMessage, ext{"pollTime": "10000"}) == nil, "an empty topic is answered at once")
 	}
 	assert.Equal(t, field(l.request(first, remoting.PollingInfo, nil), "pollingNum"), "2", "pops wait")
-	answered := func(c *conn, want string) {
-		t.Helper()
-		var sent []remoting.Command
-		await.Until(t, want, func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-		got := popped(t, &sent[0])
-		assert.Equal(t, got, want, "popped")
-	}
 	l.put("T", 1, "", "a")
-	answered(first, "a | 0 1 0 | 0 1 0")
+	assert.Equal(t, popped(answered(t, first)), "a | 0 1 0 | 0 1 0")
 	assert.True(t, second.take() == nil, "one message has two takers")
 	l.time.Set(l.time.NowMillis() + 60_000)
-	answered(second, "a | 1 0 0 | 1 0 0")
-	if l.request(first, remoting.PopMessage, ext{"pollTime": "10000", "order": "true"}) != nil {
-		t.Fatal("an empty topic is answered at once")
-	}
+	assert.Equal(t, popped(answered(t, second)), "a | 1 0 0 | 1 0 0")
+	require.Equal(t, l.request(first, remoting.PopMessage, ext{"pollTime": "10000", "order": "true"}), nil, "an empty topic is answered at once")
 	l.wire.Set(l.wire.NowMillis() + 9_950)
-	answered(first, " |  | ")
+	assert.Equal(t, popped(answered(t, first)), " |  | ")
 }
 
 // At the in-flight limit a pop waits for an acknowledgement.
 func TestPop_NoMoreThanMayBeInFlight(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t, func(o *processor.PopOptions) { o.MaxInFlight = 2 })
-	for _, body := range []string{"a", "b", "c", "d"} {
-		l.put("T", 1, "", body)
-	}
+	l := parallelPopLab(t, func(o *processor.PopOptions) { o.MaxInFlight = 2 })
+	l.putEach(1, "a", "b", "c", "d")
 	first := l.pop(ext{"maxMsgNums": "2"})
 	if reply := l.pop(nil); reply.Code != remoting.PollingTimeout || field(reply, "restNum") != "2" {
 		t.Errorf("code %d, %s are left", reply.Code, field(reply, "restNum"))
@@ -237,10 +212,7 @@ func wantPoppedOnAck(t *testing.T, l *popLab, first *remoting.Command, want stri
 	waits := &conn{id: 2}
 	require.True(t, l.request(waits, remoting.PopMessage, ext{"pollTime": "10000"}) == nil, "it is answered at once")
 	wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, "0")), remoting.Success, "")
-	var sent []remoting.Command
-	await.Until(t, "the answer", func() bool { sent = append(sent, waits.take()...); return len(sent) == 1 })
-	got := popped(t, &sent[0])
-	assert.Equal(t, got, want, "popped")
+	assert.Equal(t, popped(answered(t, waits)), want, "popped")
 }
 
 // A message arrives for a connection that has just closed. The next held pop gets it.
@@ -254,27 +226,24 @@ func TestPop_ADeadConnectionTakesNothing(t *testing.T) {
 		}
 		first.Close("gone")
 		l.put("T", 1, "", "a")
-		var sent []remoting.Command
-		await.Until(t, "the answer to the second", func() bool { sent = append(sent, second.take()...); return len(sent) == 1 })
-		if code == remoting.PopMessage && popped(t, &sent[0]) != "a | 0 1 0 | 0 1 0" || code == remoting.Notification && field(&sent[0], "hasMsg") != "true" {
-			t.Errorf("%d: %+v", code, sent[0])
+		if code == remoting.PopMessage {
+			assert.Equal(t, popped(answered(t, second)), "a | 0 1 0 | 0 1 0")
+		} else {
+			assert.Equal(t, field(answered(t, second), "hasMsg"), "true")
 		}
 	}
 }
 
 func TestPop_Notification(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	c := &conn{id: 1}
 	ask := func(fields ext) *remoting.Command { return l.request(c, remoting.Notification, fields) }
 	assert.Equal(t, field(ask(nil), "hasMsg"), "false", "an empty topic")
 	require.True(t, ask(ext{"pollTime": "10000"}) == nil, "it is answered at once")
 	l.put("T", 0, "", "a")
-	var sent []remoting.Command
-	await.Until(t, "the notification", func() bool { sent = append(sent, c.take()...); return len(sent) == 1 })
-	assert.Equal(t, field(&sent[0], "hasMsg"), "true", "notified")
+	assert.Equal(t, field(answered(t, c), "hasMsg"), "true", "notified")
 	peeked := l.request(c, remoting.PeekMessage, nil)
-	assert.Equal(t, popped(t, peeked), "a | <absent> | <absent>")
+	assert.Equal(t, popped(peeked), "a | <absent> | <absent>")
 	assert.Equal(t, field(peeked, "restNum"), "1")
 	l.pop(ext{"order": "true"})
 	assert.Equal(t, field(ask(ext{"order": "true"}), "hasMsg"), "false", "a queue that somebody takes from in order")
@@ -282,11 +251,9 @@ func TestPop_Notification(t *testing.T) {
 }
 
 func TestPop_Refused(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
-	closed := group("closed")
-	closed.ConsumeEnable = false
-	l.groups["closed"] = closed
+	l := parallelPopLab(t)
+	l.groups["closed"] = group("closed")
+	l.groups["closed"].ConsumeEnable = false
 	for _, c := range []struct {
 		fields ext
 		code   int32
@@ -309,23 +276,21 @@ func TestPop_Refused(t *testing.T) {
 }
 
 func TestPop_OfNoMessagesLeavesTheWakeUpToOthers(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	l.put("T", 0, "", "a")
 	l.pop(nil)
 	none, one := &conn{id: 1}, &conn{id: 2}
 	l.request(none, remoting.PopMessage, ext{"maxMsgNums": "0", "pollTime": "15000"})
 	l.request(one, remoting.PopMessage, ext{"pollTime": "15000"})
 	l.put("T", 0, "", "b")
-	wantReply(t, l.answered(one), remoting.Success, "FOUND")
+	wantReply(t, answered(t, one), remoting.Success, "FOUND")
 	l.wire.Set(l.wire.NowMillis() + 15_000)
-	wantReply(t, l.answered(none), remoting.PollingTimeout, "")
+	wantReply(t, answered(t, none), remoting.PollingTimeout, "")
 }
 
 // An unordered pop waits for the block of an ordered one.
 func TestPop_WithoutOrderBesideOrder(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t)
+	l := parallelPopLab(t)
 	l.put("T", 1, "", "a")
 	first := l.pop(ext{"order": "true", "maxMsgNums": "1"})
 	l.put("T", 1, "", "b")
@@ -335,18 +300,18 @@ func TestPop_WithoutOrderBesideOrder(t *testing.T) {
 
 // With profile=5.5.0 an unordered pop also gets blocked messages, and their acknowledgements do not rewind the group.
 func TestPop_AsTheRealBrokerBesideOrder(t *testing.T) {
-	t.Parallel()
-	l := newPopLab(t, func(o *processor.PopOptions) {
-		o.Differences = rig.Made(difference.NewSet("5.5.0"))
-	})
-	for _, body := range []string{"a", "b", "c"} {
-		l.put("T", 1, "", body)
-	}
+	l := parallelPopLab(t, func(o *processor.PopOptions) { o.Differences = rig.Made(difference.NewSet("5.5.0")) })
+	l.putEach(1, "a", "b", "c")
 	first := l.pop(ext{"order": "true", "maxMsgNums": "2"})
-	assert.Equal(t, popped(t, l.pop(ext{"maxMsgNums": "2"})), "a b | 0 1 0 | 0 1 0,1", "popped")
+	assert.Equal(t, popped(l.pop(ext{"maxMsgNums": "2"})), "a b | 0 1 0 | 0 1 0,1", "popped")
 	for _, offset := range []string{"0", "1"} {
 		wantReply(t, l.request(&conn{id: 1}, remoting.AckMessage, poppedHandle(first, offset)), remoting.Success, "")
 		assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 1), 2, "the group is at")
 	}
-	assert.Equal(t, popped(t, l.pop(nil)), "c | 0 1 2 | 0 1 2", "then popped")
+	assert.Equal(t, popped(l.pop(nil)), "c | 0 1 2 | 0 1 2", "then popped")
+}
+
+func parallelPopLab(t *testing.T, change ...func(*processor.PopOptions)) *popLab {
+	t.Parallel()
+	return newPopLab(t, change...)
 }

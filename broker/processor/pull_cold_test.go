@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/cold"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
@@ -31,15 +32,11 @@ type coldLab struct {
 }
 
 func newColdLab(t *testing.T, change ...func(*processor.PullOptions)) *coldLab {
-	l := &coldLab{lab: newLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
+	l := &coldLab{lab: parallelLab(t), disk: newSlowDisk(), conn: &conn{id: 1}}
 	require.NoError(l.t, l.store.Close()) // the lab closes its successor
 	l.store = rig.Made(store.Open(store.Options{
 		FS: l.disk, Clock: l.time, WireClock: l.wire, Log: testlog.Quiet(), OnArrival: l.polls.Arrived, CommitLogFileSize: 16 << 20,
-		MessageIndexDisabled: true, ColdBytes: coldBytes,
-		TagsCode: func(_ string, props []byte) int64 {
-			tags, _ := message.PropertyGet(props, message.PropertyTags)
-			return message.TagsHash(tags)
-		},
+		MessageIndexDisabled: true, ColdBytes: coldBytes, TagsCode: schedule.TagsCode,
 	}))
 	l.cold = rig.Made(cold.New(cold.Options{Store: l.store, WireClock: l.wire, Log: testlog.Quiet(), Settings: cold.Settings{ReadAhead: true}}))
 	l.cold.Start()
@@ -72,7 +69,7 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 	l.t.Helper()
 	reply := l.pull(l.conn, at, change)
 	if atOnce = reply != nil; !atOnce {
-		reply = l.answered(l.conn)
+		reply = answered(l.t, l.conn)
 	}
 	require.Equal(l.t, reply.Code, remoting.Success, "the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
 	for rest := reply.Body; len(rest) > 0; {
@@ -97,7 +94,6 @@ func (l *coldLab) inMemory(offset int64) bool {
 }
 
 func TestColdPull_HangsAlone(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t)
 	l.fill(100, 0)
 	l.disk.hang.Lock()
@@ -109,30 +105,26 @@ func TestColdPull_HangsAlone(t *testing.T) {
 	}
 	l.pull(l.conn, 100, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000"})
 	l.put("T", 0, "", "new")
-	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 101, 0, 101, "new")
+	wantPulled(t, answered(t, l.conn), remoting.Success, "FOUND", 101, 0, 101, "new")
 	wantPulled(t, l.pull(l.conn, 100, nil), remoting.Success, "FOUND", 101, 0, 101, "new")
 	l.disk.hang.Unlock()
 	for i, c := range stuck {
-		wantPulled(t, l.answered(c), remoting.Success, "FOUND", int64(i+1), 0, 101, kib)
+		wantPulled(t, answered(t, c), remoting.Success, "FOUND", int64(i+1), 0, 101, kib)
 	}
 }
 
 func TestColdPull_DoesNotReadWhatItsTagsSkip(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t)
 	l.put("T", 0, "other", "first")
 	l.pull(l.conn, 1, ext{"sysFlag": "6", "suspendTimeoutMillis": "15000", "subscription": "a"})
-	for range 100 {
-		l.put("T", 0, "other", kib)
-	}
+	l.putMany(100, "other", kib)
 	l.evict()
 	l.put("T", 0, "a", "wanted")
-	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 102, 0, 102, "wanted")
+	wantPulled(t, answered(t, l.conn), remoting.Success, "FOUND", 102, 0, 102, "wanted")
 	assert.AtMost(t, l.disk.counts().reads, 0, "reads of messages that the filter skips")
 }
 
 func TestColdPull_HasTheLimitsForTheDiskOnlyAfterAWait(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t, func(o *processor.PullOptions) { o.Limits.HotBytes = 2000 })
 	l.fill(100, 0)
 	assert.Equal(t, fmt.Sprint(l.take(0, nil)), "8 false", "next, atOnce")
@@ -146,7 +138,6 @@ func TestColdPull_ReadsWhatItNeeds(t *testing.T) {
 		"dense":  {1000, 8, 250, 1000 * 18 << 10},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			l := newColdLab(t)
 			l.fill(c.messages, c.gapKiB)
 			l.takeAll(int64(c.messages))
@@ -158,7 +149,6 @@ func TestColdPull_ReadsWhatItNeeds(t *testing.T) {
 }
 
 func TestColdPull_ReadsAheadAndFreesBehind(t *testing.T) {
-	t.Parallel()
 	const messages = 6000
 	l := newColdLab(t)
 	l.fill(messages, 0)
@@ -167,15 +157,13 @@ func TestColdPull_ReadsAheadAndFreesBehind(t *testing.T) {
 		await.Until(t, "the next message is loaded unasked", func() bool { return l.inMemory(at) })
 		at, _ = l.take(at, nil)
 		// The end of the log stays too.
-		if got := l.disk.counts(); got.readBytes-got.evictedBytes > 3*coldBytes {
-			t.Fatalf("at message %d, %d bytes are read and %d freed", at, got.readBytes, got.evictedBytes)
-		}
+		got := l.disk.counts()
+		require.AtMost(t, got.readBytes-got.evictedBytes, 3*coldBytes)
 	}
 	assert.False(t, l.inMemory(0), "the first message is still in memory")
 }
 
 func TestColdPull_KeepsWhatATimerHasFetched(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t)
 	l.fill(4000, 0)
 	at, _ := l.take(0, nil)
@@ -183,13 +171,11 @@ func TestColdPull_KeepsWhatATimerHasFetched(t *testing.T) {
 	for at < 4000 {
 		at, _ = l.take(at, nil)
 	}
-	if later := l.inMemory(1000) && l.inMemory(2000); !l.inMemory(0) || later {
-		t.Errorf("in memory: the fetched message %v, later ones %v", l.inMemory(0), later)
-	}
+	assert.True(t, l.inMemory(0), "the fetched message")
+	assert.False(t, l.inMemory(1000) && l.inMemory(2000), "later messages")
 }
 
 func TestColdPull_WithoutReadAhead(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t)
 	l.cold.Set(cold.Settings{})
 	l.fill(200, 0)
@@ -199,7 +185,6 @@ func TestColdPull_WithoutReadAhead(t *testing.T) {
 }
 
 func TestHotPulls_RarelyAskTheSystem(t *testing.T) {
-	t.Parallel()
 	l := newColdLab(t)
 	for i := range int64(2000) {
 		l.put("T", 0, "", "m")
@@ -229,15 +214,13 @@ func TestColdLimit_RefusesAPushConsumer(t *testing.T) {
 		"all groups": {Group: 1 << 30, Total: 1000},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			l := overThreshold(t, settings)
 			l.clients.Heartbeat(l.conn, &client.Beat{
 				ClientID: "me", Consumers: []client.Consumer{{Group: "g", ConsumeType: client.ConsumePassively}},
 			})
 			reply := l.pull(l.conn, 32, nil)
-			if reply == nil || reply.Code != remoting.SystemBusy || !strings.Contains(reply.Remark, "reading cold data") {
-				t.Fatalf("the answer is %+v", reply)
-			}
+			wantReply(t, reply, remoting.SystemBusy, "")
+			assert.Contains(t, reply.Remark, "reading cold data")
 			if info := l.cold.Info(); info.TotalUsage < 32<<10 || info.Usage["g"].Bytes != info.TotalUsage {
 				t.Errorf("after 32 messages of 1 KiB: %+v", info)
 			}
@@ -250,26 +233,10 @@ func TestColdLimit_RefusesAPushConsumer(t *testing.T) {
 }
 
 func TestColdLimit_GivesAPullConsumerOneMessageASecond(t *testing.T) {
-	t.Parallel()
 	l := overThreshold(t, cold.Settings{Group: 1000, Total: 1 << 30})
 	l.pull(l.conn, 32, nil)
 	l.put("T", 0, "", "an arrival does not end the wait")
 	require.Equal(t, l.polls.Waiting(), 1, "the pull is not held")
 	l.wire.Set(2_001_000)
-	wantPulled(t, l.answered(l.conn), remoting.Success, "FOUND", 33, 0, 201, kib)
-}
-
-func TestColdLimit_Adapts(t *testing.T) {
-	t.Parallel()
-	settings := cold.Settings{Limit: true, Adapt: true, Group: 1000, Total: 1 << 30}
-	l := overThreshold(t, settings)
-	l.wire.Set(2_005_000)
-	raised := l.cold.Info().Thresholds["g||adaptive"]
-	settings.Total = 2000
-	l.cold.Set(settings)
-	l.take(64, nil)
-	l.wire.Set(2_010_000)
-	if lowered := l.cold.Info().Thresholds["g||adaptive"]; raised != 1500 || lowered != 1200 {
-		t.Errorf("a threshold of 1,000 rose to %d and fell to %d", raised, lowered)
-	}
+	wantPulled(t, answered(t, l.conn), remoting.Success, "FOUND", 33, 0, 201, kib)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,29 +32,16 @@ func (l *lab) putWith(a, body string) {
 func bySQL(expression string) ext { return ext{"expressionType": "SQL92", "subscription": expression} }
 
 func TestPullBySQL(t *testing.T) {
-	t.Parallel()
 	var verdicts filter.Verdicts
-	l := newLab(t, func(o *processor.PullOptions) { o.Verdicts = &verdicts })
+	l := parallelLab(t, func(o *processor.PullOptions) { o.Verdicts = &verdicts })
 	for i, a := range []string{"1", "10", "abc", "3.5"} {
 		l.putWith(a, strconv.Itoa(i))
 	}
 	l.put("T", 0, "", "4")
-	for _, tt := range []struct {
-		expression string
-		bodies     []string
-	}{
-		{"a > 2", []string{"1"}},
-		{"a IS NULL", []string{"4"}},
-		{"a NOT IN ('abc')", []string{"0", "1", "3"}},
-		{"TRUE", []string{"0", "1", "2", "3", "4"}},
-		{"b > 1", nil},
-	} {
-		code, remark := remoting.Success, "FOUND"
-		if tt.bodies == nil {
-			code, remark = remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE"
-		}
-		wantPulled(t, l.pull(&conn{}, 0, bySQL(tt.expression)), code, remark, 5, 0, 5, tt.bodies...)
+	for expression, bodies := range map[string]string{"a > 2": "1", "a IS NULL": "4", "a NOT IN ('abc')": "0 1 3", "TRUE": "0 1 2 3 4"} {
+		wantPulled(t, l.pull(&conn{}, 0, bySQL(expression)), remoting.Success, "FOUND", 5, 0, 5, strings.Fields(bodies)...)
 	}
+	wantPulled(t, l.pull(&conn{}, 0, bySQL("b > 1")), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 5, 0, 5)
 	wantVerdicts(t, &verdicts, map[string]float64{"true": 10, "false": 6, "null": 7, "failed": 2})
 }
 
@@ -61,8 +49,7 @@ func wantVerdicts(t *testing.T, verdicts *filter.Verdicts, want map[string]float
 	t.Helper()
 	registry := prometheus.NewRegistry()
 	require.NoError(t, verdicts.Register(registry))
-	families, err := registry.Gather()
-	require.NoError(t, err)
+	families := rig.Made(registry.Gather())
 	got := map[string]float64{}
 	for _, m := range families[0].GetMetric() {
 		got[m.GetLabel()[0].GetValue()] = m.GetCounter().GetValue()
@@ -71,8 +58,7 @@ func wantVerdicts(t *testing.T, verdicts *filter.Verdicts, want map[string]float
 }
 
 func TestPullBySQL_IsBounded(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for i := range 1000 {
 		l.putWith(strconv.Itoa(i/900), "x")
 	}
@@ -82,8 +68,7 @@ func TestPullBySQL_IsBounded(t *testing.T) {
 }
 
 func TestPullBySQL_OfTheHeartbeat(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putWith("1", "0")
 	l.putWith("2", "1")
 	join := func(expressionType, expression string, version int64) {
@@ -104,8 +89,7 @@ func TestPullBySQL_OfTheHeartbeat(t *testing.T) {
 }
 
 func TestPullBySQL_WithoutPropertyFilters(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, func(o *processor.PullOptions) { o.PropertyFilter = func() bool { return false } })
+	l := parallelLab(t, func(o *processor.PullOptions) { o.PropertyFilter = func() bool { return false } })
 	const remark = "The broker does not support consumer to filter message by SQL92"
 	wantReply(t, l.pull(&conn{}, 0, bySQL("a > 1")), remoting.SystemError, remark)
 	wantReply(t, l.pull(&conn{}, 0, bySQL("a >")), remoting.SystemError, remark)
@@ -113,39 +97,34 @@ func TestPullBySQL_WithoutPropertyFilters(t *testing.T) {
 }
 
 func TestHeldPullBySQL_IsWokenByProperties(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putWith("1", "0")
 	c := &conn{id: 1}
 	change := held(20, "a = 7")
 	change["expressionType"] = "SQL92"
-	reply := l.pull(c, 1, change)
-	require.True(t, reply == nil, "answered at once: %+v", reply)
+	require.Equal(t, l.pull(c, 1, change), nil, "answered at once")
 	l.putWith("1", "1")
 	l.putWith("abc", "2")
 	l.put("T", 0, "", "3")
 	require.Equal(t, l.polls.Waiting(), 1, "are held, want 1: what is not wanted wakes nobody")
 	l.putWith("7", "4")
-	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 5, 0, 5, "4")
+	wantPulled(t, answered(t, c), remoting.Success, "FOUND", 5, 0, 5, "4")
 }
 
 // The event loop does not evaluate an expression of hundreds of terms, so any message wakes the held pull.
 func TestPullBySlowSQL_IsReadElsewhere(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putWith("1", "0")
 	l.putWith("7", "1")
 	c := &conn{id: 1}
 	change := held(20, "a = 7"+strings.Repeat(" OR a = 8", 100))
 	change["expressionType"] = "SQL92"
-	reply := l.pull(c, 0, change)
-	require.True(t, reply == nil, "answered by the event loop: %+v", reply)
-	wantPulled(t, l.answered(c), remoting.Success, "FOUND", 2, 0, 2, "1")
-	reply = l.pull(c, 2, change)
-	require.True(t, reply == nil, "not held at the end: %+v", reply)
+	require.Equal(t, l.pull(c, 0, change), nil, "answered by the event loop")
+	wantPulled(t, answered(t, c), remoting.Success, "FOUND", 2, 0, 2, "1")
+	require.Equal(t, l.pull(c, 2, change), nil, "not held at the end")
 	require.Equal(t, l.polls.Waiting(), 1, "held")
 	l.putWith("1", "2")
-	wantPulled(t, l.answered(c), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 3, 0, 3)
+	wantPulled(t, answered(t, c), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 3, 0, 3)
 }
 
 func TestPullOfAMemberWithAnotherSubscription(t *testing.T) {

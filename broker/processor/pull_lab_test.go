@@ -3,7 +3,6 @@ package processor_test
 import (
 	"maps"
 	"strconv"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -11,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/processor"
+	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
@@ -47,33 +47,18 @@ func newLab(t testing.TB, change ...func(*processor.PullOptions)) *lab {
 		t: t, wire: clock.NewVirtual(1_000_000), time: clock.NewVirtual(1_700_000_000_000),
 		topics: topics{"T": plain("T", 2)}, groups: groups{"g": group("g")},
 	}
-	var err error
-	check := func() {
-		t.Helper()
-		require.NoError(t, err)
-	}
-	l.polls, err = longpoll.New(longpoll.Options{WireClock: l.wire, Records: l, Log: testlog.Quiet()})
-	check()
+	l.polls = rig.Made(longpoll.New(longpoll.Options{WireClock: l.wire, Records: l, Log: testlog.Quiet()}))
 	l.polls.Start()
 	t.Cleanup(func() { _ = l.polls.Close() })
-	l.store, err = store.Open(store.Options{
+	l.store = rig.Made(store.Open(store.Options{
 		Memory: region.NewMemory(), Clock: l.time, Log: testlog.Quiet(), OnArrival: l.polls.Arrived,
-		CommitLogFileSize: 8 << 20,
-		TagsCode: func(_ string, props []byte) int64 {
-			tags, _ := message.PropertyGet(props, message.PropertyTags)
-			return message.TagsHash(tags)
-		},
-	})
-	check()
-	err = l.store.Start()
-	check()
+		CommitLogFileSize: 8 << 20, TagsCode: schedule.TagsCode,
+	}))
+	require.NoError(t, l.store.Start())
 	t.Cleanup(func() { _ = l.store.Close() })
-	l.offsets, err = offset.New(offset.Options{WireClock: l.wire, Clock: l.time, Log: testlog.Quiet(), Config: persist.At(t.TempDir())})
-	check()
-	l.clients, err = client.New(client.Options{WireClock: l.wire, Log: testlog.Quiet()})
-	check()
-	l.stats, err = stats.New(stats.Options{WireClock: l.wire, Cluster: "C"})
-	check()
+	l.offsets = rig.Made(offset.New(offset.Options{WireClock: l.wire, Clock: l.time, Log: testlog.Quiet(), Config: persist.At(t.TempDir())}))
+	l.clients = rig.Made(client.New(client.Options{WireClock: l.wire, Log: testlog.Quiet()}))
+	l.stats = rig.Made(stats.New(stats.Options{WireClock: l.wire, Cluster: "C"}))
 	l.serve(change...)
 	return l
 }
@@ -166,13 +151,7 @@ func wantPulled(t testing.TB, reply *remoting.Command, code int32, remark string
 	for name, want := range map[string]int64{"nextBeginOffset": next, "minOffset": first, "maxOffset": end, "suggestWhichBrokerId": 0, "topicSysFlag": 0, "groupSysFlag": 0} {
 		assert.Equal(t, field(reply, name), strconv.FormatInt(want, 10), name)
 	}
-	var got []string
-	for rest := reply.Body; len(rest) > 0; {
-		view := rig.Made(message.ParseVerify(rest))
-		got = append(got, string(view.Body))
-		rest = rest[view.Size:]
-	}
-	assert.True(t, strings.Join(got, ",") == strings.Join(bodies, ","), "messages %v, want %v", got, bodies)
+	assert.EqualSlices(t, bodiesOf(reply), bodies)
 }
 
 // join makes a client a member of group g, whose connection it returns.
@@ -187,4 +166,15 @@ func (l *lab) joinOn(c *conn, model, topicName, expression string, version int64
 		Group: "g", MessageModel: model, Subscriptions: []*client.Subscription{s}, Notify: true,
 	}}})
 	return c
+}
+
+func parallelLab(t *testing.T, change ...func(*processor.PullOptions)) *lab {
+	t.Parallel()
+	return newLab(t, change...)
+}
+
+func (l *lab) putEach(queueID int32, bodies ...string) {
+	for _, body := range bodies {
+		l.put("T", queueID, "", body)
+	}
 }

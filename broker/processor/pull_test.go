@@ -1,6 +1,7 @@
 package processor_test
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 	"testing"
@@ -15,8 +16,7 @@ import (
 )
 
 func TestPullResults(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for i, tag := range []string{"Aa", "BB", "", "C C", "Aa"} {
 		l.put("T", 0, tag, strconv.Itoa(i))
 	}
@@ -45,20 +45,14 @@ func TestPullResults(t *testing.T) {
 			wantPulled(t, l.pull(&conn{}, tt.offset, tt.change), tt.code, tt.remark, tt.next, 0, 5, tt.bodies...)
 		})
 	}
-	t.Run("queue without a file at 0", func(t *testing.T) {
-		wantPulled(t, l.pull(&conn{}, 0, ext{"queueId": "1"}), remoting.PullNotFound, "NO_MATCHED_LOGIC_QUEUE", 0, 0, 0)
-	})
-	t.Run("queue without a file at 7", func(t *testing.T) {
-		wantPulled(t, l.pull(&conn{}, 7, ext{"queueId": "1"}), remoting.PullOffsetMoved, "NO_MATCHED_LOGIC_QUEUE", 0, 0, 0)
-	})
+	// Queue 1 has no file.
+	wantPulled(t, l.pull(&conn{}, 0, ext{"queueId": "1"}), remoting.PullNotFound, "NO_MATCHED_LOGIC_QUEUE", 0, 0, 0)
+	wantPulled(t, l.pull(&conn{}, 7, ext{"queueId": "1"}), remoting.PullOffsetMoved, "NO_MATCHED_LOGIC_QUEUE", 0, 0, 0)
 }
 
 func TestPullIsBounded(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	for i := range 40 {
-		l.put("T", 0, "", strconv.Itoa(i))
-	}
+	l := parallelLab(t)
+	l.putMany(40, "", "x")
 	big := strings.Repeat("x", 200<<10)
 	l.put("T", 1, "", big)
 	l.put("T", 1, "", big)
@@ -66,14 +60,12 @@ func TestPullIsBounded(t *testing.T) {
 	assert.Equal(t, field(reply, "nextBeginOffset"), "32", "a pull of 100 goes to")
 	for at := range int64(2) {
 		reply = l.pull(&conn{}, at, ext{"queueId": "1"})
-		next := field(reply, "nextBeginOffset")
-		assert.Equal(t, next, strconv.FormatInt(at+1, 10), "a pull of large messages at %d goes to", at)
+		assert.Equal(t, field(reply, "nextBeginOffset"), strconv.FormatInt(at+1, 10), "a pull of large messages at %d goes to", at)
 	}
 }
 
 func TestPullScansABoundedPartOfTheQueue(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.putMany(1000, "A", "x")
 	wantPulled(t, l.pull(&conn{}, 0, ext{"subscription": "B"}), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 800, 0, 1000)
 	wantPulled(t, l.pull(&conn{}, 800, ext{"subscription": "B"}), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 1000, 0, 1000)
@@ -117,37 +109,25 @@ func TestPullIsRefused(t *testing.T) {
 			l.join(client.Broadcasting, "T", "*", 1)
 		}, change: ext{"sysFlag": "0"}, code: remoting.NoPermission,
 			remark: "the consumer group[g] can not consume by broadcast way", because: "4"},
+		{name: "write-only broker", code: remoting.NoPermission, remark: "the broker[broker-a] pulling message is forbidden", because: "1",
+			prepare: func(l *lab) { l.serve(func(o *processor.PullOptions) { o.Readable = func() bool { return false } }) }},
 		{name: "no queue id", change: ext{"queueId": ""}, code: remoting.SystemError},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t)
+			l := parallelLab(t)
 			if tt.prepare != nil {
 				tt.prepare(l)
 			}
 			reply := l.pull(&conn{}, 0, tt.change)
 			wantReply(t, reply, tt.code, tt.remark)
 			assert.NotEqual(t, reply.Remark, "", "no remark")
-			want := tt.because
-			if want == "" {
-				want = "<absent>"
-			}
-			assert.Equal(t, field(reply, "forbiddenType"), want, "forbiddenType")
+			assert.Equal(t, field(reply, "forbiddenType"), cmp.Or(tt.because, "<absent>"), "forbiddenType")
 		})
 	}
 }
 
-func TestPullOfABrokerThatMayNotBeRead(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, func(o *processor.PullOptions) { o.Readable = func() bool { return false } })
-	reply := l.pull(&conn{}, 0, nil)
-	wantReply(t, reply, remoting.NoPermission, "the broker[broker-a] pulling message is forbidden")
-	assert.Equal(t, field(reply, "forbiddenType"), "1", "forbiddenType")
-}
-
 func TestPullBySubscriptionOfTheHeartbeat(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "a", "0")
 	l.put("T", 0, "b", "1")
 	l.join(client.Clustering, "T", "b", 7)
@@ -155,14 +135,10 @@ func TestPullBySubscriptionOfTheHeartbeat(t *testing.T) {
 }
 
 func TestLitePull(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "0")
 	lite := func() *remoting.Command {
-		return request(t, l.routes, &conn{}, remoting.LitePullMessage, ext{
-			"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "0", "maxMsgNums": "10", "sysFlag": "20", "commitOffset": "0",
-			"suspendTimeoutMillis": "20000", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
-		}, "")
+		return request(t, l.routes, &conn{}, remoting.LitePullMessage, l.pullFields(0, ext{"sysFlag": "20"}), "")
 	}
 	wantPulled(t, lite(), remoting.Success, "FOUND", 1, 0, 1, "0")
 	l.serve(func(o *processor.PullOptions) { o.NoLitePull = true })
@@ -173,8 +149,7 @@ func TestLitePull(t *testing.T) {
 }
 
 func TestPullOfWhatIsForbidden(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "0")
 	l.groups["forbidden"] = group("forbidden")
 	reply := l.pull(&conn{}, 0, ext{"consumerGroup": "forbidden", "sysFlag": "0"})
@@ -184,8 +159,7 @@ func TestPullOfWhatIsForbidden(t *testing.T) {
 }
 
 func TestPullCommits(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "0")
 	l.pull(&conn{}, 0, ext{"sysFlag": "4", "commitOffset": "9"})
 	assert.Equal(t, l.offsets.Query([]byte("g"), []byte("T"), 0), offset.None, "the committed offset without the bit")
@@ -197,18 +171,14 @@ func TestPullCommits(t *testing.T) {
 func BenchmarkPull32(b *testing.B) {
 	l := newLab(b)
 	l.join(client.Clustering, "T", "TagA || TagB", 1)
-	for range 64 {
-		l.put("T", 0, "TagA", strings.Repeat("x", 128))
-	}
+	l.putMany(64, "TagA", strings.Repeat("x", 128))
 	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	fields := ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "16", "maxMsgNums": "32", "sysFlag": "3",
 		"commitOffset": "16", "suspendTimeoutMillis": "15000", "subVersion": "1", "expressionType": "TAG", "maxMsgBytes": "262144",
 	}
 	cmd := remoting.Command{Code: remoting.PullMessage}
-	for key, value := range fields {
-		cmd.Ext.Set(key, value)
-	}
+	setFields(&cmd, fields)
 	frame := remoting.AppendCommand(nil, &cmd)
 	var (
 		ex  remoting.Exchange

@@ -7,20 +7,18 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // TestPullBeforeItsHeartbeat: "me" left the group, whose last subscription to T is of version 7.
 func TestPullBeforeItsHeartbeat(t *testing.T) {
 	t.Parallel()
-	real, err := difference.NewSet("5.5.0")
-	require.NoError(t, err)
+	real := rig.Made(difference.NewSet("5.5.0"))
 	for _, tt := range []struct {
 		name       string
 		remembered string // the saved expression of version 7, or ""
 		change     ext
-		prepare    func(*processor.PullOptions)
 		refuse     func(*lab)
 		code       int32
 		bodies     []string
@@ -36,14 +34,10 @@ func TestPullBeforeItsHeartbeat(t *testing.T) {
 		{name: "it might broadcast", remembered: "b", change: ext{"subVersion": "7"}, code: remoting.SubscriptionNotExist,
 			refuse: func(l *lab) { l.groups["g"].ConsumeBroadcastEnable = false }},
 		{name: "as the real broker", remembered: "b", change: ext{"subVersion": "7"}, code: remoting.SubscriptionNotExist,
-			prepare: func(o *processor.PullOptions) { o.Differences = real }},
+			refuse: func(l *lab) { l.serve(func(o *processor.PullOptions) { o.Differences = real }) }},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t)
-			if tt.prepare != nil {
-				l.serve(tt.prepare)
-			}
+			l := parallelLab(t)
 			if tt.refuse != nil {
 				tt.refuse(l)
 			}

@@ -17,8 +17,7 @@ import (
 )
 
 func TestQueryByKey(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	differences := rig.Made(difference.NewSet("5.5.0"))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 3 }, Differences: differences}).Routes()
 	put := func(body, properties string) {
@@ -67,13 +66,7 @@ func TestQueryByKey(t *testing.T) {
 			continue
 		}
 		wantReply(t, reply, remoting.Success, "")
-		var bodies []string
-		for rest := reply.Body; len(rest) > 0; {
-			v, err := message.ParseVerify(rest)
-			require.NoError(t, err, name)
-			bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
-		}
-		assert.Equal(t, strings.Join(bodies, " "), c.want, name)
+		assert.Equal(t, strings.Join(bodiesOf(reply), " "), c.want, name)
 		last, err := strconv.ParseInt(field(reply, "indexLastUpdatePhyoffset"), 10, 64)
 		if err != nil || last <= 0 || last >= newest || field(reply, "indexLastUpdateTimestamp") != now {
 			t.Errorf("%s: the index ends at %s of %s", name, field(reply, "indexLastUpdatePhyoffset"), field(reply, "indexLastUpdateTimestamp"))
@@ -83,17 +76,12 @@ func TestQueryByKey(t *testing.T) {
 }
 
 func TestQueryByKey_NamesTheMissingField(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	routes := (&processor.Query{Index: l.store}).Routes()
 	fields := ext{"maxNum": "1", "beginTimestamp": "0", "endTimestamp": "1"}
 	for name := range fields {
-		without := ext{}
-		for k, v := range fields {
-			if k != name {
-				without[k] = v
-			}
-		}
+		without := maps.Clone(fields)
+		delete(without, name)
 		wantReply(t, request(t, routes, &conn{}, remoting.QueryMessage, without, ""), remoting.SystemError,
 			"the custom field <"+name+"> is null")
 	}
@@ -101,8 +89,7 @@ func TestQueryByKey_NamesTheMissingField(t *testing.T) {
 
 // TestQueryByKey_FitsAFrame stores more than a client would take in one answer.
 func TestQueryByKey_FitsAFrame(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	differences := rig.Made(difference.NewSet(""))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 32 }, Differences: differences}).Routes()
 	rec := &message.Record{Topic: "T", Body: make([]byte, 3<<20), Properties: []byte("KEYS\x01large\x02")}
@@ -115,9 +102,8 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 		ext{"topic": "T", "key": "large", "maxNum": "64", "beginTimestamp": "0", "endTimestamp": "9223372036854775807"}, "")
 	wantReply(t, reply, remoting.Success, "")
 	var got []byte
-	for rest := reply.Body; len(rest) > 0; {
-		v := rig.Made(message.ParseVerify(rest))
-		got, rest = append(got, v.Body[0]), rest[v.Size:]
+	for _, body := range bodiesOf(reply) {
+		got = append(got, body[0])
 	}
 	assert.Equal(t, string(got), "\x02\x03\x04\x05\x06")
 	assert.AtMost(t, len(reply.Body), 16<<20)

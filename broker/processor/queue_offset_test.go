@@ -9,8 +9,7 @@ import (
 )
 
 func TestQueueEnds(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	stamp := l.time.NowMillis()
 	l.putMany(3, "", "x")
 	for _, tt := range []struct {
@@ -26,15 +25,13 @@ func TestQueueEnds(t *testing.T) {
 		{remoting.GetMinOffset, "unknown", "offset", 0},
 		{remoting.GetEarliestMsgStoretime, "unknown", "timestamp", -1},
 	} {
-		reply := request(t, l.routes, &conn{}, tt.code, ext{"topic": tt.topic, "queueId": "0"}, "")
-		wantReply(t, reply, remoting.Success, "")
+		reply := l.admin(tt.code, ext{"topic": tt.topic, "queueId": "0"})
 		assert.Equal(t, field(reply, tt.name), strconv.FormatInt(tt.want, 10), tt.code)
 	}
 }
 
 func TestOffsetByTime(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	start := l.time.NowMillis()
 	for i := range int64(5) {
 		l.time.Set(start + i*1000)
@@ -49,8 +46,7 @@ func TestOffsetByTime(t *testing.T) {
 	} {
 		for i, at := range times {
 			fields := ext{"topic": "T", "queueId": "0", "timestamp": strconv.FormatInt(at, 10), "boundaryType": boundary}
-			reply := request(t, l.routes, &conn{}, remoting.SearchOffsetByTimestamp, fields, "")
-			wantReply(t, reply, remoting.Success, "")
+			reply := l.admin(remoting.SearchOffsetByTimestamp, fields)
 			assert.Equal(t, field(reply, "offset"), want[i], "%q at time %d", boundary, i)
 		}
 	}

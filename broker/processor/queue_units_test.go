@@ -12,8 +12,7 @@ import (
 )
 
 func TestQueueUnits(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	var units []string
 	for range 100 {
 		at := l.put("T", 0, "a", "x")
@@ -23,11 +22,10 @@ func TestQueueUnits(t *testing.T) {
 	want := `{"maxQueueIndex":100,"minQueueIndex":0,"queueData":[` + strings.Join(units[3:93], ",") + `]}`
 	assert.Equal(t, string(l.admin(remoting.QueryConsumeQueue, fields).Body), want)
 	fields["consumerGroup"] = "g"
-	if got := string(l.admin(remoting.QueryConsumeQueue, fields).Body); !strings.HasPrefix(got, `{"filterData":"g@T is not online!","maxQueueIndex"`) {
-		t.Errorf("offline: %.100s", got)
-	}
-	l.join(client.Clustering, "T", "a", 7)
 	got := string(l.admin(remoting.QueryConsumeQueue, fields).Body)
+	assert.True(t, strings.HasPrefix(got, `{"filterData":"g@T is not online!","maxQueueIndex"`), "offline: %.100s", got)
+	l.join(client.Clustering, "T", "a", 7)
+	got = string(l.admin(remoting.QueryConsumeQueue, fields).Body)
 	assert.True(t, strings.HasPrefix(got, `{"filterData":"null",`), "online: %.100s", got)
 	assert.Contains(t, got, `"subscriptionData":{`, "online")
 	fields["index"], fields["count"] = "99", "2147483647"

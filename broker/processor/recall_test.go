@@ -8,28 +8,11 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func handleOf(text string) string { return base64.URLEncoding.EncodeToString([]byte(text)) }
-
-// answer is the reply to a request, awaited when it is deferred.
-func (l *sendLab) answer(code int32, fields ext, body string) *remoting.Command {
-	l.t.Helper()
-	c := &conn{}
-	reply := request(l.t, l.routes, c, code, fields, body)
-	for reply == nil {
-		await.Until(l.t, "the deferred reply", func() bool {
-			if sent := c.take(); len(sent) == 1 {
-				reply = &sent[0]
-			}
-			return reply != nil
-		})
-	}
-	return reply
-}
 
 func TestSend_TimerGetsARecallHandle(t *testing.T) {
 	t.Parallel()
@@ -37,7 +20,7 @@ func TestSend_TimerGetsARecallHandle(t *testing.T) {
 		l := newSendLab(t, sync)
 		send := func(props string) *remoting.Command {
 			t.Helper()
-			reply := l.answer(remoting.SendMessageV2, sendHeader("T", 3, props), "x")
+			reply := exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, props), "x")
 			wantReply(t, reply, remoting.Success, "")
 			return reply
 		}
@@ -59,32 +42,28 @@ func TestRecall(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
 		l := newSendLab(t, sync)
-		sent := l.answer(remoting.SendMessageV2, sendHeader("T", 3, properties("UNIQ_KEY", "K1", "TIMER_DELAY_SEC", "60")), "x")
+		sent := exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, properties("UNIQ_KEY", "K1", "TIMER_DELAY_SEC", "60")), "x")
 		wantReply(t, sent, remoting.Success, "")
 		target := l.stored(message.TopicTimer, 0, 0)
 		for i := range 2 {
-			reply := l.answer(remoting.RecallMessage,
+			reply := exchange(t, l.routes, remoting.RecallMessage,
 				ext{"topic": "T", "recallHandle": extOf(sent, "recallHandle"), "producerGroup": "G"}, "")
 			wantReply(t, reply, remoting.Success, "")
 			assert.Equal(t, extOf(reply, "msgId"), "K1")
 			assert.Equal(t, extOf(reply, "MSG_REGION"), "DefaultRegion")
 			cancel := l.stored(message.TopicTimer, 0, int64(1+i))
 			out, _ := message.TimerOutOf(target.Properties)
-			for key, want := range map[string]string{
+			wantProperties(t, cancel, ext{
 				"TIMER_OUT_MS": strconv.FormatInt(out, 10), "TIMER_DELIVER_MS": strconv.FormatInt(out+1, 10), "REAL_TOPIC": "T",
 				"TIMER_DEL_UNIQKEY": "K1", "UNIQ_KEY": "K1", "TAGS": "_RECALL_TAG_", "PGROUP": "G",
-			} {
-				got, _ := message.PropertyGet(cancel.Properties, key)
-				assert.Equal(t, string(got), want, "property %s", key)
-			}
+			})
 			assert.Equal(t, string(cancel.Body), "0", "body")
 		}
 	}
 }
 
 func TestRecall_Refusals(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	for _, name := range []string{"T", "U"} {
 		wantReply(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader(name, 0, ""), "x"), remoting.Success, "")
 	}
@@ -105,9 +84,8 @@ func TestRecall_Refusals(t *testing.T) {
 		"too far":          {"T", handleOf(fmt.Sprint("v1 T B ", far, " K")), remoting.IllegalOperation, "recall failed, timestamp invalid"},
 	} {
 		reply := request(t, l.routes, &conn{}, remoting.RecallMessage, ext{"topic": c.topic, "recallHandle": c.handle}, "")
-		if reply.Code != c.code || reply.Remark != c.remark || extOf(reply, "MSG_REGION") == "" {
-			t.Errorf("%s: code %d, %q, want %d, %q", name, reply.Code, reply.Remark, c.code, c.remark)
-		}
+		assert.Equal(t, fmt.Sprint(reply.Code, reply.Remark), fmt.Sprint(c.code, c.remark), name)
+		assert.NotEqual(t, extOf(reply, "MSG_REGION"), "", name)
 	}
 	l.readOnly = true
 	wantReply(t, request(t, l.routes, &conn{}, remoting.RecallMessage, ext{"topic": "T"}, ""), remoting.ServiceNotAvailable, "")

@@ -9,7 +9,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -37,24 +36,11 @@ func (l *lab) talks(id uint64, clientID string, answer func(*remoting.Command) (
 // relayed runs a request whose answer is deferred and waits for it.
 func (l *lab) relayed(code int32, fields ext) *remoting.Command {
 	l.t.Helper()
-	asker := &conn{}
-	if reply := request(l.t, l.routes, asker, code, fields, ""); reply != nil {
-		return reply
-	}
-	var answer remoting.Command
-	await.Until(l.t, "the answer", func() bool {
-		sent := asker.take()
-		if len(sent) == 1 {
-			answer = sent[0]
-		}
-		return len(sent) == 1
-	})
-	return &answer
+	return exchange(l.t, l.routes, code, fields, "")
 }
 
 func TestRunningInfoIsRelayed(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	var asked *remoting.Command
 	fails := error(nil)
 	l.talks(99, "me", func(cmd *remoting.Command) (*remoting.Command, error) {
@@ -65,9 +51,8 @@ func TestRunningInfoIsRelayed(t *testing.T) {
 	})
 	fields := ext{"consumerGroup": "g", "clientId": "me", "jstackEnable": "true", "whatever": `"quoted"`, "Signature": "s"}
 	answer := l.relayed(remoting.GetConsumerRunningInfo, fields)
-	if answer.Code != 7 || answer.Remark != "as said" || string(answer.Body) != "info" || field(answer, "x") != "y" {
-		t.Errorf("answered %+v", answer)
-	}
+	wantReply(t, answer, 7, "as said")
+	assert.Equal(t, string(answer.Body)+" "+field(answer, "x"), "info y")
 	fields["Signature"] = "<absent>" // credentials are not passed on
 	for key, want := range fields {
 		assert.Equal(t, field(asked, key), want, "the client is asked with %s", key)
@@ -81,8 +66,7 @@ func TestRunningInfoIsRelayed(t *testing.T) {
 }
 
 func TestConsumeDirectlyIsRelayed(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.topics["T"].TopicSysFlag, l.groups["g"].GroupSysFlag = 2, 4
 	stored := l.put("T", 0, "", "for you")
 	var asked *remoting.Command
@@ -100,9 +84,7 @@ func TestConsumeDirectlyIsRelayed(t *testing.T) {
 	for key, value := range want {
 		assert.Equal(t, field(asked, key), value, "the client is asked with %s", key)
 	}
-	if v, err := message.ParseVerify(asked.Body); err != nil || string(v.Body) != "for you" {
-		t.Errorf("the client is given %v, %v", v, err)
-	}
+	assert.EqualSlices(t, bodiesOf(asked), []string{"for you"})
 	fields["msgId"] = strings.Repeat("F", 16) + "00000000FFFFFFFF"
 	wantReply(t, l.relayed(remoting.ConsumeMessageDirectly, fields), remoting.SystemError, "")
 	fields["msgId"] = "unique"
@@ -110,8 +92,7 @@ func TestConsumeDirectlyIsRelayed(t *testing.T) {
 }
 
 func TestConsumerStatusOfAGroup(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	wantReply(t, l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g"}), remoting.SystemError,
 		"No Any Consumer online in the consumer group: [g]")
 	l.talks(1, "java", func(cmd *remoting.Command) (*remoting.Command, error) {

@@ -12,8 +12,7 @@ import (
 )
 
 func TestReplica(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "x")
 	l.offsets.Commit([]byte("g"), []byte("T"), 1, 2)
 	routes := (&processor.Replica{

@@ -11,8 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -41,11 +41,9 @@ type replyLab struct {
 }
 
 func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
-	t.Helper()
 	l := &replyLab{sendLab: newSendLab(t, sync), me: &producing{asked: make(chan *remoting.Command, 1)}}
 	l.me.answer = func() (*remoting.Command, error) { return &remoting.Command{}, nil }
-	clients, err := client.New(client.Options{WireClock: clock.Real{}, Log: testlog.Quiet()})
-	require.NoError(t, err)
+	clients := rig.Made(client.New(client.Options{WireClock: clock.Real{}, Log: testlog.Quiet()}))
 	t.Cleanup(func() { require.NoError(t, clients.Close()) })
 	clients.Heartbeat(l.me, &client.Beat{ClientID: "me", Producers: []string{"p", "q"}})
 	l.clients, l.opts.Requesters = clients, clients
@@ -58,15 +56,9 @@ func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
 }
 
 // reply sends a reply message and waits for the response.
-func (l *replyLab) reply(t *testing.T, props, body string) remoting.Command {
+func (l *replyLab) reply(t *testing.T, props, body string) *remoting.Command {
 	t.Helper()
-	c := &conn{}
-	if now := request(t, l.routes, c, remoting.SendReplyMessageV2, sendHeader("C_REPLY_TOPIC", 0, props), body); now != nil {
-		return *now
-	}
-	var sent []remoting.Command
-	await.Until(t, "the answer", func() bool { sent = append(sent, c.take()...); return len(sent) > 0 })
-	return sent[0]
+	return exchange(t, l.routes, remoting.SendReplyMessageV2, sendHeader("C_REPLY_TOPIC", 0, props), body)
 }
 
 func (l *replyLab) storedReplies() int64 {
@@ -81,15 +73,15 @@ func TestReply(t *testing.T) {
 	for _, sync := range []bool{false, true} {
 		l := newReplyLab(t, sync, true)
 		got := l.reply(t, properties("REPLY_TO_CLIENT", "me", "CORRELATION_ID", "c"), "answer")
-		wantReply(t, &got, remoting.Success, "")
+		wantReply(t, got, remoting.Success, "")
 		push := <-l.me.asked
 		assert.Equal(t, push.Code, remoting.PushReplyMessageToClient, "pushed")
 		assert.Equal(t, string(push.Body), "answer", "pushed")
 		if v := l.stored("C_REPLY_TOPIC", 0, 0); string(v.Body) != "answer" || strings.Contains(string(v.Properties), "PUSH_REPLY_TIME") {
 			t.Errorf("stored: %q with %q", v.Body, v.Properties)
 		}
-		require.Equal(t, len(extOf(&got, "msgId")), 32)
-		assert.Equal(t, extOf(&got, "queueOffset"), "0")
+		require.Equal(t, len(extOf(got, "msgId")), 32)
+		assert.Equal(t, extOf(got, "queueOffset"), "0")
 	}
 }
 
@@ -102,30 +94,28 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 		var ex remoting.Exchange
 		ex.Begin(c)
 		ex.Req.Code, ex.Req.Body = remoting.SendMessageV2, []byte("x")
-		for key, value := range sendHeader("T", 0, properties("REPLY_TO_CLIENT", "early", "CORRELATION_ID", "c")) {
-			ex.Req.Ext.Set(key, value)
-		}
+		setFields(&ex.Req, sendHeader("T", 0, properties("REPLY_TO_CLIENT", "early", "CORRELATION_ID", "c")))
 		remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
 		require.Equal(t, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
 	}
 	ask(early)
 	ask(&conn{id: 9}) // another client forwards the request
 	got := l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
-	wantReply(t, &got, remoting.Success, "")
+	wantReply(t, got, remoting.Success, "")
 	push := <-early.asked
 	assert.Equal(t, string(push.Body), "answer", "pushed")
 	l.clients.ConnClosed(early)
 	got = l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
-	wantReply(t, &got, remoting.SystemError, "push reply message fail, channel of <early> not found.")
+	wantReply(t, got, remoting.SystemError, "push reply message fail, channel of <early> not found.")
 }
 
 func TestReply_IsNotStoredUnlessAsked(t *testing.T) {
 	t.Parallel()
 	l := newReplyLab(t, false, false)
 	got := l.reply(t, properties("REPLY_TO_CLIENT", "me"), "answer")
-	wantReply(t, &got, remoting.Success, "")
-	if extOf(&got, "msgId") != "0" || extOf(&got, "queueId") != "0" || l.storedReplies() != 0 {
-		t.Errorf("msgId %q, %d replies stored", extOf(&got, "msgId"), l.storedReplies())
+	wantReply(t, got, remoting.Success, "")
+	if extOf(got, "msgId") != "0" || extOf(got, "queueId") != "0" || l.storedReplies() != 0 {
+		t.Errorf("msgId %q, %d replies stored", extOf(got, "msgId"), l.storedReplies())
 	}
 }
 
@@ -157,7 +147,7 @@ func TestReply_SaysWhyNobodyGotIt(t *testing.T) {
 				l.me.answer = tt.answer
 			}
 			got := l.reply(t, tt.props, tt.body)
-			wantReply(t, &got, tt.code, tt.remark)
+			wantReply(t, got, tt.code, tt.remark)
 			assert.NotEqual(t, got.Remark, "", tt.stored)
 			assert.Equal(t, l.storedReplies(), tt.stored, tt.stored)
 		})

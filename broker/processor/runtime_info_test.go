@@ -37,44 +37,28 @@ func (l *lab) runtime() map[string]string {
 }
 
 func TestRuntimeInfoHasEveryKey(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	table := l.runtime()
 	for key := range strings.FieldsSeq(realKeys) {
 		_, ok := table[key]
 		assert.True(t, ok, "%s is missing", key)
 		delete(table, key)
 	}
-	assert.Equal(t, table["scheduleMessageOffset_18"], "0,2", "scheduleMessageOffset_18")
-	delete(table, "scheduleMessageOffset_18")
 	delete(table, "commitLogDiskRatio_/")
-	assert.Equal(t, table["brokerVersion"], "513", "keys for older tools")
-	assert.Equal(t, table["getTransferedTps"], "0.0 0.0 0.0", "keys for older tools")
-	delete(table, "brokerVersion")
-	delete(table, "getTransferedTps")
-	for key := range table {
-		t.Errorf("%s is not the real server's", key)
-	}
+	// The last two are for older tools.
+	assert.DeepEqual(t, table, map[string]string{"scheduleMessageOffset_18": "0,2", "brokerVersion": "513", "getTransferedTps": "0.0 0.0 0.0"})
 }
 
 func TestRuntimeInfoFollowsTheStore(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
-	want := func(values map[string]string) {
-		t.Helper()
-		table := l.runtime()
-		for key, value := range values {
-			assert.Equal(t, table[key], value, key)
-		}
-	}
-	want(map[string]string{
+	l := parallelLab(t)
+	l.wantRuntime(map[string]string{
 		"commitLogMinOffset": "-1", "commitLogMaxOffset": "0", "earliestMessageTimeStamp": "-1", "putTps": "0.0 0.0 0.0",
 		"runtime": "[ 0 days, 0 hours, 0 minutes, 0 seconds ]", "putMessageAverageSize": "0.0", "remainHowManyDataToFlush": "0 B",
 	})
 	place := l.put("T", 0, "", "x")
 	l.stats.TopicCounters([]byte("T")).PutOK(2, 150)
 	l.wire.Set(l.wire.NowMillis() + 93_784_000)
-	want(map[string]string{
+	l.wantRuntime(map[string]string{
 		"commitLogMinOffset": "0", "earliestMessageTimeStamp": "1700000000000", "msgPutTotalTodayNow": "2",
 		"putMessageTimesTotal": "2", "putMessageSizeTotal": "150", "putMessageAverageSize": "75.0",
 		"runtime": "[ 1 days, 2 hours, 3 minutes, 4 seconds ]",
@@ -85,24 +69,19 @@ func TestRuntimeInfoFollowsTheStore(t *testing.T) {
 
 // What waits for a worker is shown, and what runs on the event loop never waits.
 func TestRuntimeInfoShowsWhatWaits(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.routes = (&processor.RuntimeInfo{
 		Stats: l.stats, Store: l.store, WireClock: clock.NewVirtual(1000), DispatchBehind: func() int64 { return 77 },
 		QueryQueue: func() remoting.QueueStats { return remoting.QueueStats{Size: 20, Capacity: 64, HeadReceivedMs: 700} },
 	}).Routes()
-	table := l.runtime()
-	for key, want := range map[string]string{
+	l.wantRuntime(map[string]string{
 		"dispatchBehindBytes": "77", "pullThreadPoolQueueSize": "0", "sendThreadPoolQueueCapacity": "0",
 		"queryThreadPoolQueueSize": "20", "queryThreadPoolQueueCapacity": "64", "queryThreadPoolQueueHeadWaitTimeMills": "300",
-	} {
-		assert.Equal(t, table[key], want, key)
-	}
+	})
 }
 
 func TestBrokerConfig(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	reply := request(t, l.routes, &conn{}, remoting.GetBrokerConfig, nil, "")
 	wantReply(t, reply, remoting.SystemError, "")
 	routes := (&processor.RuntimeInfo{
@@ -113,4 +92,12 @@ func TestBrokerConfig(t *testing.T) {
 	wantReply(t, reply, remoting.Success, "")
 	assert.Equal(t, string(reply.Body), "brokerId=0\n")
 	assert.Equal(t, field(reply, "version"), `{"counter":0}`)
+}
+
+func (l *lab) wantRuntime(values map[string]string) {
+	l.t.Helper()
+	table := l.runtime()
+	for key, value := range values {
+		assert.Equal(l.t, table[key], value, key)
+	}
 }

@@ -113,8 +113,7 @@ func extOf(reply *remoting.Command, key string) string {
 }
 
 func TestSend_StoresTheMessageWithTheBrokersProperties(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	props := properties("TAGS", "A", "POP_CK", "x", "CLUSTER", "forged", "UNIQ_KEY", "KEY1")
 	reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 2, props), "hello")
 	wantReply(t, reply, remoting.Success, "")
@@ -128,14 +127,12 @@ func TestSend_StoresTheMessageWithTheBrokersProperties(t *testing.T) {
 	want := properties("TAGS", "A", "UNIQ_KEY", "KEY1", "MSG_REGION", "DefaultRegion", "TRACE_ON", "true", "CLUSTER", "C")
 	assert.Equal(t, string(v.Body), "hello")
 	assert.Equal(t, string(v.Properties), want)
-	if config := l.topics.GetString("T"); config.WriteQueueNums != 4 || config.Perm != 6 {
-		t.Errorf("auto-created topic is %+v", config)
-	}
+	assert.Equal(t, l.topics.GetString("T").WriteQueueNums, 4)
+	assert.Equal(t, l.topics.GetString("T").Perm, 6)
 }
 
 func TestSend_Refusals(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	for name, c := range map[string]struct {
 		topic string
 		queue int
@@ -162,30 +159,22 @@ func TestSend_Refusals(t *testing.T) {
 		}
 	}
 	for _, q := range l.store.Queues("R") {
-		if q.Max() > 0 {
-			t.Errorf("a refused message is stored in queue %d", q.QueueID())
-		}
+		assert.AtMost(t, q.Max(), 0)
 	}
 }
 
 func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("D", 1, properties("DELAY", "99")), "x")
 	wantReply(t, reply, remoting.Success, "")
-	if extOf(reply, "queueId") != "1" || extOf(reply, "queueOffset") != "0" {
-		t.Errorf("reply %v", reply.Ext.All())
-	}
+	assert.Equal(t, extOf(reply, "queueId"), "1")
+	assert.Equal(t, extOf(reply, "queueOffset"), "0")
 	v := l.stored(message.TopicSchedule, 17, 0)
-	for key, want := range map[string]string{"DELAY": "18", "REAL_TOPIC": "D", "REAL_QID": "1"} {
-		got, _ := message.PropertyGet(v.Properties, key)
-		assert.Equal(t, string(got), want, "property %s", key)
-	}
+	wantProperties(t, v, ext{"DELAY": "18", "REAL_TOPIC": "D", "REAL_QID": "1"})
 }
 
 func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	l.opts.Budget = memory.New(memory.Limit{}, testlog.Quiet()) // without a limit it ignores the heap of the other tests
 	routes := processor.NewSend(l.opts).Routes()
 	send := func() int32 {
@@ -201,8 +190,7 @@ func TestSend_ALongBatchTakesItsShareOfTheBudget(t *testing.T) {
 }
 
 func TestSend_Batch(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	header := sendHeader("Batch", 1, "")
 	header["m"] = "true"
 	reply := request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, batch("a", "", "b", properties("TAGS", "B"), "c", ""))
@@ -237,23 +225,18 @@ func batch(pairs ...string) string {
 }
 
 func TestSend_SyncFlush_AnswersWhenDurable(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, true)
+	l := parallelSendLab(t, true)
 	c := &conn{}
-	if reply := request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, ""), "x"); reply != nil {
-		t.Fatalf("answered at once: %+v", reply)
-	}
-	await.Until(t, "the reply after the flush", func() bool {
-		sent := c.take()
-		return len(sent) == 1 && sent[0].Code == remoting.Success && extOf(&sent[0], "queueOffset") == "0"
-	})
-	reply := request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x")
+	require.Equal(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, ""), "x"), nil)
+	reply := answered(t, c)
+	wantReply(t, reply, remoting.Success, "")
+	assert.Equal(t, extOf(reply, "queueOffset"), "0")
+	reply = request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x")
 	wantReply(t, reply, remoting.Success, "")
 }
 
 func TestSend_RetryBeyondItsTimes_GoesToTheDeadLetters(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	header := sendHeader("%RETRY%g", 0, properties("DELAY", "3"))
 	header["j"], header["l"] = "3", "2"
 	wantReply(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, header, "x"), remoting.Success, "")
@@ -265,23 +248,17 @@ func TestSend_RetryBeyondItsTimes_GoesToTheDeadLetters(t *testing.T) {
 }
 
 func TestSendBack(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	wantReply(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 0, properties("UNIQ_KEY", "K")), "x"), remoting.Success, "")
 	back := func(level string) *remoting.Command {
-		c := &conn{}
-		request(t, l.routes, c, remoting.ConsumerSendMsgBack, ext{"offset": "0", "group": "g", "delayLevel": level}, "")
-		return &c.take()[0]
+		return exchange(t, l.routes, remoting.ConsumerSendMsgBack, ext{"offset": "0", "group": "g", "delayLevel": level}, "")
 	}
 	for level, queue := range map[string]int32{"0": 2, "1": 0, "99": 17} {
 		wantReply(t, back(level), remoting.Success, "")
 		v := l.stored(message.TopicSchedule, queue, 0)
-		for key, want := range map[string]string{
+		wantProperties(t, v, ext{
 			"RETRY_TOPIC": "T", "REAL_TOPIC": "%RETRY%g", "UNIQ_KEY": "K", "ORIGIN_MESSAGE_ID": "7F00000100002A9F0000000000000000",
-		} {
-			got, _ := message.PropertyGet(v.Properties, key)
-			assert.Equal(t, string(got), want, "level %s: property %s", level, key)
-		}
+		})
 		assert.Equal(t, v.ReconsumeTimes, 1, "level %s: reconsumeTimes", level)
 	}
 	wantReply(t, back("-1"), remoting.Success, "")
@@ -305,9 +282,7 @@ func BenchmarkSend(b *testing.B) {
 func served(tb testing.TB, routes []remoting.Route, code int32, header map[string]string, body []byte) func() {
 	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	cmd := remoting.Command{Code: code, Version: remoting.Version, Body: body}
-	for key, value := range header {
-		cmd.Ext.Set(key, value)
-	}
+	setFields(&cmd, header)
 	frame, c := remoting.AppendCommand(nil, &cmd), &conn{}
 	var ex remoting.Exchange
 	var out []byte
@@ -325,8 +300,7 @@ func served(tb testing.TB, routes []remoting.Route, code int32, header map[strin
 }
 
 func TestSend_PriorityIsTheQueue(t *testing.T) {
-	t.Parallel()
-	l := newSendLab(t, false)
+	l := parallelSendLab(t, false)
 	for _, tt := range []struct {
 		name  string
 		props string
@@ -341,13 +315,23 @@ func TestSend_PriorityIsTheQueue(t *testing.T) {
 	} {
 		reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 0, tt.props), "x")
 		wantReply(t, reply, remoting.Success, "")
-		if got := extOf(reply, "queueId"); got != strconv.Itoa(int(tt.queue)) {
-			t.Errorf("%s: the reply names queue %s, want %d", tt.name, got, tt.queue)
-			continue
-		}
+		require.Equal(t, extOf(reply, "queueId"), strconv.Itoa(int(tt.queue)), tt.name)
 		offset := rig.Made(strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64))
 		v := l.stored("T", tt.queue, offset)
 		got, _ := message.PropertyGet(v.Properties, message.PropertyPriority)
 		assert.Equal(t, string(got), tt.kept, "%s: stored with priority", tt.name)
+	}
+}
+
+func parallelSendLab(t *testing.T, sync bool) *sendLab {
+	t.Parallel()
+	return newSendLab(t, sync)
+}
+
+func wantProperties(t *testing.T, v message.View, want ext) {
+	t.Helper()
+	for name, value := range want {
+		got, _ := message.PropertyGet(v.Properties, name)
+		assert.Equal(t, string(got), value, name)
 	}
 }

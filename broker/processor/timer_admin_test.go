@@ -42,20 +42,16 @@ func TestTimerAdmin_WithoutTimers(t *testing.T) {
 }
 
 func TestRuntimeInfo_Timers(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.routes = (&processor.RuntimeInfo{
 		Stats: l.stats, Store: l.store, WireClock: l.wire, Clock: clock.NewVirtual(100_999),
 		Timers: func() processor.TimerState {
 			return processor.TimerState{ReadMs: 98_000, TakenIn: 6, Queued: 9, Pending: 25_000, EnqueuedTPS: 12.34}
 		},
 	}).Routes()
-	table := l.runtime()
-	for key, want := range map[string]string{
+	l.wantRuntime(map[string]string{
 		"timerReadBehind": "2", "timerOffsetBehind": "3", "timerCongestNum": "25000", "timerEnqueueTps": "12.3", "timerDequeueTps": "0.0",
-	} {
-		assert.Equal(t, table[key], want, key)
-	}
+	})
 }
 
 func TestSwitchTimerEngine(t *testing.T) {

@@ -71,9 +71,8 @@ func TestTopicAdmin(t *testing.T) {
 	}
 
 	got := request(t, routes, &conn{}, remoting.GetTopicConfig, ext{"topic": "T"}, "")
-	if body := string(got.Body); !strings.Contains(body, `"readQueueNums":8`) || !strings.Contains(body, `"writeQueueNums":4`) {
-		t.Errorf("topic config %s", body)
-	}
+	assert.Contains(t, string(got.Body), `"readQueueNums":8`)
+	assert.Contains(t, string(got.Body), `"writeQueueNums":4`)
 	all := request(t, routes, &conn{}, remoting.GetAllTopicConfig, nil, "")
 	assert.Contains(t, string(all.Body), `"Attributed"`)
 	assert.Contains(t, string(all.Body), `"message.type":"DELAY"`)
@@ -93,9 +92,8 @@ func TestTopicAdmin(t *testing.T) {
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteTopicInBroker, ext{"topic": "T"}, ""), remoting.Success, "")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteTopicInBroker, ext{"topic": "Unknown"}, ""), remoting.Success, "")
 	wantReply(t, request(t, routes, &conn{}, remoting.DeleteTopicInBroker, ext{"topic": "TBW102"}, ""), remoting.InvalidParameter, "")
-	if len(rows) != 2 || rows[0] != "T" || topics.GetString("T") != nil {
-		t.Errorf("told to forget: %v", rows)
-	}
+	assert.EqualSlices(t, rows, []string{"T", "T"})
+	assert.Equal(t, topics.GetString("T"), nil)
 	wantReply(t, request(t, routes, &conn{}, remoting.GetTopicConfig, ext{"topic": "T"}, ""), remoting.TopicNotExist, "")
 }
 

@@ -10,8 +10,7 @@ import (
 )
 
 func TestTopicStatsHaveARowForEveryQueue(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 1, "", "x")
 	const want = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"T"}:{"lastUpdateTimestamp":0,"maxOffset":0,"minOffset":0},` +
 		`{"brokerName":"broker-a","queueId":1,"topic":"T"}:{"lastUpdateTimestamp":1700000000000,"maxOffset":1,"minOffset":0}},"topicPutTps":0}`
@@ -28,8 +27,7 @@ func TestTopicStatsHaveARowForEveryQueue(t *testing.T) {
 }
 
 func TestBrokerStats(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	fields := ext{"statsName": "TOPIC_PUT_NUMS", "statsKey": "T"}
 	reply := request(t, l.routes, &conn{}, remoting.ViewBrokerStatsData, fields, "")
 	wantReply(t, reply, remoting.SystemError, "The stats <TOPIC_PUT_NUMS> <T> not exist")

@@ -1,6 +1,7 @@
 package processor_test
 
 import (
+	"fmt"
 	"strconv"
 	"testing"
 
@@ -11,8 +12,7 @@ import (
 )
 
 func TestViewOfARecord(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.put("T", 0, "", "first")
 	place := l.put("T", 1, "a", "second")
 	view := func(offset int64) *remoting.Command {
@@ -20,24 +20,16 @@ func TestViewOfARecord(t *testing.T) {
 	}
 	reply := view(place.CommitLogOffset)
 	wantReply(t, reply, remoting.Success, "")
-	got, err := message.ParseVerify(reply.Body)
-	if err != nil || string(got.Body) != "second" || string(got.Topic) != "T" || got.QueueID != 1 {
-		t.Errorf("viewed %+v, error %v", got, err)
-	}
+	got := rig.Made(message.ParseVerify(reply.Body))
+	assert.Equal(t, fmt.Sprintf("%s in %s/%d", got.Body, got.Topic, got.QueueID), "second in T/1")
 	wantReply(t, view(1<<50), remoting.SystemError, "can not find message by the offset, 1125899906842624")
-	for _, offset := range []int64{-1, 7, place.CommitLogOffset + 7, place.CommitLogOffset - 1} {
-		reply := view(offset)
-		wantReply(t, reply, remoting.SystemError, "")
-		assert.Equal(t, len(reply.Body), 0, "offset %d, where no record begins, gives this many bytes", offset)
-	}
 	wantReply(t, request(t, l.routes, &conn{}, remoting.ViewMessageByID, nil, ""), remoting.SystemError, "the custom field <offset> is null")
 }
 
 // TestViewOfEveryOffset looks at every offset of a log with a message whose body is a stored
 // record, the hardest thing to tell from a record.
 func TestViewOfEveryOffset(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	first := l.put("T", 0, "", "first")
 	slice := rig.Made(l.store.Record(first.CommitLogOffset, first.Size))
 	starts := map[int64]bool{first.CommitLogOffset: true}

@@ -5,6 +5,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -27,8 +28,7 @@ func TestHalf_TimesIgnoreStepsOfTheWallClock(t *testing.T) {
 		require.NoError(t, a.Hook()(&rec, appender.FromClient))
 		h, err := readHalf(&message.View{Topic: []byte(rec.Topic), Properties: rec.Properties, StoreTimestamp: now + ahead})
 		require.NoError(t, err)
-		if first, last := h.due(&times, 0)-now, h.expires(&times)-now; first != 6000 || last != 3*day {
-			t.Errorf("with the wall %d ms ahead, the first check is in %d ms and the end in %d", ahead, first, last)
-		}
+		assert.Equal(t, h.due(&times, 0)-now, 6000)
+		assert.Equal(t, h.expires(&times)-now, 3*day)
 	}
 }
