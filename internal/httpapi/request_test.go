@@ -57,6 +57,7 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 		{"POST", "clock/advance-until", `{"until":{"messages":2}}`, "messages without a topic"},
 		{"POST", "clock/advance-until?consumed=2", "", "consumed without a group"},
 		{"POST", "clock/advance-until", `{"until":{"topic":"T","messages":-2}}`, "negative number"},
+		{"POST", "clock/advance-until", `{"until":{"group":"G","consumed":-1}}`, "negative number"},
 		{"POST", "clock/advance-until?idle=yes", "", "want true or false"},
 		{"POST", "clock/advance-until?topic=T&limit=-5h", "", "is negative"},
 		{"POST", "clock/advance-until?topic=T&messages=many", "", "messages=\"many\": want an integer"},

@@ -37,11 +37,15 @@ var valid = []struct {
 	}},
 	{"2027-07-01 19:00:01.123", true, false, []string{"2027-07-01#21:00:01:123", "2027-07-01 21:00:01,123", "2027-07-01 9:00:01.123pm"}},
 	{"2026-12-28 08:00:00", true, true, []string{"tomorrow 9am", "Tomorrow at 09:00", "9am tomorrow", "明天9点", "明天 09:00"}},
-	{"2026-12-27 11:00:00", true, true, []string{"today noon", "today 12pm"}},
+	{"2026-12-27 11:00:00", true, true, []string{"today noon", "today 12pm", "今天12点"}},
 	{"2026-12-27 09:00:00", false, true, []string{"tomorrow 9am UTC"}},
-	{"2026-12-27 01:30:00", false, true, []string{"+2h", "＋２Ｈ", "in 2 hours", "now+120min", "now + 2h", "2小时后", "+PT2H"}},
-	{"2026-12-25 11:30:00", false, true, []string{"-1.5d", "36h ago", "now-1d12h"}},
-	{"2026-12-26 23:30:00", false, true, []string{"now", "NOW", "+0s"}},
+	{"2026-12-27 01:30:00", false, true, []string{"+2h", "＋２Ｈ", "in 2 hours", "now+120min", "now + 2h", "2小时后", "+PT2H", "2h later"}},
+	{"2026-12-25 11:30:00", false, true, []string{"-1.5d", "36h ago", "now-1d12h", "36小时前"}},
+	{"2026-12-26 23:30:00", false, true, []string{"now", "NOW", "+0s", "+0", "现在"}},
+	{"2026-12-26 22:59:59", true, true, []string{"yesterday 23:59:59", "昨天23点59分59秒"}},
+	{"2026-12-29 00:00:00", true, true, []string{"后天 1am"}},
+	{"2010-01-01 00:00:00", false, false, []string{"1262304000", "2010-01-01 23:00+23:00"}},
+	{"2033-05-06 17:21:41", false, false, []string{"1999012901"}},
 }
 
 func TestParse(t *testing.T) {
@@ -75,6 +79,9 @@ func TestParse_Refused(t *testing.T) {
 		"2027-01-01 25:00": "no time", "2027-01-01 13pm": "1 to 12", "tomorrow 9": "neither a time", "明天下午3点": "neither a time",
 		"2027-01-01 09:00 Mars/Olympus": "unknown time zone", "Tue, 28 Dec 2026": "is a Monday", "1969-12-31": "1970",
 		"999999999999999": "10000", "2027-01-01T09:00:00 08:00": "neither a time", strings.Repeat("1", 101): "limit",
+		"today 24:00": "no time", "today 9:60": "no time", "today 9:00:60": "no time", "today 0am": "1 to 12", "Tue, 30 Feb 2027": "no date",
+		"today 9am +24:00": "nor a zone", "today 9am Local": "nor a zone", "today 9am Asia//Tokyo": "unknown time zone",
+		"1262303999": "in 2009", "10000000000": "neither seconds", strings.Repeat("9", 100): "neither seconds",
 	} {
 		_, err := Parse(text, now(t))
 		assert.ErrorContains(t, err, cause, text)
@@ -127,6 +134,9 @@ func TestTheEndsOfTime_AndSmallNumbers(t *testing.T) {
 		"20261328":             {refused, refused, refused, refused, refused, refused, 20261328},
 		"1970-01-01T00:00:00Z": {refused, refused, 1, 1, 1, 0, refused},
 		"0":                    {refused, refused, refused, refused, today, refused, refused},
+		"2026122809":           {refused, refused, refused, refused, refused, refused, 2026122809},
+		"+0s":                  {today, today, today, today, today, today, 1000},
+		"+1s":                  {today + 1000, refused, today + 1000, today + 1000, today - 1000, today + 1000, 2000},
 		"0s":                   {refused, today, refused, refused, today, refused, refused},
 	} {
 		for i, parse := range parsers {
@@ -135,4 +145,11 @@ func TestTheEndsOfTime_AndSmallNumbers(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestNeedsClock_UnlessTheTextIsTheSameOnEveryClock(t *testing.T) {
+	for text, want := range map[string]bool{"+2h": true, "3600": true, "1179841600000000": true, "1798416000000": false, "2027-01-01": false} {
+		assert.Equal(t, NeedsClock(text, now(t)), want, text)
+	}
+	assert.Equal(t, Earliest(time.UnixMilli(5)), first)
 }

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func TestParse_NamesWhatIsWrong(t *testing.T) {
@@ -22,6 +24,9 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 		`{"text":"a","keys":["b"]}`:                `"keys" has a JSON array`,
 		`{"text":"a","dueMs":1800000000}`:          "milliseconds since 1970",
 		`{"text":"a","properties":{"n":"\u0002"}}`: "bytes 1 and 2",
+		`{"text":"a","tags":"\u0001"}`:             "bytes 1 and 2",
+		`{"text":"a","keys":"\u0001"}`:             "bytes 1 and 2",
+		`{"text":"a","msgId":"\u0001"}`:            "bytes 1 and 2",
 		`{"text":"a","liteTopic":"\u0001"}`:        "bytes 1 and 2",
 		`{"text":"a","properties":{"":"1"}}`:       "needs a name",
 		`{"text":"a","compressed":"ZLIB"}`:         "compressed with ZLIB",
@@ -66,4 +71,18 @@ func FuzzParse(f *testing.F) {
 			t.Errorf("%s reads as %q, %v", text, line.Body, err)
 		}
 	})
+}
+
+func TestToSend_TakesTagsAndKeysFromTheProperties(t *testing.T) {
+	line := rig.Made(Parse([]byte(`{"body":"/w==","binary":true,"dueMs":100000000000,"properties":{"TAGS":"t","KEYS":"k"}}`)))
+	want := admin.ToSend{Tags: "t", Keys: "k", Properties: map[string]string{}, DeliverMs: 1e11, QueueID: -1, Body: []byte{0xff}}
+	assert.DeepEqual(t, *line.ToSend(), want)
+}
+
+func TestDescribesDelivery_KnowsWhatBrokersAdd(t *testing.T) {
+	for name := range strings.FieldsSeq(`__STARTDELIVERTIME RETRY_TOPIC REAL_TOPIC REAL_QID TRAN_MSG PGROUP __transactionId__
+		TRANSACTION_CHECK_TIMES CHECK_IMMUNITY_TIME_IN_SECONDS TRAN_PREPARED_QUEUE_OFFSET ORIGIN_MESSAGE_ID ORIGIN_GROUP MSG_REGION TRACE_ON
+		CLUSTER POP_CK 1ST_POP_TIME TIMER_DEL_UNIQKEY RECONSUME_TIME MAX_RECONSUME_TIMES INNER_MULTI_QUEUE_OFFSET TIMER_OUT_MS __WMQ_X`) {
+		assert.True(t, DescribesDelivery(name), name)
+	}
 }

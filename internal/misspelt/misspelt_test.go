@@ -41,3 +41,13 @@ func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
 	}
 	assert.Equal(t, len(f.seen), maxNames, "it remembers this many names")
 }
+
+func TestFinder_SuspectsANameWithAKnownStem(t *testing.T) {
+	for name, want := range map[string]string{
+		"WMQ_TTL_SECONDS": "WMQ_TTL", "WMQ_SPREAD_OVER": "WMQ_SPREAD", "WMQ_DEDUP": "WMQ_DEDUP_KEY", "WMQ_LANE_TAG": "WMQ_LANE",
+		"WMQ_TTL_FROM": "", "WMQ_TTL_EXPIRED": "", "WMQ_SPREAD_BY": "", "WMQ_DEDUP_NAME": "", fmt.Sprintf("WMQ_TTL%058d", 0): "",
+	} {
+		_, meant := new(Finder).Find(properties(name))
+		assert.Equal(t, meant, want, name)
+	}
+}

@@ -115,6 +115,8 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 		{400, "POST T/messages?delay=1s&at=now", "x", "one of the two"},
 		{400, "POST T/messages?delay=7d", "x", "timerMaxDelaySec"},
 		{400, "POST T/messages?at=09:00", "x", "is not a time"},
+		{400, "POST T/messages?property==x", "x", "NAME=VALUE"},
+		{400, "POST T/groups/a%20b/ack?handle=a", "", "group"},
 		{400, "POST T/messages?property=x", "x", "NAME=VALUE"},
 		{400, "POST T/messages?property=wmq_ttl=5m", "x", "has no effect"},
 		{400, "POST T/messages?tag=+paid", "x", "ends with a blank"},
@@ -160,6 +162,9 @@ func TestHTTP_RefusesInWords(t *testing.T) {
 	list.refused(400, "POST T/messages", "["+strings.Repeat("{},", 999)+"{}]", "message 1 of 1000")
 	list.refused(413, "POST T/messages", "["+strings.Repeat("{},", 1000)+"{}]", "the limit is 1000")
 	list.refused(400, "POST T/messages", `[{"text":"a","at":"now","dueMs":"now"}]`, "both at and dueMs")
+	list.refused(400, "POST T/messages", "[]", "lists nothing")
+	list.refused(413, "POST T/messages", `[{"text":"`+strings.Repeat("x", 1001)+`"}]`, "maxMessageSize allows 1000")
+	list.send("", `[{"text":"a","body":"YQ==","ttl":null}]`)
 	list.refused(400, "POST T/messages", `[{"text":"a","body":"Yg=="}]`, "text and body differ")
 	c.with("Content-Encoding", "Identity").send("property=a=1&property=a=1", strings.Repeat("x", 1000))
 	c.with("Content-Encoding", "gzip").refused(415, "POST T/groups/G/ack", "{}", "a single message")
@@ -183,6 +188,8 @@ func TestHTTP_BinaryAndCompressedBodies(t *testing.T) {
 			t.Errorf("got %d bytes, text %.20q, compressed %q", len(m.Body), m.Text, m.Compressed)
 		}
 	}
+	c.with("Content-Encoding", "gzip").send("", packed.String()[:50])
+	assert.Equal(t, c.receive().Compressed, "GZIP", "a body that is cut short")
 }
 
 func TestHTTP_AListSaysWhatIsStored(t *testing.T) {
@@ -380,6 +387,7 @@ func TestHTTP_UsersHaveTheRightsAndLimitsOfClients(t *testing.T) {
 	if a, b := shop.want(200, "GET T/messages/"+id, ""), billing.want(200, "GET T/messages/"+id, ""); a.Body != nil || a.DueMs == 0 || b.Text != "secret" {
 		t.Errorf("the producer reads %+v, and the consumer %+v", a.httpMessage, b.httpMessage)
 	}
+	billing.want(403, "GET U/messages/unknown", "")
 	billing.want(403, "DELETE T/messages/"+id, "")
 	billing.want(403, "POST T/messages/"+id+"/move?delay=1s", "")
 	token := g.caller("").with("Authorization", "Bearer token")
@@ -468,7 +476,8 @@ func TestHTTP_GoesOnWithoutAGroupAndSaysSo(t *testing.T) {
 func TestHTTP_DeniesNoTopicBeforeABrokerHasRegistered(t *testing.T) {
 	l := startGroups(t, 0)
 	c := l.nameServer.caller("")
-	c.refused(503, "POST T/messages", "x", "no broker is registered")
+	assert.Equal(t, c.refused(503, "POST T/messages", "x", "no broker is registered").header.Get("Retry-After"), "1")
+	c.refused(503, "GET T/messages/id", "", "no broker is registered")
 	l.add()
 	c.send("", "x")
 }

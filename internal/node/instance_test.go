@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/fstest"
 
 	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
@@ -248,4 +249,25 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 	for _, want := range []string{"/health 503", "/ready 503", "starting: reading ", "/live 200"} {
 		assert.Contains(t, *seen, want, "while it starts the answers")
 	}
+}
+
+func TestExporter_ServesLabelledMetricsUntilTheStop(t *testing.T) {
+	port, err := freeport.Take(1)
+	require.NoError(t, err)
+	g := startGuarded(t, node.Config{}, "metricsExporterType=PROM", fmt.Sprint("metricsPromExporterPort=", port), "metricsLabel=site:north")
+	_, body := ask(freeport.Address(port), "/metrics")
+	assert.Contains(t, body, `site="north"`)
+	require.NoError(t, g.Close(t.Context()))
+	_, body = ask(freeport.Address(port), "/metrics")
+	assert.Contains(t, body, "refused")
+}
+
+func TestOnDisk_TellsOfDamagedFilesAndIsNotRewound(t *testing.T) {
+	dir, damaged := t.TempDir(), &fstest.MapFile{Data: []byte("{damaged")}
+	require.NoError(t, os.CopyFS(dir, fstest.MapFS{"namesrv/kvConfig.json": damaged, "config/wheelmqClock.json": damaged}))
+	g := startGuarded(t, node.Config{Test: new(node.TestConfig)}, "storePathRootDir="+dir)
+	wantDegraded(t, g.Health().Parts["kvConfig"], "damaged")
+	wantDegraded(t, g.Health().Parts["clock"], "unreadable")
+	assert.ErrorContains(t, g.Reset(t.Context()), "only with a store in memory")
+	assert.ErrorContains(t, g.Snapshot(t.Context(), "one"), "only with a store in memory")
 }

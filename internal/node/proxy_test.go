@@ -3,7 +3,6 @@ package node
 import (
 	"fmt"
 	"net"
-	"strings"
 	"testing"
 
 	"github.com/sirupsen/logrus"
@@ -20,16 +19,12 @@ func TestGRPCPort_DefaultBelongsToTheDefaultBroker(t *testing.T) {
 		"":                           "8081 false",
 		"listenPort=0":               "-1 true",
 		"listenPort=20911":           "-1 true",
+		"namesrvListenPort=8081":     "-1 true",
 		"httpPort=8081":              "-1 true",
 		"listenPort=0 grpcPort=8081": "8081 true",
 		"grpcPort=0":                 "0 true",
 	} {
-		c := Config{Config: config.Default()}
-		for setting := range strings.FieldsSeq(settings) {
-			_, err := c.Set(setting)
-			require.NoError(t, err)
-		}
-		assert.Equal(t, fmt.Sprint(c.grpcPort()), want, "%q: port and required", settings)
+		assert.Equal(t, fmt.Sprint(configOf(settings).grpcPort()), want, "%q: port and required", settings)
 	}
 }
 

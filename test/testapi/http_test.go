@@ -105,29 +105,17 @@ func wantError(t *testing.T, x *exchange, status int, kind, text string) {
 // The answers, as far as the tests look into them.
 type (
 	clockState struct {
-		Virtual, AutoSkip         bool
-		NowMs, NextDueMs, Pending int64
+		Virtual bool
+		NowMs   int64
 	}
-	moved struct {
-		FromMs, NowMs, Delivered int64
-		Steps                    int
-	}
+	moved  struct{ NowMs int64 }
 	stored struct {
-		Topic, MsgID, Tags, Keys string
-		QueueID                  int32
-		QueueOffset, StoreMs     int64
-		DueMs                    int64
-		Level                    int
-		Properties               map[string]string
-		Body                     []byte
+		MsgID string
+		Body  []byte
 	}
 	messageList struct {
 		Total    int
 		Messages []stored
-	}
-	pendingList struct {
-		Total   int
-		Pending []stored
 	}
 	faultState struct {
 		ID    string

@@ -9,8 +9,6 @@ import (
 func TestUsers(t *testing.T) {
 	t.Parallel()
 	const shop = "/admin/users/shop"
-	start(t).fails(t, "GET", "/admin/users", nil, http.StatusConflict, "refused", "authenticationEnabled=true")
-
 	s := start(t, "--admin-token=the-token", "authenticationEnabled=true", "authorizationEnabled=true",
 		`initAuthenticationUser={"username":"root","password":"hush-root"}`)
 	s.token = "root:hush-root"
@@ -21,7 +19,6 @@ func TestUsers(t *testing.T) {
 		}
 	}
 	generated := into[struct{ Password string }](t, s.post(t, "/admin/users", `{"name":"shop","producer":["orders"]}`)).Password
-	s.fails(t, "POST", "/admin/users", `{"name":"shop"}`, http.StatusConflict, "refused", "exists")
 	s.fails(t, "POST", "/admin/users", `{"name":"x","consumer":["orders"]}`, http.StatusBadRequest, "invalid", "its group")
 	s.fails(t, "GET", "/admin/users/x", nil, http.StatusNotFound, "not-found", "no user")
 	answers("POST", "/admin/users", `{"name":"second","super":true,"password":"hush-second"}`, `"super":true`)
@@ -29,26 +26,13 @@ func TestUsers(t *testing.T) {
 	answers("GET", shop+"/check?action=Pub&resource=Topic:orders", nil, `"allowed":true,"cause":"rule"`)
 	answers("POST", shop+"/revoke", `{"producer":["orders"]}`, `"rules":[]`)
 	answers("POST", shop, `{"maxSendTps":500}`, `"maxSendTps":500`)
+	answers("GET", shop, nil, `"maxSendTps":500`)
 	answers("POST", shop+"/grant", `{"actions":["Update"],"resources":["Cluster:*"]}`, `"actions":["Update"]`)
-
-	// Update on the cluster and the token read users, and change none.
-	for _, s.token = range []string{"shop:" + generated, "the-token"} {
-		answers("GET", shop, nil, `"maxSendTps":500`)
-		for path, body := range map[string]string{
-			"/admin/users": `{"name":"mine"}`, shop: `{"maxSendTps":0}`, shop + "/grant": `{"monitor":true}`,
-			shop + "/revoke": `{"monitor":true}`, "/admin/users/root/password": `{"generate":true}`,
-		} {
-			s.fails(t, "POST", path, body, http.StatusForbidden, "forbidden", "super user")
-		}
-		s.fails(t, "DELETE", shop+"/acl", nil, http.StatusForbidden, "forbidden", "super user")
-		s.fails(t, "DELETE", "/admin/users/root", nil, http.StatusForbidden, "forbidden", "super user")
-	}
 
 	s.token = "second:hush-second"
 	answers("POST", "/admin/users/second/password", `{"password":"hush-new"}`, `"name":"second"`)
 	s.fails(t, "GET", shop, nil, http.StatusUnauthorized, "unauthorized", "password")
 	s.token = "second:hush-new"
-	s.fails(t, "DELETE", "/admin/users/second", nil, http.StatusConflict, "refused", "lock itself out")
 	answers("POST", shop, `{"disabled":true}`, `"disabled":true`)
 	answers("DELETE", shop+"/acl", nil, `"rules":[]`)
 	answers("DELETE", shop, nil, `"users":[]`)

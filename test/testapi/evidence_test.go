@@ -1,0 +1,52 @@
+package testapi
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
+)
+
+func (s *server) total(t *testing.T, topic string) int {
+	t.Helper()
+	return into[messageList](t, s.get(t, "/test/messages?topic="+topic)).Total
+}
+
+func TestEvidence(t *testing.T) {
+	t.Parallel()
+	s := startVirtual(t)
+	if got := into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences; got == nil || len(got) != 0 {
+		t.Errorf("differences of nothing: %v", got)
+	}
+	s.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
+	p := goclient.Producer(t, s.NameServer)
+	_, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x")))
+	require.NoError(t, err)
+	s.post(t, "/test/messages", m{"topic": "orders", "text": "late", "delayLevel": 1})
+	s.post(t, "/test/clock/advance?duration=1s", nil)
+	for _, d := range into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences {
+		t.Logf("relied on: %v", d)
+	}
+	list := into[struct {
+		Exchanges []struct{ Name, Topic, Result, Server, Client string }
+	}](t, s.get(t, "/test/exchanges")).Exchanges
+	sends := 0
+	for _, x := range list {
+		if strings.HasPrefix(x.Name, "SEND_MESSAGE") && x.Topic == "orders" && x.Result == "SUCCESS" && x.Server == "broker" {
+			sends++
+		}
+	}
+	assert.Equal(t, sends, 1, "sends among %+v", list)
+	table := s.get(t, "/test/exchanges?format=text")
+	asked := s.send(t, "GET", "/test/exchanges", nil, false, func(r *http.Request) { r.Header.Set("Accept", "text/plain") })
+	for _, x := range []*exchange{table, asked} {
+		if text := string(x.body); !strings.HasPrefix(text, "TIME ") || !strings.Contains(text, "SEND_MESSAGE") {
+			t.Errorf("as a table:\n%s", text)
+		}
+	}
+}
