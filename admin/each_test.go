@@ -21,9 +21,8 @@ func TestEach(t *testing.T) {
 		called[i].Add(1)
 		return nil
 	})
-	if err != nil || last != 100 {
-		t.Errorf("%d done, %v", last, err)
-	}
+	assert.NoError(t, err)
+	assert.Equal(t, last, 100)
 	for i := range called {
 		assert.Equal(t, called[i].Load(), 1, "%d is called this many times", i)
 	}

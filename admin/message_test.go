@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -21,9 +22,7 @@ func TestMessagesOf(t *testing.T) {
 	t.Parallel()
 	var packed bytes.Buffer
 	w := zlib.NewWriter(&packed)
-	if _, err := w.Write([]byte("a long text")); err != nil {
-		t.Fatal(err)
-	}
+	require.NoError(t, rig.Err(w.Write([]byte("a long text"))))
 	require.NoError(t, w.Close())
 	host := netip.MustParseAddrPort("10.1.2.3:10911")
 	plain := message.Record{Topic: "t", Body: []byte("plain"), StoreHost: host, CommitLogOffset: 7,
@@ -31,9 +30,8 @@ func TestMessagesOf(t *testing.T) {
 	inflated := message.Record{Topic: "t", Body: packed.Bytes(), SysFlag: message.SysFlagCompressed, StoreHost: host}
 	kept := message.Record{Topic: "t", Body: []byte("\x04\x22\x4d\x18?"), SysFlag: message.SysFlagCompressed | 0x100, StoreHost: host}
 	list, err := messagesOf(bytes.Join([][]byte{encoded(t, &plain), encoded(t, &inflated), encoded(t, &kept)}, nil), "broker-a")
-	if err != nil || len(list) != 3 {
-		t.Fatalf("%d messages, %v", len(list), err)
-	}
+	require.NoError(t, err)
+	require.Equal(t, len(list), 3)
 	list = New(Options{}).decompressed(list)
 	if m := list[0]; string(m.Body) != "plain" || m.MsgID != "ID" || m.Keys != "a b" || m.OffsetMsgID != "0A01020300002A9F0000000000000007" {
 		t.Errorf("got %+v", m)
@@ -44,8 +42,7 @@ func TestMessagesOf(t *testing.T) {
 	if m := list[2]; !bytes.Equal(m.Body, kept.Body) || m.Compressed != "LZ4" {
 		t.Errorf("got %+v", m)
 	}
-	_, err = messagesOf([]byte("no record"), "broker-a")
-	assert.Error(t, err, "nonsense was read")
+	assert.Error(t, rig.Err(messagesOf([]byte("no record"), "broker-a")), "nonsense was read")
 }
 
 func TestIsOffsetID(t *testing.T) {

@@ -51,9 +51,7 @@ func TestRules_ChangeOnlyWhatIsNamed(t *testing.T) {
 				rules = with(rules, named[0])
 			}
 			for request, v := range want {
-				if got := decide(request[0], request[1]); got != v {
-					t.Fatalf("%v: verdict %d, want %d, by %v", request, got, v, rules)
-				}
+				require.Equal(t, decide(request[0], request[1]), v, "%v, %v", request, rules)
 			}
 		}
 	})

@@ -53,9 +53,8 @@ func TestIndexDecidesLikeAScan(t *testing.T) {
 		from := address.Draw(t, "from")
 		for _, name := range []string{"", "a", "b", "aa", "ab", "aba"} {
 			for _, need := range []Need{OnTopic([]byte(name), Pub), OnTopic([]byte(name), Pub|Sub), OnGroup([]byte(name), Sub)} {
-				if got := permissions.Decide(need, netip.MustParseAddr(from)); (got == Allowed) != scan(policies, need, from) {
-					t.Fatalf("%s on %s:%s: verdict %d", need.Actions, need.Type, name, got)
-				}
+				got := permissions.Decide(need, netip.MustParseAddr(from))
+				require.Equal(t, got == Allowed, scan(policies, need, from), "%s on %s:%s: verdict %d", need.Actions, need.Type, name, got)
 			}
 		}
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func write(t *testing.T, content string) string {
@@ -51,17 +52,15 @@ func TestLoad_NamesFileAndKey(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), `listenPort="many"`) {
 		t.Errorf("error %v", err)
 	}
-	_, err = config.Default().Load(path + ".none")
-	assert.Error(t, err, "a file that is not there was read")
+	assert.Error(t, rig.Err(config.Default().Load(path+".none")), "a file that is not there was read")
 }
 
 func TestExampleFile_ChangesNothing(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
 	warnings, err := c.Load("../broker.conf")
-	if err != nil || len(warnings) != 0 {
-		t.Fatalf("warnings %q, error %v", warnings, err)
-	}
+	require.NoError(t, err, warnings)
+	require.Equal(t, len(warnings), 0, warnings)
 	assert.Equal(t, c.Properties(), config.Default().Properties(), "broker.conf shows other values than the defaults")
 }
 
@@ -102,19 +101,16 @@ func TestSet_WarnsOfKeysWithoutEffect(t *testing.T) {
 	} {
 		warning, err := config.Default().Set(assignment)
 		assert.NoError(t, err, "Set(%q)", assignment)
-		if !strings.Contains(warning, want) || (want == "") != (warning == "") {
-			t.Errorf("Set(%q) warns %q, want %q", assignment, warning, want)
-		}
+		assert.Contains(t, warning, want, assignment)
+		assert.Equal(t, want == "", warning == "", "%v, %v", assignment, warning)
 	}
 }
 
 func TestChanged_LastWins(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	_, err := c.SetFrom("broker.conf", "listenPort", "1")
-	require.NoError(t, err)
-	_, err = c.Set("listenPort = 2")
-	require.NoError(t, err)
+	require.NoError(t, rig.Err(c.SetFrom("broker.conf", "listenPort", "1")))
+	require.NoError(t, rig.Err(c.Set("listenPort = 2")))
 	assert.EqualSlices(t, c.Changed(), []string{"listenPort=2 (--set)"}, "changed")
 }
 
@@ -140,19 +136,14 @@ func TestProperties_ReadBack(t *testing.T) {
 	c.StorePathRootDir, c.BrokerName, c.BrokerClusterName, c.ListenPort = `C:\temp\new`, " of blanks ", "中😀", 20911
 	text := c.Properties()
 	for _, line := range []string{"listenPort=20911\n", "profile=\n", "brokerClusterName=\\u4e2d\\ud83d\\ude00\n", "bindAddress=0.0.0.0\n"} {
-		if !strings.Contains(text, line) {
-			t.Errorf("no line %q in\n%s", line, text)
-		}
+		assert.Contains(t, text, line)
 	}
 	pairs, err := config.ParseProperties(text)
 	require.NoError(t, err)
-	if len(pairs) < len(config.Keys()) {
-		t.Errorf("%d lines, %d keys", len(pairs), len(config.Keys()))
-	}
+	assert.AtLeast(t, len(pairs), len(config.Keys()))
 	again := config.Default()
 	for _, p := range pairs {
-		_, err := again.SetFrom("text", p.Key, p.Value)
-		assert.NoError(t, err)
+		assert.NoError(t, rig.Err(again.SetFrom("text", p.Key, p.Value)))
 	}
 	assert.Equal(t, again.Properties(), text, "read back")
 }
@@ -179,9 +170,8 @@ func TestParseProperties(t *testing.T) {
 		"twice":                    {"a=1\na=2", []config.Pair{{"a", "1"}, {"a", "2"}}},
 	} {
 		got, err := config.ParseProperties(c.text)
-		if err != nil || !slices.Equal(got, c.want) {
-			t.Errorf("%s: got %q, %v, want %q", name, got, err, c.want)
-		}
+		assert.NoError(t, err, "%v, %v", name, got)
+		assert.EqualSlices(t, got, c.want, name)
 	}
 	for _, text := range []string{`a=\u12`, `a=\uzzzz`, `a=\u+123`} {
 		if pairs, err := config.ParseProperties("b=1\n" + text); err == nil || !strings.Contains(err.Error(), "line 2") {
@@ -229,8 +219,7 @@ func TestMetricsExport_WarnsOfWhatHasNoEffect(t *testing.T) {
 	c.MetricsLabel, c.MetricsGrpcExporterHeader = " env：prod; k8s.zone:a,oops,", "Authorization: Basic a:b"
 	labels, _ := c.MetricsLabels()
 	headers, _ := c.MetricsHeaders()
-	got := fmt.Sprint(labels, headers)
-	assert.Equal(t, got, "map[env:prod k8s_zone:a] map[authorization:Basic a:b]", "labels and headers")
+	assert.Equal(t, fmt.Sprint(labels, headers), "map[env:prod k8s_zone:a] map[authorization:Basic a:b]", "labels and headers")
 	for exporter, want := range map[string]string{
 		"prom": "1 of the entries of metricsLabel", "1": "without metricsGrpcExporterTarget", "LOG": "want PROM or OTLP_GRPC",
 	} {

@@ -176,9 +176,7 @@ func TestEntries(t *testing.T) {
 	_, err := c.Set("brokerName=b")
 	require.NoError(t, err)
 	list := c.Entries()
-	if len(list) != len(config.Keys()) {
-		t.Errorf("%d entries, want one for each of %d keys", len(list), len(config.Keys()))
-	}
+	assert.Equal(t, len(list), len(config.Keys()))
 	for _, e := range list {
 		want, source := e.Default, config.SourceDefault
 		if e.Key == "brokerName" {

@@ -97,9 +97,8 @@ func TestLive_OverRestarts(t *testing.T) {
 			dropped++
 		}
 	}
-	if dropped != 4 || len(notes) != 5 {
-		t.Errorf("notes %q, want four that something is dropped, and one", notes)
-	}
+	assert.Equal(t, dropped, 4, notes)
+	assert.Equal(t, len(notes), 5, notes)
 	refuses, _ := config.NewLive(config.Default(), nil, func(map[string]config.Override) error { return errors.New("full") })
 	if _, err := refuses.Change([]config.Pair{{Key: "fileReservedTime", Value: "48"}}); err == nil || refuses.Get().FileReservedTime != 72 {
 		t.Errorf("%v, fileReservedTime %d: a change that cannot be kept is none", err, refuses.Get().FileReservedTime)
@@ -116,9 +115,7 @@ func TestKeys_OfPlacesAreLocal(t *testing.T) {
 			t.Errorf("%s names a place and is not marked", k.Name)
 		}
 	}
-	if !slices.ContainsFunc(config.Keys(), func(k config.Key) bool { return k.Live }) {
-		t.Error("no key is live")
-	}
+	assert.True(t, slices.ContainsFunc(config.Keys(), func(k config.Key) bool { return k.Live }), "no key is live")
 }
 
 func TestLive_AcceptsWhatRocketMQAccepts(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 )
 
@@ -14,9 +15,8 @@ func TestMissingProtections_StopTheStart(t *testing.T) {
 		for _, value := range append(p.off, "true") {
 			_, err := c.SetFrom("test", p.key, value)
 			require.NoError(t, err)
-			if err := c.Check(); (err != nil) != (value == "true") {
-				t.Errorf("%s=%s: error %v", p.key, value, err)
-			}
+			err := c.Check()
+			assert.Equal(t, err != nil, value == "true", "%v, %v", p.key, value)
 		}
 		c.AllowUnprotected = true
 		if err := c.Check(); err != nil || !strings.HasPrefix(strings.Join(c.Warnings(), ""), "UNPROTECTED: "+p.key) {

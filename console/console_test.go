@@ -40,9 +40,7 @@ func start(t *testing.T) *fixture {
 	t.Helper()
 	f := build("127.0.0.1:0")
 	require.NoError(t, f.console.Start())
-	t.Cleanup(func() {
-		assert.NoError(t, f.console.Close(context.Background()))
-	})
+	t.Cleanup(func() { assert.NoError(t, f.console.Close(context.Background())) })
 	return f
 }
 

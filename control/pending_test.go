@@ -1,7 +1,6 @@
 package control_test
 
 import (
-	"slices"
 	"testing"
 	"time"
 
@@ -57,7 +56,6 @@ func TestCountPending_Unread(t *testing.T) {
 	t.Parallel()
 	list, err := control.CountPending(t.Context(), &source{messages: 150}, control.PendingFilter{FromMs: 61_000}, time.Minute)
 	want := []control.PendingCount{{Messages: 3}, {FromMs: 60_000, Messages: 59}, {FromMs: 120_000, Messages: 31}}
-	if err != nil || !slices.Equal(list, want) {
-		t.Errorf("%+v, %v, want %+v", list, err, want)
-	}
+	assert.NoError(t, err, list)
+	assert.EqualSlices(t, list, want)
 }

@@ -49,6 +49,5 @@ func TestAdvance_DeliversTheTimeOutOfALiteTopic(t *testing.T) {
 		}
 		assert.Equal(t, got, want, conversation)
 	}
-	parent := mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"]
-	assert.Equal(t, parent, "chat", "the group is bound to")
+	assert.Equal(t, mq.Control().Broker().GroupConfig("agents").Attributes["lite.bind.topic"], "chat", "the group is bound to")
 }

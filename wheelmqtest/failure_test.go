@@ -65,9 +65,7 @@ func TestFailure_ShowsExchangesAndLog(t *testing.T) {
 	for _, want := range []string{
 		"after 10ms topic orders has 0 messages, want 1", "GET_ROUTEINFO_BY_TOPIC (105)", "SYSTEM_BUSY: ", "busy", "fault rule added",
 	} {
-		if !strings.Contains(shown, want) {
-			t.Errorf("a failure does not show %q:\n%s", want, shown)
-		}
+		assert.Contains(t, shown, want)
 	}
 	assert.True(t, f.fatal, "the test went on")
 }

@@ -89,14 +89,11 @@ func TestFault_ManySenders(t *testing.T) {
 			}
 			hung.watch(&all)
 			for _, f := range faults {
-				if f.Hits() != count {
-					t.Errorf("%s applied %d times", f.ID(), f.Hits())
-				}
+				assert.Equal(t, f.Hits(), count, f.ID())
 			}
 			// A client loses a request that was closed or dropped, and those of its connection.
-			if busy.Load() != count || other.Load() != 2*count {
-				t.Errorf("%d busy, %d without an answer", busy.Load(), other.Load())
-			}
+			assert.Equal(t, busy.Load(), count, "busy")
+			assert.Equal(t, other.Load(), 2*count, "without an answer")
 			assert.Equal(t, len(mq.Messages("orders")), senders*each-2*count, "messages are stored")
 		})
 	}

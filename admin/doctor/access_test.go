@@ -1,11 +1,11 @@
 package doctor
 
 import (
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 )
 
@@ -18,8 +18,7 @@ func TestExamineNamesAClockThatIsOff(t *testing.T) {
 			NameServers: []string{mq.NameServerAddr()}, Timeout: await.Patience,
 			wireClock: clock.NewVirtual(time.Now().Add(offset).UnixMilli()),
 		})
-		if report.Fault != ClockOff || !strings.Contains(report.Sentence, want) {
-			t.Errorf("offset %v: got %s: %s", offset, report.Fault, report.Sentence)
-		}
+		assert.Equal(t, report.Fault, ClockOff, "%v, %v", offset, report.Sentence)
+		assert.Contains(t, report.Sentence, want, "%v, %v", offset, report.Fault)
 	}
 }

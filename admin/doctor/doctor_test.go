@@ -33,9 +33,7 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 	}
 	mq, err := wheelmq.Start(t.Context(), full)
 	require.NoError(t, err)
-	t.Cleanup(func() {
-		assert.NoError(t, mq.Close(context.Background()))
-	})
+	t.Cleanup(func() { assert.NoError(t, mq.Close(context.Background())) })
 	return mq
 }
 
@@ -105,9 +103,8 @@ func TestExamine(t *testing.T) {
 					break
 				}
 			}
-			if got.Fault != c.fault || !strings.Contains(got.Sentence, c.says) {
-				t.Errorf("found %+v, want %q and %q", got, c.fault, c.says)
-			}
+			assert.Equal(t, got.Fault, c.fault, got)
+			assert.Contains(t, got.Sentence, c.says)
 		})
 	}
 }
@@ -117,9 +114,8 @@ func TestExamine_ANameServerAtTheUsualPort(t *testing.T) {
 	_, usual, err := net.SplitHostPort(start(t, nil).NameServerAddr())
 	require.NoError(t, err)
 	got := Examine(t.Context(), Options{NameServers: []string{freeport.Addr(t)}, usualPort: usual})
-	if got.Fault != WrongPort || !strings.Contains(got.Sentence, ":"+usual+": the port is wrong") {
-		t.Errorf("found %+v", got)
-	}
+	assert.Equal(t, got.Fault, WrongPort, got)
+	assert.Contains(t, got.Sentence, ":"+usual+": the port is wrong", got)
 }
 
 // Clients go on with the other, so the doctor does too.
@@ -142,7 +138,6 @@ func TestExamine_ATopicThatMayNotBeWrittenTo(t *testing.T) {
 	t.Cleanup(func() { c.Close() })
 	require.NoError(t, c.CreateTopic(t.Context(), "orders", 2, ""))
 	got := Examine(t.Context(), Options{NameServers: []string{mq.NameServerAddr()}, Topic: "orders"})
-	if got.Fault != TopicNotUsable || !strings.Contains(got.Sentence, "may be written to") {
-		t.Errorf("found %+v", got)
-	}
+	assert.Equal(t, got.Fault, TopicNotUsable, got)
+	assert.Contains(t, got.Sentence, "may be written to", got)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
@@ -45,8 +46,7 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 			opts.Dialer.TLS = func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }
 		}
 		report, healthy := Examine(t.Context(), opts), c.addr == byName && c.files == complete
-		if (report.Fault == TLSMismatch) == healthy || !strings.Contains(report.Sentence, c.want) {
-			t.Errorf("got %s: %s; want %q", report.Fault, report.Sentence, c.want)
-		}
+		assert.NotEqual(t, report.Fault == TLSMismatch, healthy, "%v, %v", report.Fault, report.Sentence)
+		assert.Contains(t, report.Sentence, c.want, report.Fault)
 	}
 }

@@ -26,9 +26,8 @@ func TestHistory_WhatWaitsUntilItsCopyIsThere(t *testing.T) {
 		t.Errorf("before: %+v", h)
 	}
 	h = historyOf([]admin.Message{delayed, record("orders", 0)})
-	if h.waiting != nil || h.visible == nil {
-		t.Errorf("after: %+v", h)
-	}
+	assert.Equal(t, h.waiting, nil, h)
+	assert.NotEqual(t, h.visible, nil, h)
 }
 
 func TestHistory_Retries(t *testing.T) {
@@ -126,9 +125,8 @@ func TestHistory_FollowsUndoAndResend(t *testing.T) {
 		record(message.TopicTimer, 0, message.PropertyRealTopic, "orders", message.PropertyJob, "2:3"),
 		record("orders", 0), record("%DLQ%g", 1), record("%RETRY%g", 0),
 	})
-	if h.recall != nil || h.dead["g"] != nil {
-		t.Errorf("%+v", h)
-	}
+	assert.Equal(t, h.recall, nil, h)
+	assert.Equal(t, h.dead["g"], nil, h)
 }
 
 func TestHistory_TakesAMoveForNoCancel(t *testing.T) {

@@ -63,7 +63,6 @@ func TestGroupSteps(t *testing.T) {
 		" retries=4000":                     {Group: "failed", State: Dead, AtMs: 5000},
 		" retries=2000 queue=10 consume=30": {Group: "failed", State: Consumed, receivedMs: 3010, AtMs: 3040},
 	} {
-		got := stages(x.groupSteps(&g))
-		assert.Equal(t, got, want, g)
+		assert.Equal(t, stages(x.groupSteps(&g)), want, g)
 	}
 }

@@ -21,9 +21,8 @@ func TestAStreamOutlivesTheWindow(t *testing.T) {
 	c.WireClock = clock.NewVirtual((48 * time.Hour).Milliseconds())
 	later, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if c.checkDate(t.Context(), command, date) != nil || c.checkDate(later, command, date) == nil {
-		t.Error("the old date must serve the stream that it opened, and no new one")
-	}
+	assert.NoError(t, c.checkDate(t.Context(), command, date), "the old date in the stream that it opened")
+	assert.Error(t, c.checkDate(later, command, date), "the old date in a new stream")
 }
 
 func TestDatesOfTheRustClient(t *testing.T) {

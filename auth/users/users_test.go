@@ -102,9 +102,8 @@ func TestImport_ThatCannotBeSaved_IsInForceAndSavedLater(t *testing.T) {
 	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // fails every write
 		t.Fatal(err)
 	}
-	if d.Import("deleted", nil) == nil || d.Flush() == nil {
-		t.Error("the failed write was not reported")
-	}
+	assert.Error(t, d.Import("deleted", nil), "the failed write was not reported")
+	assert.Error(t, d.Flush(), "the failed write was not reported")
 	_, exists := d.Get("deleted")
 	assert.False(t, exists, "the deleted user is still in force")
 	require.NoError(t, errors.Join(os.Remove(dir), d.Flush()))

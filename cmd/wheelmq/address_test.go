@@ -70,9 +70,7 @@ func TestContext_KeepsItsCredentialsToItsAddress(t *testing.T) {
 }
 
 func TestSpelling(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	expect(t, 1, "did you mean wheelmq topics?", "topcs")
 	expect(t, 1, `unknown command "topcs" for "wheelmq": did you mean wheelmq topics?`, "topcs"+at)
 	expect(t, 1, "did you mean wheelmq topics create?", "topics craete orders --queues 2"+at)

@@ -7,8 +7,7 @@ import (
 )
 
 func TestTimers_NamesTheMissingFlag(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--admin-token", "let-me-in")
+	s, _ := serveInParallel(t, "--memory", "--admin-token", "let-me-in")
 	_, said := timers(t, 1, "list", "--http", s.ready.HTTP)
 	assert.Contains(t, said, "--access-key", "no credentials")
 	_, said = timers(t, exitUnreachable, "list", "--http", s.ready.HTTP, "--tls")

@@ -9,8 +9,7 @@ import (
 )
 
 func TestAttributes_AreSetAndShownOnAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create orders --set Reserve.Time=100 --set queue.type=SimpleCQ")
 	l.expect(0, "", "groups create billing --set priority.factor=5")
 	l.await("topics orders", "attribute: reserve.time=100")

@@ -22,16 +22,13 @@ import (
 // request sends a remoting request with fields, given as names and values, as the super user of a usersLab.
 func (l *groupsLab) request(addr string, code int32, body string, fields ...string) *remoting.Command {
 	l.Helper()
-	conn, err := client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr)
-	require.NoError(l, err)
+	conn := must(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr))(l)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	for field := range slices.Chunk(fields, 2) {
 		ext.String(field[0], field[1])
 	}
-	reply, err := conn.Exchange(l.Context(), code, &ext, []byte(body))
-	require.NoError(l, err)
-	return reply
+	return must(conn.Exchange(l.Context(), code, &ext, []byte(body)))(l)
 }
 
 // sendCompressed sends a small body that expands to size bytes.
@@ -47,8 +44,7 @@ func (l *groupsLab) sendCompressed(s *server, topic string, size int, properties
 }
 
 func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	for _, s := range []*server{b, a, a, a} {
 		l.sendCompressed(s, "orders", 4<<20, "KEYS\x01k\x02TIMER_DELAY_SEC\x013600\x02")
@@ -93,8 +89,7 @@ func (m *writeMeter) Write(p []byte) (int, error) {
 
 func TestCommands_StreamACompressedBody(t *testing.T) {
 	const size = 5 << 20
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.sendCompressed(a, "logs", size, "UNIQ_KEY\x01ID\x02")
 	l.sendCompressed(a, "logs", size, "TIMER_DELAY_SEC\x013600\x02")
 	l.await("topics logs", "broker-a")
@@ -110,8 +105,7 @@ func TestCommands_StreamACompressedBody(t *testing.T) {
 }
 
 func TestTail_MergesMoreThanItHolds(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	l.expect(0, "", "topics create -q 12 wide")
 	l.await("topics wide", "broker-a")
 	var want []string
@@ -159,8 +153,7 @@ func TestStoredValues_HaveLimits(t *testing.T) {
 
 func TestLists_OfTheTestAPIAreWhole(t *testing.T) {
 	l := newGroupsLab(t)
-	s, _ := serveForCommands(t, "--memory", "--test-api")
-	defer s.stop(t)
+	s := keepServing(t, "--memory", "--test-api")
 	for range 3 {
 		l.sendCompressed(s, "orders", 4<<20, "TIMER_DELAY_SEC\x013600\x02")
 	}

@@ -31,8 +31,7 @@ type trio struct {
 }
 
 func startTrio(t *testing.T) *trio {
-	text, err := os.ReadFile("../../deploy/compose-cluster.yaml")
-	require.NoError(t, err)
+	text := must(os.ReadFile("../../deploy/compose-cluster.yaml"))(t)
 	hosts, ports := []string{"mq1", "mq2", "mq3"}, map[string]string{}
 	var renames []string
 	for _, host := range hosts {

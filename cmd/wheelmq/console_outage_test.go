@@ -12,8 +12,7 @@ import (
 )
 
 func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.settings = []string{"--store", t.TempDir()} // of broker-b, which starts twice
 	b := l.join("broker-b")
 	l.topic("orders")
@@ -60,8 +59,7 @@ func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
 }
 
 func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	alert, english := regexp.MustCompile(`role="alert">[^<]*`), regexp.MustCompile(`[a-z]+ [a-z]+ [a-z]+`)
 	inChinese := func(request string, status int) {
@@ -79,8 +77,7 @@ func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
 }
 
 func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create -q 1 orders")
 	l.await("topics orders", "broker-a")
 	send := func(body, keys string) {
@@ -94,14 +91,12 @@ func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 			page := l.visit(a, "GET /console/"+path+url.QueryEscape(key), http.StatusOK, ">whole<")
 			assert.False(t, strings.Contains(page, ">apart<"), "%s%q finds its parts", path, key)
 		}
-		tailed := succeeds(t, append(strings.Fields("tail orders"+l.at), "--key", key)...)
-		assert.Contains(t, tailed, "whole", "tail --key %q prints", key)
+		assert.Contains(t, succeeds(t, append(strings.Fields("tail orders"+l.at), "--key", key)...), "whole", "tail --key %q prints", key)
 	}
 }
 
 func TestDeletingATopicSaysWhatBecomesOfItsPendingMessages(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create -q 1 orders")
 	l.await("topics orders", "broker-a")
 	l.expect(0, "", "send orders later --in 1h")

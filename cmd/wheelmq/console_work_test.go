@@ -21,8 +21,7 @@ import (
 )
 
 func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	for _, name := range []string{"orders", "orders-eu", "refunds", "%DLQ%billing"} {
 		l.topic(name)
 	}
@@ -60,8 +59,7 @@ func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
 }
 
 func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	slave := l.join("broker-a", "brokerRole=SLAVE", "brokerId=1")
 	l.visit(slave, "POST /console/new-topic?topic=orders&queues=2&perm=rw&type=NORMAL", http.StatusOK, "The topic was created.")
 	l.await("topics", "orders user 4 rw NORMAL 0 - broker-a broker-b")
@@ -91,8 +89,7 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 	} {
 		var status int
 		var path string
-		_, err := fmt.Sscan(request, &status, &path)
-		require.NoError(t, err)
+		must(fmt.Sscan(request, &status, &path))(t)
 		l.visit(a, "POST /console/"+path, status, want)
 	}
 	l.expect(exitNotFound, "", "groups x")
@@ -132,8 +129,7 @@ func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
 }
 
 func TestConsole_DownloadsFromAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
@@ -152,8 +148,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 		t.Helper()
 		seen := make(map[string]bool)
 		for text := range strings.Lines(l.visit(a, "GET /console/download?format=jsonl&"+query, http.StatusOK)) {
-			m, err := messageline.Parse([]byte(text))
-			require.NoError(t, err)
+			m := must(messageline.Parse([]byte(text)))(t)
 			list, seen[m.MsgID] = append(list, m), true
 		}
 		require.Equal(t, len(list), want, query)
@@ -168,9 +163,8 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 		got = append(got, string(m.Body))
 	}
 	assert.EqualSlices(t, slices.Sorted(slices.Values(got)), slices.Sorted(slices.Values(bodies)), "the bodies differ")
-	if m := lines("of=pending&topic=orders", 30)[0]; m.ToSend().DeliverMs < localNow().Add(69*time.Hour).UnixMilli() {
-		t.Errorf("want its due time: %+v", m)
-	}
+	m := lines("of=pending&topic=orders", 30)[0]
+	assert.AtLeast(t, m.ToSend().DeliverMs, localNow().Add(69*time.Hour).UnixMilli(), m)
 	lines("of=dead&group=billing", 31)
 	l.topic("copy")
 	require.NoError(t, os.WriteFile(file, []byte(l.visit(a, "GET /console/download?format=jsonl&of=pending", http.StatusOK)), 0o600))
@@ -191,8 +185,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 }
 
 func TestConsole_ListsTheLiteTopicsOfAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	for i, s := range []*server{a, b} {
 		call := func(code int32, h remoting.Header, body string) { callBroker(t, client.Dialer{}, s, code, h, body) }
 		call(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{

@@ -35,9 +35,7 @@ func serveForCommands(t *testing.T, args ...string) (s *server, at string) {
 }
 
 func TestDailyWork(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	s, at := serveInParallel(t, "--memory")
 	expect(t, 0, "fileReservedTime 72 168", "config set fileReservedTime=168"+at)
 	expect(t, exitNotFound, "did you mean deleteWhen", "config set fileReservedTime=1 deleteWen=05"+at)
 	expect(t, exitRefused, "0 of 1 broker", "config set fileReservedTime=soon"+at)
@@ -90,14 +88,11 @@ func commit(t *testing.T, s *server, group, topic string, offset int64) {
 
 func TestErrorText(t *testing.T) {
 	inner := errors.Join(errors.New("store: region: full"), errors.New("timer: closed"))
-	got := errorText(fmt.Errorf("admin: topic %q: %w", "a: store: b", inner))
-	assert.Equal(t, got, "topic \"a: store: b\": full\nclosed")
+	assert.Equal(t, errorText(fmt.Errorf("admin: topic %q: %w", "a: store: b", inner)), "topic \"a: store: b\": full\nclosed")
 }
 
 func TestSend_WithoutTheRequiredSlave(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=20")
-	defer s.stop(t)
+	s, at := serveInParallel(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=20")
 	expect(t, exitDegraded, "did not confirm 2 of 2 messages", "send orders x --count 2"+at)
 	expect(t, exitDegraded, "only when it is confirmed", "send orders x --in 1h --keys later"+at)
 	expect(t, exitNotFound, "broker-a withholds its newest messages", "why 7F00000100002A9F0000000000000000"+at)
@@ -113,9 +108,7 @@ func TestSend_WithoutTheRequiredSlave(t *testing.T) {
 }
 
 func TestSendAndSearch_DoNotMislead(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	expect(t, 0, "", "topics create orders -q 1"+at)
 	expect(t, 0, "broker-a, waits for queue 0 status", "send orders x --in 1h"+at)
 	expect(t, 0, "which has passed", "send orders x --at 2020-01-01T00:00:00Z"+at)
@@ -127,12 +120,10 @@ func TestSendAndSearch_DoNotMislead(t *testing.T) {
 }
 
 func TestSend_PrintsTheBrokersDueTime(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--test-api", "--virtual-clock")
+	s, _ := serveInParallel(t, "--memory", "--test-api", "--virtual-clock")
 	var first struct{ DueMs int64 }
-	if out := s.ask("send", "orders", "x", "--in=1s", "--json"); json.Unmarshal([]byte(out), &first) != nil {
-		t.Fatal(out)
-	}
+	out := s.ask("send", "orders", "x", "--in=1s", "--json")
+	require.NoError(t, json.Unmarshal([]byte(out), &first), out)
 	now := first.DueMs - 1000 // the clock stands still
 	for flags, delayMs := range map[string]int64{
 		"--in=90s": 90_000, "--level=3": 10_000, "--in=2s,--count=2": 2000,

@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 var (
@@ -60,17 +59,14 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 	pages, _ := filepath.Glob("../../docs/*.md") // the pattern is valid
 	checked := 0
 	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md") {
-		text, err := os.ReadFile(page)
-		require.NoError(t, err)
+		text := must(os.ReadFile(page))(t)
 		for _, found := range documented.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", " "), -1) {
 			line := found[1] + found[2]
 			if line == "changes <brokerName>" { // a salt in formats.md
 				continue
 			}
 			checked++
-			if err := checkLine(root, line); err != nil {
-				t.Errorf("%s: wheelmq %s: %v", filepath.Base(page), line, err)
-			}
+			assert.NoError(t, checkLine(root, line), "%v, %v", filepath.Base(page), line)
 		}
 	}
 	assert.AtLeast(t, checked, 100, "found only this many command lines")

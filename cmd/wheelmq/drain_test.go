@@ -76,8 +76,7 @@ func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
 }
 
 func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	b := l.join("broker-b")
 	l.topic("orders")
 	sendKeys := func() (failure string) {
@@ -125,16 +124,14 @@ func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 }
 
 func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	l.join("broker-b").stop(t)
 	l.await("cluster", "no broker of broker-b is registered")
 	living := " -n " + l.nameServer.ready.NameServer + ";"
 	stopped := freeport.Addr(t)
 	expect(t, 0, "no name server listens at "+stopped, "cluster forget broker-b --timeout "+await.Patience.String()+living+stopped)
 
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer silent.Close()
 	await.Until(t, "the partial result", func() bool {
 		code, output := execute(strings.Fields("cluster forget broker-b --timeout 1s" + living + silent.Addr().String())...)

@@ -13,8 +13,7 @@ import (
 )
 
 func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	got := printed[topicDetails](l, "topics orders")
 	assert.True(t, got.Dedup == nil, "a topic without keys reports %+v", got.Dedup)
@@ -69,9 +68,7 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 }
 
 func TestTopicsCreate_SetsDedup(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	expect(t, 0, "", "topics create orders --dedup-window 1.5Hours --dedup-retries"+at)
 	expect(t, 0, "", "topics create orders --type delay"+at)
 	expect(t, 0, `"windowMs": 5400000, "retries": true`, "topics --json"+at)

@@ -8,8 +8,7 @@ import (
 )
 
 func TestFlagsAcceptDays(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory")
+	s, _ := serveInParallel(t, "--memory")
 	namesrv, http := " --namesrv "+s.ready.NameServer, " --http "+s.ready.HTTP
 	for _, line := range []string{
 		"send orders x --in 1d" + namesrv,

@@ -10,8 +10,7 @@ import (
 )
 
 func TestExpiry_ShowsInWhyLagAndTheConsole(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create codes -q 1")
 	l.await("topics codes", "broker-a")
 	l.expect(0, "", "groups create sms")

@@ -11,16 +11,14 @@ import (
 )
 
 func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	l.expect(exitNotFound, "", "groups pause billing")
 	l.expect(0, "", "groups create billing --set max.receive.tps=50")
 	for _, s := range []*server{a, b} {
-		conn, err := client.Dialer{}.Dial(t.Context(), s.ready.Broker)
-		require.NoError(t, err)
+		conn := must(client.Dialer{}.Dial(t.Context(), s.ready.Broker))(t)
 		defer conn.Close()
-		_, err = conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
+		_, err := conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
 			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`))
 		require.NoError(t, err)
 	}
@@ -70,8 +68,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 }
 
 func TestPause_NamesTheLanesThatGoOn(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	for _, line := range []string{
 		"groups create billing", "lanes open billing gray", "lanes open billing red", "lanes close billing red",
 		"lanes open billing blue", "groups pause billing_blue",

@@ -9,7 +9,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -19,21 +18,17 @@ import (
 // callBroker sends one request and returns the body of its answer.
 func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting.Header, body string) string {
 	t.Helper()
-	conn, err := d.Dial(t.Context(), s.ready.Broker)
-	require.NoError(t, err)
+	conn := must(d.Dial(t.Context(), s.ready.Broker))(t)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	if h != nil {
 		remoting.EncodeHeader(&ext, h)
 	}
-	reply, err := conn.Call(t.Context(), code, &ext, []byte(body))
-	require.NoError(t, err)
-	return string(reply.Body)
+	return string(must(conn.Call(t.Context(), code, &ext, []byte(body)))(t).Body)
 }
 
 func TestGrow(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	for _, line := range []string{
 		"topics create orders -q 2 --type DELAY", "topics create payments --type FIFO", "topics create logs", "topics create cut -q 1",
 		"groups create billing --max-retries 3", "groups create audit",
@@ -79,8 +74,7 @@ func TestGrow_SendsTopicsInLists(t *testing.T) {
 		t.Skip("its input is large")
 	}
 	const topics = 2100
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	var list []string
 	for i := range topics {
 		list = append(list, fmt.Sprintf(`{"topicName":"t%d","perm":6,"attributes":{"+message.type":"DELAY"}}`, i))

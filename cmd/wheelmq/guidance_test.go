@@ -41,8 +41,7 @@ func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 }
 
 func TestSeveralGroups_CommandsWorkBesideAFrozenMaster(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	b := l.join("broker-b")
 	l.topic("orders")
 	l.expect(0, "", "groups create billing")

@@ -43,8 +43,7 @@ func output(t *testing.T, line string) string {
 func essence(t *testing.T, export string) (list []string) {
 	t.Helper()
 	for text := range strings.Lines(export) {
-		line, err := messageline.Parse([]byte(text))
-		require.NoError(t, err)
+		line := must(messageline.Parse([]byte(text)))(t)
 		m, place := line.ToSend(), ""
 		if line.DueMs == 0 {
 			place = fmt.Sprint(line.Broker, line.QueueID, line.MsgID)
@@ -149,8 +148,7 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 	for _, topic := range []string{"orders", "other"} {
 		l.expect(0, "", "send "+topic+" x --count 4 --in 5h")
 	}
-	c, err := (&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client()
-	require.NoError(t, err)
+	c := must((&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client())(t)
 	defer c.Close()
 	for _, meanwhile := range []struct {
 		command string
@@ -163,23 +161,18 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 		{"drain broker-b", true},
 		{"timers count", false},
 	} {
-		view, err := clusterOf(c, "").View(t.Context(), "")
-		require.NoError(t, err)
+		view := must(clusterOf(c, "").View(t.Context(), ""))(t)
 		e := new(exporter)
-		e.gaps, err = view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
-			func(*control.Pending) error { return nil })
+		e.gaps = must(view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
+			func(*control.Pending) error { return nil }))(t)
 		quiet := new(cobra.Command)
 		quiet.SetErr(io.Discard)
-		if said := e.report(quiet, ""); err != nil || (said != nil) != meanwhile.moves {
-			t.Errorf("beside %q the export fails with %v and reports %v", meanwhile.command, err, said)
-		}
+		assert.Equal(t, e.report(quiet, "") != nil, meanwhile.moves, "a report beside %q", meanwhile.command)
 	}
 }
 
 func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory", "--test-api", "--virtual-clock")
-	defer s.stop(t)
+	s, at := serveInParallel(t, "--memory", "--test-api", "--virtual-clock")
 	l := &groupsLab{T: t, at: at}
 	l.expect(0, "", "send orders x -p WMQ_TIMER_KEY=report -p WMQ_REPEAT=@hourly")
 	// A sweep can meet a run and, after its delivery, the next one.
@@ -188,11 +181,9 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 	l.await("timers list --json", `"WMQ_TIMER_RUN":"2"`)
 	swept = append(swept, printed[control.PendingPage](l, "timers list").Pending...)
 
-	c, err := (&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client()
-	require.NoError(t, err)
+	c := must((&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client())(t)
 	defer c.Close()
-	view, err := clusterOf(c, "").View(t.Context(), "")
-	require.NoError(t, err)
+	view := must(clusterOf(c, "").View(t.Context(), ""))(t)
 	var export strings.Builder
 	e := newExporter(&export)
 	for i := range swept {
@@ -206,9 +197,7 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 }
 
 func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	named := func(topic string) (timer control.NamedTimer) {
 		var page control.NamedPage
 		if err := json.Unmarshal([]byte(output(t, "timers named list --json --topic "+topic+at)), &page); err != nil || len(page.Timers) != 1 {
@@ -229,9 +218,7 @@ func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
 }
 
 func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	expect(t, 0, "", "topics create orders -q 1"+at)
 	expect(t, 1, "nothing is sent: line 3", "import -t orders "+savedAs(t, "{\"text\":\"a\"}\n\n{\"txt\":\"b\"}\n")+at)
 	file := savedAs(t, "\ufeff{\"text\":\"a\"}\r\n \r\n{\"text\":\"b\",\"dueMs\":99999999999999}\r\n{\"text\":\"订\"}")
@@ -259,9 +246,7 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 }
 
 func TestSend_NamesTheKeyOfALimit(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	expect(t, exitRefused, "at most 72h0m0s ahead; the broker key timerMaxDelaySec", "send orders x --in 7d"+at)
 	for _, size := range []int{5 << 20, 16<<20 - 1, 20 << 20} {
 		expect(t, exitRefused, "maxMessageSize", "send orders --file "+savedAs(t, strings.Repeat("x", size))+at)
@@ -269,9 +254,7 @@ func TestSend_NamesTheKeyOfALimit(t *testing.T) {
 }
 
 func TestSend_ACancelHasNoDueTime(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	got := output(t, "send orders x -p WMQ_TIMER_KEY=k -p WMQ_TIMER_CANCEL=true"+at)
 	if !strings.Contains(got, "is not delivered") || strings.Contains(got, "due:") || strings.Contains(got, "handle:") {
 		t.Errorf("it prints:\n%s", got)
@@ -279,22 +262,17 @@ func TestSend_ACancelHasNoDueTime(t *testing.T) {
 }
 
 func TestTail_WaitsForANewTopic(t *testing.T) {
-	t.Parallel()
-	s, at := serveForCommands(t, "--memory")
-	defer s.stop(t)
+	_, at := serveInParallel(t, "--memory")
 	tail := commandLine(t, strings.Fields("tail fresh --follow --last 0"+at)...)
-	out, err := tail.StdoutPipe()
-	require.NoError(t, err)
+	out := must(tail.StdoutPipe())(t)
 	tail.Stderr = tail.Stdout
 	require.NoError(t, tail.Start())
 	lines := bufio.NewScanner(out)
-	if !lines.Scan() || !strings.Contains(lines.Text(), "waiting for the topic") {
-		t.Fatalf("it prints %q", lines.Text())
-	}
+	require.True(t, lines.Scan(), "the output has ended")
+	require.Contains(t, lines.Text(), "waiting for the topic")
 	expect(t, 0, "", "send fresh first"+at)
-	if !lines.Scan() || !strings.HasSuffix(lines.Text(), "first") {
-		t.Errorf("it prints %q", lines.Text())
-	}
+	assert.True(t, lines.Scan(), "the output has ended")
+	assert.True(t, strings.HasSuffix(lines.Text(), "first"), "it prints %q", lines.Text())
 	if err := tail.Process.Signal(os.Interrupt); err != nil || tail.Wait() != nil {
 		t.Errorf("the signal ends it with %v, %v", err, tail.ProcessState)
 	}

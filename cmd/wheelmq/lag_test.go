@@ -22,10 +22,8 @@ func TestLagWatch_GoesOnAfterARestart(t *testing.T) {
 	args := free("--namesrv-port", port, "--store", t.TempDir())
 	s := startServer(t, args...)
 	cmd := commandLine(t, "lag", "--watch=100ms", "--json", "--namesrv", "127.0.0.1:"+port)
-	out, err := cmd.StdoutPipe()
-	require.NoError(t, err)
-	stderr, err := cmd.StderrPipe()
-	require.NoError(t, err)
+	out := must(cmd.StdoutPipe())(t)
+	stderr := must(cmd.StderrPipe())(t)
 	require.NoError(t, cmd.Start())
 	told := bufio.NewScanner(stderr)
 	var last atomic.Int64
@@ -42,9 +40,8 @@ func TestLagWatch_GoesOnAfterARestart(t *testing.T) {
 	}()
 	await.Until(t, "a look", func() bool { return last.Load() > 0 })
 	s.stop(t)
-	if !told.Scan() || !strings.HasPrefix(told.Text(), "wheelmq: ") {
-		t.Fatalf("told %q", told.Text())
-	}
+	require.True(t, told.Scan(), "the output has ended")
+	require.True(t, strings.HasPrefix(told.Text(), "wheelmq: "), "told %q", told.Text())
 	go func() { _, _ = io.Copy(io.Discard, stderr) }()
 	again := startServer(t, args...)
 	started := clock.Real{}.NowMillis()

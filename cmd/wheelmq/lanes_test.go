@@ -15,8 +15,7 @@ import (
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	l.expect(exitNotFound, "billing", "lanes open billing gray")
 	l.expect(0, "", "groups create billing --max-retries 3")

@@ -8,9 +8,7 @@ import (
 )
 
 func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
-	t.Parallel()
-	a, at := serveForCommands(t, "--memory")
-	defer a.stop(t)
+	a, at := serveInParallel(t, "--memory")
 	join := func(settings ...string) *server {
 		return startServer(t, append([]string{"broker", "--free-ports", "--bind", "127.0.0.1", "--store", t.TempDir(),
 			"-n", a.ready.NameServer, "brokerIP1=127.0.0.1"}, settings...)...)

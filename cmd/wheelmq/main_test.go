@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 // asCommand makes the test binary be the command.
@@ -90,15 +91,12 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *server {
 	t.Helper()
 	cmd.Args = append(cmd.Args, "--log-format=json")
 	s := &server{cmd: cmd}
-	stderr, err := s.cmd.StderrPipe()
-	require.NoError(t, err)
+	stderr := must(s.cmd.StderrPipe())(t)
 	require.NoError(t, s.cmd.Start())
 	s.lines = bufio.NewScanner(stderr)
 	for s.lines.Scan() {
 		var e entry
-		if err := json.Unmarshal(s.lines.Bytes(), &e); err != nil {
-			t.Fatalf("%s: %v", s.lines.Bytes(), err)
-		}
+		require.NoError(t, json.Unmarshal(s.lines.Bytes(), &e), s.lines.Text())
 		s.log = append(s.log, e)
 		if strings.Contains(e.Msg, "boot success") {
 			s.ready = e
@@ -148,10 +146,17 @@ func keepServing(t *testing.T, args ...string) *server {
 	return s
 }
 
+// serveInParallel begins a parallel test with a server that must stop cleanly at its end.
+func serveInParallel(t *testing.T, args ...string) (s *server, at string) {
+	t.Parallel()
+	s, at = serveForCommands(t, args...)
+	t.Cleanup(func() { s.stop(t) })
+	return s, at
+}
+
 func freePort(t *testing.T) string {
 	t.Helper()
-	port, err := freeport.Take(1)
-	require.NoError(t, err)
+	port := must(freeport.Take(1))(t)
 	return strconv.Itoa(port)
 }
 
@@ -166,19 +171,11 @@ func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
 	if second := s.log[1]; second.Level != "warning" || !strings.Contains(second.Msg, "reviveInterval=1 has no effect") {
 		t.Errorf("no warning of a key without effect, but %+v", second)
 	}
-	client := http.Client{Timeout: await.Patience}
-	reply, err := client.Get("http://" + s.ready.HTTP + "/health")
-	require.NoError(t, err)
-	body, err := io.ReadAll(reply.Body)
-	reply.Body.Close()
-	require.NoError(t, err, "%s", body)
-	assert.Equal(t, reply.StatusCode, http.StatusOK, "%s", body)
+	(&groupsLab{T: t}).visit(s, "GET /health", http.StatusOK)
 	if rest := s.stop(t); !strings.Contains(rest, "stopping") || !strings.Contains(rest, `"stopped"`) || strings.Contains(rest, `"error"`) {
 		t.Errorf("logged after SIGTERM:\n%s", rest)
 	}
-	if _, err := os.Stat(filepath.Join(dir, "abort")); !os.IsNotExist(err) {
-		t.Errorf("the store was not closed: %v", err)
-	}
+	assert.ErrorIs(t, rig.Err(os.Stat(filepath.Join(dir, "abort"))), os.ErrNotExist)
 	startServer(t, free("--store", dir)...).stop(t)
 }
 
@@ -191,9 +188,7 @@ func TestServe_StopsCleanlyWhenItIsToldTwice(t *testing.T) {
 	for s.lines.Scan() && !strings.Contains(s.lines.Text(), "stopping") {
 	}
 	assert.Contains(t, s.stop(t), `"stopped"`, "logged after the second SIGTERM")
-	if _, err := os.Stat(filepath.Join(dir, "abort")); !os.IsNotExist(err) {
-		t.Errorf("the store was not closed: %v", err)
-	}
+	assert.ErrorIs(t, rig.Err(os.Stat(filepath.Join(dir, "abort"))), os.ErrNotExist)
 }
 
 // Each write to a client that has gone raises SIGPIPE.
@@ -238,8 +233,7 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 	cmd := commandLine(t, free("-q", "--namesrv-port", freePort(t))...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
-	stdout, err := cmd.StdoutPipe()
-	require.NoError(t, err)
+	stdout := must(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	assert.NoError(t, err)
@@ -255,8 +249,7 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 
 func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 	t.Parallel()
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	taken := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { taken.Close() })
 	_, port, err := net.SplitHostPort(taken.Addr().String())
 	require.NoError(t, err)
@@ -354,4 +347,13 @@ func TestJSON_IsAnOptionOfEveryCommand(t *testing.T) {
 		}
 	}
 	check(command())
+}
+
+// must returns the result of a call, or ends the test after its error: must(os.ReadFile(path))(t).
+func must[V any](result V, err error) func(require.T) V {
+	return func(t require.T) V {
+		t.Helper()
+		require.NoError(t, err)
+		return result
+	}
 }

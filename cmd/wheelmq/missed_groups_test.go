@@ -18,8 +18,7 @@ import (
 )
 
 func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.settings = []string{"--store", t.TempDir()} // of broker-b, which starts twice
 	b := l.join("broker-b")
 	l.topic("orders")
@@ -45,9 +44,8 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	}
 	l.expect(exitDown, "broker-b has no master", reset+" --broker broker-b")
 	l.expect(exitNotFound, "broker-x", reset+" --broker broker-x")
-	if _, output := execute(strings.Fields(shift + " --dry-run" + l.at)...); strings.Contains(output, "only with") {
-		t.Errorf("a dry run has changed nothing: %s", output)
-	}
+	_, output := execute(strings.Fields(shift + " --dry-run" + l.at)...)
+	assert.False(t, strings.Contains(output, "only with"), "a dry run has changed nothing: %s", output)
 	reply, err := http.Post("http://"+a.ready.HTTP+"/admin/jobs", "application/json", strings.NewReader(`{"action":"fire","topic":"other"}`))
 	require.NoError(t, err)
 	defer reply.Body.Close()
@@ -90,8 +88,7 @@ func TestLeftOut_AGroupThatHasItsPartOfAJobGetsNoSecond(t *testing.T) {
 }
 
 func TestLeftOut_AServerNamesTheGroupsOfAnotherClusterThatServeATopic(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create -q 1 own")
 	l.join("broker-c", "brokerClusterName=Other")
 	viaHTTP := " --http " + a.ready.HTTP
@@ -132,8 +129,7 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 		LeftOut: func(group string, cause error) { named = group + ": " + cause.Error() },
 	})
 	defer c.Close()
-	sender, err := c.Sender(t.Context(), "orders")
-	require.NoError(t, err)
+	sender := must(c.Sender(t.Context(), "orders"))(t)
 
 	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
 	await.Until(t, "the sends leave out the frozen master", func() bool {
@@ -157,8 +153,7 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 }
 
 func TestCluster_NamesAClusterThatTakesNoSends(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	l.join("broker-b")
 	l.expect(0, "is drained", "drain broker-b")
 	l.expect(0, "", "cluster")

@@ -28,14 +28,12 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 	why := output(t, "why "+young.MsgID+l.at)
 	assert.False(t, strings.Contains(why, "parked"), "a message of the new topic is explained as %s", why)
 	for _, n := range printed[control.NamedPage](l, "timers named list").Timers {
-		if (n.Orphaned != "") != (n.Key == "old") || len(n.NextRuns()) != 1 {
-			t.Errorf("%s is listed with %q and the runs %v", n.Key, n.Orphaned, n.NextRuns())
-		}
+		assert.Equal(t, n.Orphaned != "", n.Key == "old", n)
+		assert.Equal(t, len(n.NextRuns()), 1, n)
 	}
 	l.expect(0, "parked: its topic was deleted", "timers named")
 	for page, want := range map[string]int{"delays?span=24h": len(old), "named": 1, "series?topic=orders&key=old": 1} {
-		got := strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge)
-		assert.Equal(t, got, want, "%s marks this many messages", page)
+		assert.Equal(t, strings.Count(l.visit(a, "GET /console/"+page, http.StatusOK), badge), want, "%s marks this many messages", page)
 	}
 
 	l.expect(0, "", "timers named pause orders young")

@@ -18,8 +18,7 @@ func succeeds(t *testing.T, words ...string) string {
 }
 
 func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--virtual-clock", "--test-api")
+	s, _ := serveInParallel(t, "--memory", "--virtual-clock", "--test-api")
 	ns, onHTTP := []string{"--namesrv", s.ready.NameServer, "--timeout", await.Patience.String()}, []string{"--http", s.ready.HTTP}
 	ask := func(with []string, words ...string) string { return succeeds(t, append(words, with...)...) }
 	ask(ns, "topics", "create", "orders")

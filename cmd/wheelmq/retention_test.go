@@ -14,8 +14,7 @@ import (
 )
 
 func TestTopics_NamesTheGroupsThatKeepATime(t *testing.T) {
-	l := newGroupsLab(t)
-	l.join("broker-a")
+	l, _ := newLabOfOne(t)
 	b := l.join("broker-b")
 	l.topic("orders")
 	callBroker(t, client.Dialer{}, b, remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 func TestScrub(t *testing.T) {
@@ -23,11 +22,9 @@ func TestScrub(t *testing.T) {
 	expect(t, 0, "last full check: none yet", "scrub"+http)
 	expect(t, 0, "0 found, 0 repaired", "scrub start --wait"+http)
 
-	log, err := os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0)
-	require.NoError(t, err)
+	log := must(os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0))(t)
 	defer log.Close()
-	_, err = log.WriteAt([]byte("9"), 88+int64(len("amount=")))
-	require.NoError(t, err)
+	must(log.WriteAt([]byte("9"), 88+int64(len("amount="))))(t)
 	var out, said bytes.Buffer
 	code := run(strings.Fields("backup --json "+saved+http), &out, &said)
 	if code != 0 || !strings.Contains(said.String(), "1 damaged record") || !strings.Contains(out.String(), `"damaged": 1`) {

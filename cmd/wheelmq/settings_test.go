@@ -39,12 +39,9 @@ func onLoopback(args ...string) []string { return append(args, "--bind=127.0.0.1
 // call sends one request and returns the body of the answer.
 func call(t *testing.T, addr string, code int32, body string) string {
 	t.Helper()
-	conn, err := client.Dial(t.Context(), addr)
-	require.NoError(t, err)
+	conn := must(client.Dial(t.Context(), addr))(t)
 	defer conn.Close()
-	reply, err := conn.Call(t.Context(), code, nil, []byte(body))
-	require.NoError(t, err)
-	return string(reply.Body)
+	return string(must(conn.Call(t.Context(), code, nil, []byte(body)))(t).Body)
 }
 
 // awaitBroker waits until a name server gives clients the address want.
@@ -211,8 +208,7 @@ func TestPublicFiles(t *testing.T) {
 		t.Skip("its input is large")
 	}
 	t.Parallel()
-	dir, err := filepath.Abs("../../../shared/conf")
-	require.NoError(t, err)
+	dir := must(filepath.Abs("../../../shared/conf"))(t)
 	files, _ := filepath.Glob(filepath.Join(dir, "[0-9]*.[cp][or]*")) // .conf and .properties
 	if len(files) == 0 {
 		t.Skipf("no files in %s", dir)
@@ -233,17 +229,15 @@ func (s sample) check(t *testing.T, file string) {
 		s.warnings = []string{s.refusal}
 	}
 	lines := strings.Split(errs.String(), "\n")
-	if (code != 0) != (s.refusal != "") || len(lines)-1 != len(s.warnings) {
-		t.Fatalf("exit code %d, want %q in\n%s", code, s.warnings, &errs)
-	}
+	require.Equal(t, code != 0, s.refusal != "", &errs)
+	require.Equal(t, len(lines)-1, len(s.warnings), &errs)
 	for i, want := range s.warnings {
 		assert.Contains(t, lines[i], want)
 	}
 	if code != 0 {
 		return
 	}
-	text, err := os.ReadFile(file)
-	require.NoError(t, err)
+	text := must(os.ReadFile(file))(t)
 	got := propertiesOf(t, out.String())
 	for key, want := range propertiesOf(t, string(text)+"\n"+s.value) {
 		if value, ok := got[key]; ok && value != want && !strings.HasPrefix(key, "storePath") {
@@ -262,8 +256,7 @@ func (s sample) check(t *testing.T, file string) {
 
 func propertiesOf(t *testing.T, text string) map[string]string {
 	t.Helper()
-	pairs, err := config.ParseProperties(text)
-	require.NoError(t, err)
+	pairs := must(config.ParseProperties(text))(t)
 	values := make(map[string]string)
 	for _, p := range pairs {
 		values[p.Key] = p.Value

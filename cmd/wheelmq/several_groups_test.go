@@ -36,6 +36,16 @@ func newGroupsLab(t *testing.T, settings ...string) *groupsLab {
 	return startGroupsLab(t, settings...)
 }
 
+func newLabOfOne(t *testing.T, args ...string) (l *groupsLab, a *server) {
+	l = newGroupsLab(t, args...)
+	return l, l.join("broker-a")
+}
+
+func newLabOfTwo(t *testing.T, args ...string) (l *groupsLab, a, b *server) {
+	l, a = newLabOfOne(t, args...)
+	return l, a, l.join("broker-b")
+}
+
 func startGroupsLab(t *testing.T, settings ...string) *groupsLab {
 	l := &groupsLab{T: t, settings: settings}
 	l.nameServer = l.start("namesrv")
@@ -102,8 +112,7 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 	method, path, _ := strings.Cut(request, " ")
 	r, err := http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil)
 	require.NoError(l, err)
-	reply, err := http.DefaultClient.Do(r)
-	require.NoError(l, err)
+	reply := must(http.DefaultClient.Do(r))(l)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	require.NoError(l, err, request)
@@ -219,8 +228,7 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 }
 
 func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	slave := l.join("broker-a", "brokerRole=SLAVE", "brokerId=1")
 	l.topic("orders")
 	l.expect(0, "", "groups create billing")
@@ -321,8 +329,7 @@ func TestSeveralGroups_WithoutABrokerAreUnavailable(t *testing.T) {
 }
 
 func TestSeveralGroups_WithoutANameServer(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create orders")
 	l.await("topics orders", "broker-a")
 	l.expect(0, "", "send orders x --in 1h")

@@ -20,8 +20,7 @@ import (
 
 // newCopyLab returns a lab in which one broker has the topics orig and copy.
 func newCopyLab(t *testing.T) (*groupsLab, *server) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	for _, name := range []string{"orig", "copy"} {
 		l.expect(0, "", "topics create -q 1 "+name)
 		l.await("topics "+name, "broker-a")

@@ -6,8 +6,7 @@ import (
 )
 
 func TestSpread_FromCommandsAndTheConsoleOnTwoGroups(t *testing.T) {
-	l := newGroupsLab(t)
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t)
 	l.join("broker-b")
 	l.expect(0, "", "topics create orders")
 	l.await("topics orders", "broker-b")

@@ -38,11 +38,9 @@ func smallStore(t *testing.T) string {
 func change(t *testing.T, path, content string) {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
-	require.NoError(t, err)
+	f := must(os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600))(t)
 	defer f.Close()
-	_, err = f.WriteString(content)
-	require.NoError(t, err)
+	must(f.WriteString(content))(t)
 }
 
 // TestStore_ExitCodes runs both commands on what they may be given.

@@ -14,12 +14,12 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 )
 
 func readNotice(t *testing.T, path string) (n readyNotice) {
 	t.Helper()
-	content, err := os.ReadFile(path)
-	require.NoError(t, err)
+	content := must(os.ReadFile(path))(t)
 	require.NoError(t, json.Unmarshal(content, &n), "%s", content)
 	return n
 }
@@ -44,10 +44,8 @@ func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "ready.json")
 	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
-	cmd := commandLine(t, free("--memory", "--ready-file", path, "--set", "messageDelayLevel=never")...)
-	assert.Error(t, cmd.Run(), "it started")
-	_, err := os.Stat(path)
-	assert.ErrorIs(t, err, os.ErrNotExist, "the file of an earlier process")
+	assert.Error(t, commandLine(t, free("--memory", "--ready-file", path, "--set", "messageDelayLevel=never")...).Run(), "it started")
+	assert.ErrorIs(t, rig.Err(os.Stat(path)), os.ErrNotExist, "the file of an earlier process")
 }
 
 func TestExitWithStdin(t *testing.T) {
@@ -77,15 +75,10 @@ func TestExitWithStdin_ClosesTheStoreWhenNobodyReadsTheLog(t *testing.T) {
 	require.NoError(t, err)
 	cmd.Stdin, cmd.Stderr = in, out
 	require.NoError(t, errors.Join(cmd.Start(), in.Close(), out.Close()))
-	await.Until(t, "it is ready", func() bool {
-		_, err := os.Stat(notice)
-		return err == nil
-	})
+	await.Until(t, "it is ready", func() bool { return rig.Err(os.Stat(notice)) == nil })
 	assert.NoError(t, errors.Join(log.Close(), stdin.Close(), cmd.Wait()), "the exit was not clean")
 	for _, file := range []string{notice, filepath.Join(dir, "abort")} {
-		if _, err := os.Stat(file); !os.IsNotExist(err) {
-			t.Errorf("%s was left behind: %v", file, err)
-		}
+		assert.ErrorIs(t, rig.Err(os.Stat(file)), os.ErrNotExist, file)
 	}
 }
 
@@ -105,8 +98,7 @@ func TestMemory_WritesNothing(t *testing.T) {
 
 func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {
 	socket := fmt.Sprintf("%s/wheelmq-%d.notify", os.TempDir(), os.Getpid()) // t.TempDir can be too long for a socket
-	manager, err := net.ListenPacket("unixgram", socket)
-	require.NoError(t, err)
+	manager := must(net.ListenPacket("unixgram", socket))(t)
 	defer os.Remove(socket)
 	defer manager.Close()
 	t.Setenv("NOTIFY_SOCKET", socket)
@@ -114,9 +106,8 @@ func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {
 	defer time.AfterFunc(await.Patience, func() { manager.Close() }).Stop()
 	for _, want := range []string{"READY=1\nSTATUS=boot success", "STOPPING=1"} {
 		state := make([]byte, 256)
-		if n, _, err := manager.ReadFrom(state); !strings.HasPrefix(string(state), want) {
-			t.Fatalf("got %q, %v, want %q", state[:n], err, want)
-		}
+		n, _, err := manager.ReadFrom(state)
+		require.True(t, strings.HasPrefix(string(state), want), "got %q, %v, want %q", state[:n], err, want)
 	}
 }
 

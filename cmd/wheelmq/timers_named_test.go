@@ -10,8 +10,7 @@ import (
 )
 
 func TestSeries_ShowsItsNextRuns(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory")
+	s, _ := serveInParallel(t, "--memory")
 	send := func(key string, properties ...string) string {
 		return s.ask(append([]string{"send", "orders", "x", "-pWMQ_TIMER_KEY=" + key}, properties...)...)
 	}
@@ -35,8 +34,7 @@ func TestSeries_ShowsItsNextRuns(t *testing.T) {
 }
 
 func TestTimersNamed(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory")
+	s, _ := serveInParallel(t, "--memory")
 	const key = "report\x1b[2J"
 	var said bytes.Buffer
 	send := []string{"send", "orders", "x", "-n", s.ready.NameServer, "-p", "WMQ_TIMER_KEY=" + key, "-p", "WMQ_REPEAT=@every 9h"}

@@ -35,8 +35,7 @@ func TestTimers(t *testing.T) {
 		request, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body))
 		require.NoError(t, err)
 		request.Header.Set("Authorization", "Bearer "+token)
-		reply, err := http.DefaultClient.Do(request)
-		require.NoError(t, err)
+		reply := must(http.DefaultClient.Do(request))(t)
 		require.NoError(t, reply.Body.Close())
 		require.Equal(t, reply.StatusCode, http.StatusCreated)
 	}
@@ -73,8 +72,7 @@ func TestTimers(t *testing.T) {
 }
 
 func TestTimers_OfAnyServer(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--set", "sharePorts=false")
+	s, _ := serveInParallel(t, "--memory", "--set", "sharePorts=false")
 	out, _ := timers(t, 0, "list", "--http", s.ready.HTTP)
 	assert.Contains(t, out, "in all", "list")
 	_, said := timers(t, exitUnreachable, "list", "--http", s.ready.Broker)
@@ -83,8 +81,7 @@ func TestTimers_OfAnyServer(t *testing.T) {
 
 // Scripts tell a delivered message from an unknown one by the exit code.
 func TestTimers_CancelOfADeliveredMessageIsTooLate(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--test-api", "--virtual-clock")
+	s, _ := serveInParallel(t, "--memory", "--test-api", "--virtual-clock")
 	s.post(t, "/test/messages", `{"topic":"bills","text":"l","delayLevel":1}`)
 	page := pendingPage(t, "list", "--http", s.ready.HTTP)
 	require.Equal(t, page.Total, 1)
@@ -94,8 +91,7 @@ func TestTimers_CancelOfADeliveredMessageIsTooLate(t *testing.T) {
 
 // The operators' token admits to nothing else.
 func TestTimers_WithAToken(t *testing.T) {
-	t.Parallel()
-	s := keepServing(t, "--memory", "--admin-token", "let-me-in")
+	s, _ := serveInParallel(t, "--memory", "--admin-token", "let-me-in")
 	timers(t, 0, "list", "--http", s.ready.HTTP, "--token", "let-me-in")
 	for _, words := range [][]string{{}, {"--token", "wrong"}} {
 		_, said := timers(t, 1, append([]string{"list", "--http", s.ready.HTTP}, words...)...)

@@ -11,8 +11,7 @@ import (
 )
 
 func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
-	l := newGroupsLab(t, "--admin-token=secret")
-	a := l.join("broker-a")
+	l, a := newLabOfOne(t, "--admin-token=secret")
 	l.join("broker-b")
 	l.topic("orders")
 	l.expect(0, "", "send orders hello --in 1h")
@@ -23,8 +22,7 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 		l.expect(exitRefused, refusal, line)
 		l.expect(exitRefused, refusal, line+" --token guess")
 	}
-	conn, err := client.Dialer{}.Dial(t.Context(), a.ready.Broker)
-	require.NoError(t, err)
+	conn := must(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
 	defer conn.Close()
 	reply, err := conn.Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`))
 	require.NoError(t, err, reply)

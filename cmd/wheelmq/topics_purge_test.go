@@ -10,8 +10,7 @@ import (
 )
 
 func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
-	l := newGroupsLab(t)
-	a, b := l.join("broker-a"), l.join("broker-b")
+	l, a, b := newLabOfTwo(t)
 	l.topic("orders")
 	send := func() admin.Sent { return printed[admin.Sent](l, "send orders hello") }
 	old := send()

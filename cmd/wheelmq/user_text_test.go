@@ -28,8 +28,7 @@ func wantInert(t *testing.T, source, output string) {
 // joinAsTroublemaker registers a consumer and commits offsets under hostile names.
 func joinAsTroublemaker(t *testing.T, broker string) {
 	t.Helper()
-	conn, err := client.Dial(t.Context(), broker)
-	require.NoError(t, err)
+	conn := must(client.Dial(t.Context(), broker))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	inJSON := strings.NewReplacer("\x1b", `\u001b`, "\r", `\r`, "\n", `\n`, "\t", `\t`).Replace
 	for _, group := range []string{"readers", troublemaker} {
@@ -40,8 +39,7 @@ func joinAsTroublemaker(t *testing.T, broker string) {
 		remoting.EncodeHeader(&commit, &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")})
 		// The broker may refuse the hostile group.
 		for _, code := range []int32{remoting.HeartBeat, remoting.UpdateConsumerOffset} {
-			_, err := conn.Exchange(t.Context(), code, &commit, []byte(heartbeat))
-			require.NoError(t, err)
+			must(conn.Exchange(t.Context(), code, &commit, []byte(heartbeat)))(t)
 		}
 	}
 }

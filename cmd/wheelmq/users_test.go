@@ -46,11 +46,9 @@ func (l *usersLab) visitAs(user, password, path, form string, status int, want .
 	if form != "" {
 		method = http.MethodPost
 	}
-	request, err := http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form))
-	require.NoError(l, err)
+	request := must(http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form)))(l)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	reply, err := http.DefaultClient.Do(request)
-	require.NoError(l, err)
+	reply := must(http.DefaultClient.Do(request))(l)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != status || strings.Contains(string(body), "hush") {

@@ -40,8 +40,7 @@ func TestParse(t *testing.T) {
 
 func TestTranslationsKeepTheirArguments(t *testing.T) {
 	for english, translation := range chinese() {
-		if one, _, _ := strings.Cut(english, "|"); strings.Count(one, "%s") != strings.Count(translation, "%") {
-			t.Errorf("%q is translated as %q", english, translation)
-		}
+		one, _, _ := strings.Cut(english, "|")
+		assert.Equal(t, strings.Count(one, "%s"), strings.Count(translation, "%"), "%v, %v", english, translation)
 	}
 }

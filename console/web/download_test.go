@@ -40,8 +40,6 @@ func TestCSVCellsStayText(t *testing.T) {
 		require.NoError(t, write(&messageline.Line{Message: admin.Message{Body: []byte(body)}}))
 		rows, err := csv.NewReader(strings.NewReader(file.String())).ReadAll()
 		require.NoError(t, err)
-		if got := [2]string(rows[1][8:]); got != want {
-			t.Errorf("%.20q: got %.50q, want %.50q", body, got, want)
-		}
+		assert.Equal(t, [2]string(rows[1][8:]), want, "%.20q", body)
 	}
 }

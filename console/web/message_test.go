@@ -17,7 +17,6 @@ func TestDescribe_NamesTheGroupOfARetry(t *testing.T) {
 		{"%RETRY%zz_ex3", "", "%RETRY%zz_ex3", "zz_ex3"},
 	} {
 		properties := map[string]string{"RETRY_TOPIC": "ex3", "ORIGIN_GROUP": c.popper, "REAL_TOPIC": c.waitedFor}
-		got := describe(&request{}, &admin.Message{Topic: c.topic, Properties: properties})
-		assert.Equal(t, got, "Offered again to "+c.want, c)
+		assert.Equal(t, describe(&request{}, &admin.Message{Topic: c.topic, Properties: properties}), "Offered again to "+c.want, c)
 	}
 }

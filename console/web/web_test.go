@@ -32,9 +32,8 @@ func TestEveryTextIsTranslated(t *testing.T) {
 			source, err := os.ReadFile(name)
 			require.NoError(t, err)
 			for _, match := range texts.FindAllStringSubmatch(string(source), -1) {
-				if found++; zh.T(match[1]) == match[1] {
-					t.Errorf("%s: zh.txt lacks %q", name, match[1])
-				}
+				found++
+				assert.NotEqual(t, zh.T(match[1]), match[1], name)
 			}
 		}
 		assert.AtLeast(t, found, 50, "only this many texts in %s", pattern)

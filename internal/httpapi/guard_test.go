@@ -32,9 +32,7 @@ func call(h http.Handler, method, target, body string) (status int, answer strin
 func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, kind, text string) {
 	t.Helper()
 	var got struct{ Error, Kind string }
-	if err := json.Unmarshal(w.Body.Bytes(), &got); err != nil {
-		t.Fatalf("%s: %v", w.Body, err)
-	}
+	assert.NoError(t, json.Unmarshal(w.Body.Bytes(), &got), w.Body)
 	if w.Code != status || got.Kind != kind || !strings.Contains(got.Error, text) {
 		t.Errorf("%d %s %q, want %d %s with %q", w.Code, got.Kind, got.Error, status, kind, text)
 	}

@@ -140,10 +140,8 @@ func TestErrorsOfControl_HaveTheirStatus(t *testing.T) {
 		{context.Canceled, 503, "stopping"},
 		{errors.New("disk"), 500, "internal"},
 	} {
-		p := problemOf(fmt.Errorf("control: what: %w", c.err))
-		if p.status != c.status || p.kind != c.kind || !strings.Contains(p.text, c.err.Error()) {
-			t.Errorf("%v is answered with %+v", c.err, p)
-		}
+		err := fmt.Errorf("control: what: %w", c.err)
+		assert.Equal(t, *problemOf(err), problem{c.status, c.kind, err.Error()})
 	}
 }
 
@@ -153,9 +151,8 @@ func TestDuration_BothWays(t *testing.T) {
 		`"2h"`: 2 * time.Hour, `"1m30s"`: 90 * time.Second, `"250"`: 250 * time.Millisecond, `1500`: 1500 * time.Millisecond, `0`: 0,
 	} {
 		var d duration
-		if err := json.Unmarshal([]byte(text), &d); err != nil || time.Duration(d) != want {
-			t.Errorf("%s is %v, %v; want %v", text, time.Duration(d), err, want)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(text), &d))
+		assert.Equal(t, time.Duration(d), want, text)
 	}
 }
 

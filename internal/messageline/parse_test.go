@@ -3,7 +3,6 @@ package messageline
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"strings"
 	"testing"
 
@@ -53,10 +52,8 @@ func TestToSend_DropsTheDelayOfADeliveredMessageOnly(t *testing.T) {
 		`{"text":"a","properties":{"DELAY":"3","n":"1"}}`:                              {"DELAY": "3", "n": "1"},
 		`{"text":"a","properties":{"DELAY":"3","n":"1","__WMQ_DUE":"5"},"storeMs":1}`:  {"n": "1"},
 	} {
-		line, err := Parse([]byte(text))
-		if got := line.ToSend().Properties; err != nil || !maps.Equal(got, want) {
-			t.Errorf("%s: %v, %v", text, got, err)
-		}
+		line := rig.Made(Parse([]byte(text)))
+		assert.DeepEqual(t, line.ToSend().Properties, want, text)
 	}
 }
 

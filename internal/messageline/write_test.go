@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/rig"
 )
@@ -21,9 +22,7 @@ func TestWrite_StreamsWhatTheEncoderWouldWrite(t *testing.T) {
 	for name, content := range map[string]string{"short": "a<b", "text": text, "cut character": text + "\xe8\xae", "binary": "\xff" + text} {
 		var packed bytes.Buffer
 		w := zlib.NewWriter(&packed)
-		if _, err := io.WriteString(w, content); errors.Join(err, w.Close()) != nil {
-			t.Fatal("cannot compress")
-		}
+		assert.NoError(t, errors.Join(rig.Err(io.WriteString(w, content)), w.Close()))
 		for kind, m := range map[string]admin.Message{
 			"plain":      {Body: []byte(content)},
 			"compressed": {Body: packed.Bytes(), Compressed: "ZLIB"},

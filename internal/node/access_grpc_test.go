@@ -39,24 +39,18 @@ func signedBy(user string) []string { return grpcHeaders(user, password, "200101
 // rpc sends a request in protobuf's text format and returns the first status.
 func (g guarded) rpc(method, text string, headers []string) *v2.Status {
 	g.t.Helper()
-	check := func(err error) {
-		g.t.Helper()
-		require.NoError(g.t, err, method)
-	}
 	m := messagingMethods.ByName(protoreflect.Name(method))
 	in, _ := protoregistry.GlobalTypes.FindMessageByName(m.Input().FullName())
 	out, _ := protoregistry.GlobalTypes.FindMessageByName(m.Output().FullName())
 	request, response := in.New().Interface(), out.New().Interface()
-	check(prototext.Unmarshal([]byte(text), request))
-	conn, err := grpc.NewClient(g.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-	check(err)
+	require.NoError(g.t, prototext.Unmarshal([]byte(text), request))
+	conn := must(grpc.NewClient(g.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))(g.t)
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(metadata.AppendToOutgoingContext(g.t.Context(), headers...), await.Patience)
 	defer cancel()
-	stream, err := conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/apache.rocketmq.v2.MessagingService/"+method)
-	check(err)
-	check(stream.SendMsg(request))
-	check(stream.RecvMsg(response))
+	stream := must(conn.NewStream(ctx, &grpc.StreamDesc{ServerStreams: true}, "/apache.rocketmq.v2.MessagingService/"+method))(g.t)
+	require.NoError(g.t, stream.SendMsg(request))
+	require.NoError(g.t, stream.RecvMsg(response))
 	return response.(interface{ GetStatus() *v2.Status }).GetStatus()
 }
 

@@ -44,9 +44,7 @@ func (g guarded) giveUp(offset int64) {
 
 func (g guarded) messagesOf(topic string) []control.Message {
 	g.t.Helper()
-	list, err := g.Control().Messages(topic)
-	require.NoError(g.t, err)
-	return list
+	return must(g.Control().Messages(topic))(g.t)
 }
 
 func (g guarded) wantBodies(topic string, want ...string) {
@@ -90,12 +88,8 @@ func TestOrigin_AConsumerWritesToNoTopicThroughDeadLetters(t *testing.T) {
 	g.put("writer", dead("RETRY_TOPIC=T"), "permitted")
 	g.giveUp(g.put("writer", withProperties("T", "RETRY_TOPIC=U"), "inherited"))
 
-	job, err := g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test")
-	require.NoError(t, err)
-	await.Until(t, "the job", func() bool {
-		job, err = g.Control().Job(job.ID)
-		return err == nil && job.State == bulk.Done
-	})
+	job := must(g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test"))(t)
+	await.Until(t, "the job", func() bool { return must(g.Control().Job(job.ID))(t).State == bulk.Done })
 	g.wantBodies("T", "real", "inherited", "real", "permitted", "inherited")
 	g.wantBodies("U", "foreign")
 	g.wantBodies(message.TopicSelfTest)
@@ -173,9 +167,8 @@ func TestOrigin_ADenyFollowsTheMessages(t *testing.T) {
 	check := func(what string, showsOthers bool, read func(user string) string) {
 		all, most := read("all"), read("most")
 		assert.Contains(t, all, "classified", "%s shows nothing without a Deny", what)
-		if strings.Contains(most, "classified") || strings.Contains(most, "harmless") != showsOthers {
-			t.Errorf("%s does not follow the Deny", what)
-		}
+		assert.False(t, strings.Contains(most, "classified"), "%s does not follow the Deny", what)
+		assert.Equal(t, strings.Contains(most, "harmless"), showsOthers, what)
 	}
 	request := func(code int32, fields string) {
 		check(fmt.Sprint(code, " ", fields), code != remoting.ViewMessageByID, func(user string) string {

@@ -72,9 +72,7 @@ func tryGuarded(t *testing.T, cfg node.Config, set ...string) (g guarded, err er
 
 func startGuarded(t *testing.T, cfg node.Config, set ...string) guarded {
 	t.Helper()
-	g, err := tryGuarded(t, cfg, set...)
-	require.NoError(t, err)
-	return g
+	return must(tryGuarded(t, cfg, set...))(t)
 }
 
 func (g guarded) logged(text string) (n int) {
@@ -95,12 +93,9 @@ func (g guarded) callAt(addr, user string, code int32, fields, body string) *rem
 	}
 	ctx, cancel := await.Context()
 	defer cancel()
-	conn, err := d.Dial(ctx, addr)
-	require.NoError(g.t, err)
+	conn := must(d.Dial(ctx, addr))(g.t)
 	defer conn.Close()
-	reply, err := conn.Exchange(ctx, code, extOf(fields), []byte(body))
-	require.NoError(g.t, err)
-	return reply
+	return must(conn.Exchange(ctx, code, extOf(fields), []byte(body)))(g.t)
 }
 
 func extOf(fields string) *remoting.ExtWriter {
@@ -278,12 +273,10 @@ func TestAccess_HTTP(t *testing.T) {
 		if key, value, ok := strings.Cut(tt.header, "="); ok {
 			r.Header.Set(key, value)
 		}
-		reply, err := http.DefaultClient.Do(r)
-		require.NoError(t, err)
+		reply := must(http.DefaultClient.Do(r))(t)
 		body, _ := io.ReadAll(reply.Body)
-		if reply.Body.Close(); reply.StatusCode != tt.want {
-			t.Errorf("%+v: got %d %.200s", tt, reply.StatusCode, body)
-		}
+		reply.Body.Close()
+		assert.Equal(t, reply.StatusCode, tt.want, "%+v: %.200s", tt, body)
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -78,12 +77,10 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 	}
 	constant := regexp.MustCompile(`(?m)^(?:const |\t)[Tt]opic[A-Z]\w* += "(.+?)"`)
 	for _, pattern := range []string{"../../message/*.go", "../../broker/topic/*.go"} {
-		files, err := filepath.Glob(pattern)
-		require.NoError(t, err)
+		files := must(filepath.Glob(pattern))(t)
 		found := 0
 		for _, file := range files {
-			source, err := os.ReadFile(file)
-			require.NoError(t, err)
+			source := must(os.ReadFile(file))(t)
 			for _, match := range constant.FindAllSubmatch(source, -1) {
 				found++
 				_, listed := takesSends[string(match[1])]

@@ -123,9 +123,7 @@ func (c *wallClient) pops(order bool) {
 		number(field(changed, "popTime"))+number(field(changed, "invisibleTime"))-invisibleMs, since)
 	pop(invisibleMs)
 	pop(60_000)
-	if waited := time.Since(began); waited < 2*(invisibleMs-1)*time.Millisecond {
-		c.t.Fatalf("two invisible times of %d ms ended after %v", invisibleMs, waited)
-	}
+	require.AtLeast(c.t, time.Since(began), 2*(invisibleMs-1)*time.Millisecond, "two invisible times")
 }
 
 // delays sends a relative and an absolute delay, which consumers must see with their wall times.
@@ -181,8 +179,7 @@ func (c *wallClient) cancels(far farDelay, byHandle bool) {
 	} else {
 		c.send("Far", "TIMER_DEL_UNIQKEY="+far.key, fmt.Sprint("TIMER_DELIVER_MS=", c.dueOf(far)))
 	}
-	page, err := c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key})
-	require.NoError(c.t, err)
+	page := must(c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key}))(c.t)
 	require.Equal(c.t, len(page.Pending), 0, "%s after a cancel (by handle: %v)", far.key, byHandle)
 }
 
@@ -265,10 +262,9 @@ func TestWallClockSteps_SeriesEndsAtAWallTime(t *testing.T) {
 			c.wall.ahead.Add(int64(step))
 			since := c.wall.millis()
 			c.send("Runs", "WMQ_TIMER_KEY=report", "WMQ_REPEAT=@every 1h", fmt.Sprint("WMQ_REPEAT_UNTIL=", c.wall.millis()+90*60_000))
-			series, err := c.Control().NamedTimer(t.Context(), "Runs", "report")
-			require.NoError(t, err)
+			series := must(c.Control().NamedTimer(t.Context(), "Runs", "report"))(t)
 			c.wantWithin("the next run less an hour", series.Due.Add(-time.Hour).UnixMilli(), since)
-			_, err = c.Control().ChangeNamed(t.Context(), "Runs", "report",
+			_, err := c.Control().ChangeNamed(t.Context(), "Runs", "report",
 				control.NamedChange{Until: new(c.wall.now().Add(30 * time.Minute))})
 			require.ErrorContains(t, err, "before its next run")
 		})
@@ -314,9 +310,7 @@ func startStepped(t *testing.T, dir string, wall func() time.Time) *node.Instanc
 	cfg.MessageDelayLevel = "2s 4s"
 	start := node.Config{Config: cfg, Log: testlog.Quiet()}
 	start.SetWall(wall)
-	i, err := node.Start(t.Context(), start)
-	require.NoError(t, err)
-	return i
+	return must(node.Start(t.Context(), start))(t)
 }
 
 func sendDelayed(t *testing.T, addr, level string) {

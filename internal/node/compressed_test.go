@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,8 +27,7 @@ func (o operated) page(path string) string {
 func TestLists_DecompressWithinABound(t *testing.T) {
 	const messages, bodyBytes = 40, 3_900_000
 	o := operate(t)
-	encoder, err := zstd.NewWriter(nil, zstd.WithWindowSize(1<<17))
-	require.NoError(o, err)
+	encoder := must(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
 	for range messages {
 		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
@@ -49,26 +49,19 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
 		}
 	}
-	if rows := strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`); rows != control.MaxPageBytes/bodyBytes+1 {
-		t.Errorf("%d delayed messages are readable", rows)
-	}
+	assert.Equal(t, strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`), control.MaxPageBytes/bodyBytes+1)
 
 	const fitting = 32 << 20 / bodyBytes
-	found, err := o.admin.WithKey(t.Context(), "T", "k")
-	require.NoError(o, err)
-	stored, err := o.Control().Messages("T")
-	require.NoError(o, err)
-	pending, err := o.Control().Pending(t.Context())
-	require.NoError(o, err)
+	found := must(o.admin.WithKey(t.Context(), "T", "k"))(o)
+	stored := must(o.Control().Messages("T"))(o)
+	pending := must(o.Control().Pending(t.Context()))(o)
 	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
 		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
 			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
 		}
 	}
-	_, err = o.admin.Last(t.Context(), &admin.Tail{Topic: "T", Last: 2 * fitting}, func(m *admin.Message) error {
-		if !bytes.HasSuffix(m.Body, []byte("order last")) {
-			t.Errorf("the tail shows %d bytes of %s", len(m.Body), m.Compressed)
-		}
+	_, err := o.admin.Last(t.Context(), &admin.Tail{Topic: "T", Last: 2 * fitting}, func(m *admin.Message) error {
+		assert.True(t, bytes.HasSuffix(m.Body, []byte("order last")), "the tail shows %d bytes of %s", len(m.Body), m.Compressed)
 		return nil
 	})
 	require.NoError(o, err)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -68,9 +69,7 @@ func TestConsole_AMessageFetchesTheTableOfGroupsOnce(t *testing.T) {
 	g.addReaders(0, 50)
 	few := allocations()
 	g.addReaders(50, 300)
-	if many := allocations(); many > 2*few {
-		t.Errorf("%v allocations with 50 groups, %v with 300", few, many)
-	}
+	assert.AtMost(t, allocations(), 2*few, "allocations")
 }
 
 func TestMetrics_LeaveOutIdleTopicsOnRequest(t *testing.T) {

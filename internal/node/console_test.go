@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
-	"github.com/wheelmq/wheelmq/internal/require"
 )
 
 // A visit is a request to the console's handler, such as "GET topics".
@@ -47,9 +46,7 @@ func (g guarded) visit(v visit) (page string) {
 
 func (g guarded) produce(p control.Produce) control.Produced {
 	g.t.Helper()
-	sent, err := g.Control().Produce(g.t.Context(), p)
-	require.NoError(g.t, err)
-	return sent
+	return must(g.Control().Produce(g.t.Context(), p))(g.t)
 }
 
 // consoleSend has the password as its body, which the log must not contain.
@@ -210,9 +207,7 @@ func TestConsole_SearchAndDownloadShowOnlyWhatTheVisitorMayRead(t *testing.T) {
 		"GET download?format=csv&of=dead&group=G": 403, "GET download?format=csv&of=topic": 403,
 		"POST new-topic?topic=X": 403, "POST delete-topic?topic=T&confirmed=1": 403,
 	} {
-		if strings.Contains(g.visit(visit{request, reader, "", status}), "classified") {
-			t.Errorf("%s shows a hidden message", request)
-		}
+		assert.False(t, strings.Contains(g.visit(visit{request, reader, "", status}), "classified"), "%s shows a hidden message", request)
 	}
 }
 

@@ -31,13 +31,10 @@ const firstLogFile = "commitlog/00000000000000000000"
 // flipAt turns one bit of a file in place, so that a server that has mapped it sees the change.
 func flipAt(t *testing.T, path string, at int, mask byte) {
 	t.Helper()
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	require.NoError(t, err)
+	f := must(os.OpenFile(path, os.O_RDWR, 0))(t)
 	b := []byte{0}
-	_, err = f.ReadAt(b, int64(at))
-	require.NoError(t, err)
-	_, err = f.WriteAt([]byte{b[0] ^ mask}, int64(at))
-	require.NoError(t, err)
+	must(f.ReadAt(b, int64(at)))(t)
+	must(f.WriteAt([]byte{b[0] ^ mask}, int64(at)))(t)
 	require.NoError(t, f.Close())
 }
 
@@ -45,8 +42,7 @@ func flipAt(t *testing.T, path string, at int, mask byte) {
 func flipNear(t *testing.T, dir, body string, distance int) {
 	t.Helper()
 	path := filepath.Join(dir, firstLogFile)
-	log, err := os.ReadFile(path)
-	require.NoError(t, err)
+	log := must(os.ReadFile(path))(t)
 	flipAt(t, path, bytes.Index(log, []byte(body))+distance, 1)
 }
 
@@ -56,8 +52,7 @@ const toMagic = -84
 func recordsOf(t *testing.T, b []byte) (list []message.View) {
 	t.Helper()
 	for len(b) > 0 {
-		v, err := message.Parse(b)
-		require.NoError(t, err)
+		v := must(message.Parse(b))(t)
 		list, b = append(list, v), b[v.Size:]
 	}
 	return list
@@ -87,11 +82,10 @@ func (g guarded) pulled(topic string) (bodies []string) {
 
 func (g guarded) scrubbed() (status broker.ScrubStatus) {
 	g.t.Helper()
-	_, err := g.Control().StartScrub()
-	require.NoError(g.t, err)
+	must(g.Control().StartScrub())(g.t)
 	await.Until(g.t, "the end of the scrub", func() bool {
-		status, err = g.Control().Scrub()
-		return err == nil && !status.Running
+		status = must(g.Control().Scrub())(g.t)
+		return !status.Running
 	})
 	return status
 }
@@ -110,8 +104,7 @@ func (g guarded) wantPulled(topic string, want ...string) {
 }
 
 func TestDamage_IsWithheldCountedAndNamed(t *testing.T) {
-	t.Parallel()
-	m := startMember(t, "mappedFileSizeCommitLog=262144")
+	m := startFirstMember(t, "mappedFileSizeCommitLog=262144")
 	m.send("pay-0")
 	m.send("pay-1")
 	m.send("pay-2")
@@ -178,8 +171,7 @@ func TestDamage_IsRepairedInAControllersGroup(t *testing.T) {
 }
 
 func TestDamage_ALostEndOfTheLogIsNamed(t *testing.T) {
-	t.Parallel()
-	m := startMember(t)
+	m := startFirstMember(t)
 	m.send("first")
 	m.stop()
 	require.NoError(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
@@ -214,16 +206,14 @@ func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
 	t.Parallel()
 	dir := writeSample(t)
 	flipRandom(t, rand.New(rand.NewPCG(1, 1)), dir, "timer/delay/far", 1)
-	g, err := startVirtual(t, dir)
-	require.NoError(t, err)
+	g := must(startVirtual(t, dir))(t)
 	if status := g.scrubbed(); status.DamagedTimers != 1 || g.Health().State != health.Degraded {
 		t.Errorf("the scrub found %+v", status)
 	}
 }
 
 func TestDamage_DoesNotStopANewSlave(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	for _, body := range []string{"first", "second", "third", "fourth", "fifth"} {
 		master.send(body)
 	}
@@ -231,8 +221,7 @@ func TestDamage_DoesNotStopANewSlave(t *testing.T) {
 	flipNear(t, master.dir, "second", 0)
 	flipNear(t, master.dir, "fourth", toMagic)
 	master.start()
-	slave := master.startSlave(1)
-	slave.awaitFollowing(master)
+	slave := master.startFollower(1)
 	slave.awaitBodies("first", "third", "fifth")
 	got := slave.Health().Parts["damage"]
 	assert.Contains(t, got.Reason, "2 damaged records", "the slave's health: %+v", got)
@@ -288,8 +277,7 @@ const popFields = "consumerGroup=P queueId=0 maxMsgNums=32 invisibleTime=30000 p
 // writeSample leaves a stopped store with every kind of file.
 func writeSample(t *testing.T) (dir string) {
 	dir = t.TempDir()
-	g, err := startVirtual(t, dir)
-	require.NoError(t, err)
+	g := must(startVirtual(t, dir))(t)
 	for n := range sentOfEach {
 		for _, topic := range slices.Sorted(maps.Keys(sampleTopics)) {
 			g.sendWith(topic, sampleBody(topic, n), sampleTopics[topic]...)
@@ -346,17 +334,15 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 		}
 	}
 	wasSent := func(body string) bool { return slices.Contains(sent, body) }
-	_, err := g.Control().Advance(t.Context(), 6*time.Hour)
-	require.NoError(t, err)
+	must(g.Control().Advance(t.Context(), 6*time.Hour))(t)
 	for n := range sentOfEach {
 		want := sampleBody("Plain", n)
 		is := func(body string) bool { return body == want }
 		check("a key", g.ask(remoting.QueryMessage, "topic=Plain maxNum=8 beginTimestamp=0 endTimestamp=9000000000000 key="+want).Body, is)
 		pull := strings.Replace(pullAt, "topic=T", "topic=Plain", 1) + strconv.Itoa(n)
 		for _, v := range recordsOf(t, g.ask(remoting.PullMessage, pull).Body) {
-			if string(v.Body) != sampleBody("Plain", int(v.QueueOffset)) || v.QueueOffset < int64(n) {
-				t.Errorf("offset %d yields offset %d with the body %q", n, v.QueueOffset, v.Body)
-			}
+			assert.Equal(t, string(v.Body), sampleBody("Plain", int(v.QueueOffset)), "offset %d", n)
+			assert.AtLeast(t, v.QueueOffset, int64(n))
 			check("an id", g.ask(remoting.ViewMessageByID, fmt.Sprint("offset=", v.CommitLogOffset)).Body,
 				func(body string) bool { return body == string(v.Body) })
 		}
@@ -366,9 +352,8 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 	for topic := range sampleTopics {
 		bodies := g.pulled(topic)
 		for _, body := range bodies {
-			if !wasSent(body) || !strings.HasPrefix(body, topic) {
-				t.Errorf("topic %s yields the body %q", topic, body)
-			}
+			assert.True(t, wasSent(body), "topic %s yields the body %q", topic, body)
+			assert.True(t, strings.HasPrefix(body, topic), "topic %s yields the body %q", topic, body)
 		}
 		slices.Sort(bodies)
 		arrived += len(slices.Compact(bodies))
@@ -381,9 +366,7 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 	sample := writeSample(t)
 	rounds := 1
 	if text := os.Getenv("WHEELMQ_DAMAGE_ROUNDS"); text != "" {
-		var err error
-		rounds, err = strconv.Atoi(text)
-		require.NoError(t, err)
+		rounds = must(strconv.Atoi(text))(t)
 	}
 	for _, kind := range []struct {
 		name         string

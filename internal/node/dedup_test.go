@@ -82,8 +82,7 @@ func TestDedup_ThroughAnyGroup(t *testing.T) {
 }
 
 func TestDedup_ABatchGoesToTheHomesOfItsKeys(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	want, ids := putOnce(10, "v1", a)
 	var items []byte
 	for i := range 20 {
@@ -92,8 +91,7 @@ func TestDedup_ABatchGoesToTheHomesOfItsKeys(t *testing.T) {
 			want = append(want, fmt.Sprint("v2-", i))
 		}
 	}
-	reply, err := b.dial("root").Exchange(t.Context(), remoting.SendBatchMessage, l.header("T", "batch"), items)
-	require.NoError(t, err)
+	reply := must(b.dial("root").Exchange(t.Context(), remoting.SendBatchMessage, l.header("T", "batch"), items))(t)
 	got := strings.Split(fieldOf(reply, "msgId"), ",")
 	if reply.Code != remoting.Success || len(got) != 20 || !slices.Equal(got[:10], ids) || fieldOf(reply, remoting.FieldDuplicates) != "10" {
 		t.Fatalf("code %d %s, IDs %v", reply.Code, reply.Remark, got)
@@ -193,8 +191,7 @@ func (m *member) wantTaken(key, firstID string) {
 }
 
 func TestDedup_KeysOlderThanTheLogReachASlaveAndAreForwarded(t *testing.T) {
-	t.Parallel()
-	former := startMember(t)
+	former := startFirstMember(t)
 	old, _ := former.sendKey("old")
 	former.forget()
 	next := former.startSlave(1)

@@ -78,8 +78,7 @@ func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
 	a.put("named", keyed("named")...)
 	a.put("paused", "WMQ_TIMER_KEY", "paused", "WMQ_REPEAT", "@every 2h")
 	a.put("cron", "WMQ_TIMER_KEY", "cron", "WMQ_REPEAT", "0 0 1 1 *", "WMQ_REPEAT_TIMES", "7", "WMQ_REPEAT_MISSED", "skip")
-	_, err := a.Control().PauseNamed(t.Context(), "T", "paused")
-	require.NoError(t, err)
+	must(a.Control().PauseNamed(t.Context(), "T", "paused"))(t)
 	a.sendBack(a.put("retry"), 16)
 	a.sendBack(a.put("dead"), -1)
 	a.createTopic("Gone", 6)
@@ -146,8 +145,7 @@ func TestDrain_KeepsASeriesRunning(t *testing.T) {
 }
 
 func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	first := a.put("first")
 	a.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G"}`)
 	a.commitOffset(0, 0)
@@ -328,8 +326,7 @@ func TestDrain_OfATopicsLastTwoGroupsAtOnceLeavesOne(t *testing.T) {
 }
 
 func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	_, a, b := startTwoGroups(t)
 	ctx := t.Context()
 	ordinary := a.put("dead")
 	for range 30 {
@@ -340,11 +337,9 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
 	require.NoError(t, a.Control().FireNow(ctx, dueTimes(a)["parked"].ID))
 	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
-	dead, err := a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1)
-	require.NoError(t, err)
+	dead := must(a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1))(t)
 	resendAll := control.Change{Action: bulk.Resend, Group: "G", All: true, Rate: 1}
-	job, err := a.Control().StartJob(ctx, resendAll, "")
-	require.NoError(t, err)
+	job := must(a.Control().StartJob(ctx, resendAll, ""))(t)
 
 	a.drain("{}")
 	refused := func(what string, err error) {
@@ -352,22 +347,17 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 		assert.ErrorIs(t, err, control.ErrRefused, what)
 		assert.ErrorContains(t, err, "is being drained", what)
 	}
-	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
+	_, err := a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
 	refused("resend", err)
 	refused("redrive", a.Control().Redrive(ctx, "0"))
 	_, err = a.Control().StartJob(ctx, control.Change{Action: bulk.Redrive, All: true}, "")
 	refused("a new job", err)
-	await.Until(t, "the end of the running job", func() bool {
-		job, err = a.Control().Job(job.ID)
-		return err == nil && job.State != bulk.Running
-	})
+	a.awaitJob(job, func(j control.Job) bool { return j.State != bulk.Running })
 	await.Until(t, "the move", func() bool { return a.drainStatus().DeadLetters == 0 })
 	resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G"))
 	assert.Equal(t, resent+moved, 30, "of 30 dead letters, %d were resent and %d moved", resent, moved)
-	_, err = a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", "")
-	require.NoError(t, err)
+	must(a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", ""))(t)
 
 	a.drain(`{"cancel":true}`)
-	_, err = a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", "")
-	require.NoError(t, err)
+	must(a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", ""))(t)
 }

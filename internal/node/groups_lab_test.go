@@ -41,14 +41,18 @@ type group struct {
 
 func startGroups(t *testing.T, n int, set ...string) *groups {
 	t.Parallel()
-	port, err := freeport.Take(1)
-	require.NoError(t, err)
+	port := must(freeport.Take(1))(t)
 	l := &groups{t: t, set: append([]string{fmt.Sprint("namesrvListenPort=", port)}, set...)}
 	l.startNameServer()
 	for range n {
 		l.add()
 	}
 	return l
+}
+
+func startTwoGroups(t *testing.T, set ...string) (l *groups, a, b *group) {
+	l = startGroups(t, 2, set...)
+	return l, l.all[0], l.all[1]
 }
 
 func (l *groups) startNameServer() {
@@ -89,8 +93,7 @@ func (g *group) awaitListed(topic string, perm int32) {
 
 func (g *group) dial(user string) *client.Conn {
 	g.t.Helper()
-	conn, err := client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr())
-	require.NoError(g.t, err)
+	conn := must(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -147,9 +150,7 @@ func fieldOf(reply *remoting.Command, name string) string {
 
 func (g *group) pending() []control.Pending {
 	g.t.Helper()
-	list, err := g.Control().Pending(g.t.Context())
-	require.NoError(g.t, err)
-	return list
+	return must(g.Control().Pending(g.t.Context()))(g.t)
 }
 
 // pending returns the sorted bodies that are pending at the given groups, or at all.
@@ -191,8 +192,7 @@ func putKeys(n int, version string, to ...*group) (bodies []string) {
 
 func (g *group) named() map[string]control.NamedTimer {
 	g.t.Helper()
-	page, err := g.Control().NamedTimers(g.t.Context(), control.NamedFilter{Limit: 1000})
-	require.NoError(g.t, err)
+	page := must(g.Control().NamedTimers(g.t.Context(), control.NamedFilter{Limit: 1000}))(g.t)
 	byKey := make(map[string]control.NamedTimer)
 	for _, n := range page.Timers {
 		byKey[n.Key] = n

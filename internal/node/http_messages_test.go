@@ -84,9 +84,7 @@ func TestHTTP_TellsTheDueTime(t *testing.T) {
 		"at=2030-01-31+02:00": 2 * time.Hour, "at=2030-01-31T09:00+08:00": time.Hour, "delay=1500": 1500 * time.Millisecond,
 		"name=daily&property=WMQ_REPEAT=0+9+*+*+*": 9 * time.Hour,
 	} {
-		if got := c.send(query, "x").DueMs; got != afterEpoch(want) {
-			t.Errorf("%s: due after %d ms, want %v", query, got-afterEpoch(0), want)
-		}
+		assert.Equal(t, c.send(query, "x").DueMs, afterEpoch(want), query)
 	}
 	first, again := c.send("delay=1h&dedupKey=k", "x"), c.send("delay=2h&dedupKey=k", "y")
 	if first.Duplicate || !again.Duplicate || again.MsgID != first.MsgID || again.DueMs != first.DueMs {
@@ -178,8 +176,7 @@ func TestHTTP_BinaryAndCompressedBodies(t *testing.T) {
 	body := bytes.Repeat([]byte{0, 0xff, '+', '%', '\n'}, 20_000)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	_, err := w.Write(body)
-	require.NoError(t, err)
+	must(w.Write(body))(t)
 	require.NoError(t, w.Close())
 	c.send("", string(body))
 	c.with("Content-Encoding", "gzip").send("", packed.String())
@@ -297,8 +294,7 @@ func TestHTTP_ExpiryFiltersAndLanesApply(t *testing.T) {
 }
 
 func TestHTTP_AHangUpOrAStopLosesNothing(t *testing.T) {
-	t.Parallel()
-	m := startMember(t)
+	m := startFirstMember(t)
 	c := m.caller("")
 	c.send("", "creates the topic")
 	c.ack(c.receive())
@@ -356,9 +352,8 @@ func TestHTTP_PauseAndLimitHoldAtAllGroups(t *testing.T) {
 	setAttributes(`"-paused":""`)
 	for received := 0; received < total; {
 		got := c.want(http.StatusOK, "POST T/groups/G/receive?wait=60s&max=32", "").Messages
-		if len(got) == 0 || len(got) >= total/2 {
-			t.Fatalf("got %d at once, after %d", len(got), received)
-		}
+		require.NotEqual(t, len(got), 0, received)
+		require.False(t, len(got) >= total/2, "got %d at once, after %d", len(got), received)
 		received += len(got)
 	}
 }
@@ -513,8 +508,7 @@ func TestHTTP_RemembersAGroupThatHasLeftTheRoute(t *testing.T) {
 }
 
 func TestHTTP_OnASlave(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	c := master.startSlave(1).caller("")
 	master.caller("").send("delay=1h", "creates the topic")
 	var sent httpAnswer

@@ -129,8 +129,7 @@ func (g *group) wantStored(queue int32, n int) {
 }
 
 func TestHTTP_KeepsOrRefusesTheOrderWithoutANameServer(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	warm, cold, query := a.caller(""), b.caller(""), "messageGroup="+keyAt(3)
 	warm.send(query, "x")
 	require.NoError(t, l.nameServer.Close(t.Context()))

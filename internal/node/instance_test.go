@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -43,18 +44,14 @@ func start(t *testing.T, dir string, set ...string) *node.Instance {
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
 	for _, assignment := range set {
-		_, err := cfg.Set(assignment)
-		require.NoError(t, err)
+		must(cfg.Set(assignment))(t)
 	}
-	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()})
-	require.NoError(t, err)
-	return i
+	return must(node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()}))(t)
 }
 
 // dial returns a connection that ends with the test.
 func dial(t testing.TB, addr string) *client.Conn {
-	conn, err := client.Dial(t.Context(), addr)
-	require.NoError(t, err)
+	conn := must(client.Dial(t.Context(), addr))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -63,33 +60,26 @@ func call(t *testing.T, addr string, code int32, fields map[string]string, body 
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
-	c, err := client.Dial(ctx, addr)
-	require.NoError(t, err)
+	c := must(client.Dial(ctx, addr))(t)
 	defer c.Close()
 	var ext remoting.ExtWriter
 	for key, value := range fields {
 		ext.String(key, value)
 	}
-	reply, err := c.Call(ctx, code, &ext, []byte(body))
-	require.NoError(t, err)
-	return reply
+	return must(c.Call(ctx, code, &ext, []byte(body)))(t)
 }
 
 func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 	dir := t.TempDir()
 	i := start(t, dir)
-	call(t, i.BrokerAddr(), remoting.SendMessageV2, map[string]string{
-		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "", "j": "0", "k": "false", "m": "false",
-	}, "hello")
+	sendTo(t, i, "hello")
 	route := call(t, i.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "T"}, "")
 	assert.Contains(t, string(route.Body), i.BrokerAddr())
 	assert.Equal(t, i.Health().State, health.Up, "health %+v")
 	require.NoError(t, i.Close(context.Background()))
 
 	i = start(t, dir)
-	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-	got, _ := reply.Ext.Get("offset")
-	assert.Equal(t, string(got), "1", "after a restart the queue ends at")
+	assert.Equal(t, stored(t, i), 1, "after a restart the queue ends at")
 	require.NoError(t, i.Close(context.Background()))
 }
 
@@ -104,32 +94,20 @@ func TestInstances_LiveBesideEachOther(t *testing.T) {
 }
 
 func TestConsole_SaysThatTheSchedulerIsOff(t *testing.T) {
-	i := start(t, t.TempDir(), "scheduleMessageEnable=false")
-	defer func() {
-		assert.NoError(t, i.Close(context.Background()))
-	}()
-	transport := &http.Transport{DisableKeepAlives: true}
-	get := func(path string) []byte {
-		reply, err := (&http.Client{Transport: transport}).Get("http://" + i.HTTPAddr() + path)
-		require.NoError(t, err)
-		defer reply.Body.Close()
-		body, err := io.ReadAll(reply.Body)
-		require.NoError(t, err)
-		return body
-	}
+	i := startGuarded(t, node.Config{}, "scheduleMessageEnable=false")
+	_, body := ask(i.HTTPAddr(), "/health")
 	var report health.Report
-	require.NoError(t, json.Unmarshal(get("/health"), &report))
+	require.NoError(t, json.Unmarshal([]byte(body), &report))
 	wantDegraded(t, report.Parts["schedule"], "scheduleMessageEnable")
 	const off = `rocketmq_schedule_service_status{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"} 0`
-	assert.Contains(t, string(get("/metrics")), off, "the metrics do not show that the scheduler is off")
+	_, body = ask(i.HTTPAddr(), "/metrics")
+	assert.Contains(t, body, off, "the metrics do not show that the scheduler is off")
 }
 
 func TestStart_SaysWhatIsWrong(t *testing.T) {
 	dir := t.TempDir()
 	i := start(t, dir)
-	defer func() {
-		assert.NoError(t, i.Close(context.Background()))
-	}()
+	defer func() { assert.NoError(t, i.Close(context.Background())) }()
 	log := testlog.Quiet()
 	for want, change := range map[string]func(*config.Config){
 		"in use":            func(c *config.Config) { c.StorePathRootDir = dir },
@@ -163,13 +141,9 @@ func TestStart_PendingTimers_AreNotLostSilently(t *testing.T) {
 	i := start(t, dir, "timerWheelEnable=false")
 	wantDegraded(t, i.Health().Parts["timers"], "3 pending timer messages")
 	assert.NoError(t, i.Close(context.Background()))
-	_, err := os.Stat(parked)
-	assert.Error(t, err, "timers were parked, which are another's")
+	assert.Error(t, rig.Err(os.Stat(parked)), "timers were parked, which are another's")
 	i = start(t, dir)
-	await.Until(t, "the timers are parked", func() bool {
-		_, err := os.Stat(parked)
-		return err == nil
-	})
+	await.Until(t, "the timers are parked", func() bool { return rig.Err(os.Stat(parked)) == nil })
 	assert.NoError(t, i.Close(context.Background()))
 }
 
@@ -230,8 +204,7 @@ func ask(addr, path string) (status int, body string) {
 
 // TestStart_TellsThatItStarts: a server whose recovery takes long is alive and not ready.
 func TestStart_TellsThatItStarts(t *testing.T) {
-	port, err := freeport.Take(1)
-	require.NoError(t, err)
+	port := must(freeport.Take(1))(t)
 	addr := freeport.Address(port)
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, "127.0.0.1", t.TempDir()
@@ -239,8 +212,7 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 	log, hook := logrus.New(), &probing{addr: addr}
 	log.SetOutput(io.Discard)
 	log.AddHook(hook)
-	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log})
-	require.NoError(t, err)
+	i := must(node.Start(t.Context(), node.Config{Config: cfg, Log: log}))(t)
 	status, body := ask(addr, "/ready")
 	assert.Equal(t, status, http.StatusOK, "started, and yet not ready: %s", body)
 	require.NoError(t, i.Close(context.Background()))
@@ -252,8 +224,7 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 }
 
 func TestExporter_ServesLabelledMetricsUntilTheStop(t *testing.T) {
-	port, err := freeport.Take(1)
-	require.NoError(t, err)
+	port := must(freeport.Take(1))(t)
 	g := startGuarded(t, node.Config{}, "metricsExporterType=PROM", fmt.Sprint("metricsPromExporterPort=", port), "metricsLabel=site:north")
 	_, body := ask(freeport.Address(port), "/metrics")
 	assert.Contains(t, body, `site="north"`)
@@ -270,4 +241,13 @@ func TestOnDisk_TellsOfDamagedFilesAndIsNotRewound(t *testing.T) {
 	wantDegraded(t, g.Health().Parts["clock"], "unreadable")
 	assert.ErrorContains(t, g.Reset(t.Context()), "only with a store in memory")
 	assert.ErrorContains(t, g.Snapshot(t.Context(), "one"), "only with a store in memory")
+}
+
+// must returns the result of a call, or ends the test after its error: must(os.ReadFile(path))(t).
+func must[V any](result V, err error) func(require.T) V {
+	return func(t require.T) V {
+		t.Helper()
+		require.NoError(t, err)
+		return result
+	}
 }

@@ -50,15 +50,13 @@ func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
 	}
 	l.wantPending([]string{"series"})
 	for _, g := range l.all {
-		if reply := g.try("T", "m", keyed("k", "WMQ_REPEAT", "never")...); reply.Code != remoting.MessageIllegal {
-			t.Errorf("an invalid rule through %s: %d %s", g.name, reply.Code, reply.Remark)
-		}
+		reply := g.try("T", "m", keyed("k", "WMQ_REPEAT", "never")...)
+		assert.Equal(t, reply.Code, remoting.MessageIllegal, "%v, %v", g.name, reply.Remark)
 	}
 }
 
 func TestKeys_ASendWithoutADelayStaysInItsQueue(t *testing.T) {
-	l := startGroups(t, 2)
-	a := l.all[0]
+	l, a, _ := startTwoGroups(t)
 	putKeys(12, "timeout", a)
 	for i := range 12 {
 		props := []string{"WMQ_TIMER_KEY", fmt.Sprint("k", i), "__SHARDINGKEY", "account"}
@@ -136,8 +134,7 @@ func TestKeys_ThatTwoGroupsHeldAreSettled(t *testing.T) {
 }
 
 func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	putKeys(20, "v1", a, b)
 	here, there := a.aKey(), b.aKey()
 	refused := func(key string) {
@@ -231,8 +228,7 @@ func (g *group) commit(prepared *remoting.Command) {
 }
 
 func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	putKeys(10, "v1", a)
 	var want []string
 	for i := range 10 {
@@ -286,8 +282,7 @@ func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
 }
 
 func TestKeys_ASendWithoutADelayCancelsOnceAndOnlyIfItIsLegal(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	all := putKeys(12, "timeout", a)
 	key := b.aKey()
 	for name, value := range map[string]string{"DELAY": "3", "WMQ_TTL": "soon", "WMQ_TIMER_KEEP": "true", "WMQ_REPEAT_TIMES": "2"} {

@@ -43,8 +43,7 @@ func (v visitor) secured(certificates []tls.Certificate, alpn ...string) visitor
 
 // send writes a request in two parts. A refusal shows in the answer, so write errors do not matter.
 func (v visitor) send(request string) io.Reader {
-	c, err := net.Dial("tcp", v.addr)
-	require.NoError(v.t, err)
+	c := must(net.Dial("tcp", v.addr))(v.t)
 	v.t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(await.Patience))
 	fmt.Fprint(c, v.header)
@@ -147,8 +146,7 @@ func TestSharedPorts_ProxyHeaderIsNeverLocal(t *testing.T) {
 func TestSharedPorts_KeepTLSRules(t *testing.T) {
 	ca := testcert.NewCA(t)
 	own, issued := ca.Issue(t, "localhost"), ca.Issue(t, "client")
-	certificate, err := tls.LoadX509KeyPair(issued.CertPath, issued.KeyPath)
-	require.NoError(t, err)
+	certificate := must(tls.LoadX509KeyPair(issued.CertPath, issued.KeyPath))(t)
 	mutual := []string{
 		"tls.server.certPath=" + own.CertPath, "tls.server.keyPath=" + own.KeyPath,
 		"tls.server.need.client.auth=require", "tls.server.authClient=true", "tls.server.trustCertPath=" + ca.CertPath,
@@ -174,7 +172,7 @@ func TestSharedPorts_KeepTLSRules(t *testing.T) {
 
 // The test API serves no other Host than this machine's own.
 func TestHTTPAddr_IsOfThisMachine(t *testing.T) {
-	i := startTest(t, &node.TestConfig{Memory: true, API: true}, "bindAddress=0.0.0.0")
+	i := startGuarded(t, node.Config{}, "bindAddress=0.0.0.0")
 	addr := i.HTTPAddr()
 	assert.True(t, strings.HasPrefix(addr, "127.0.0.1:"), "http address %s", addr)
 }

@@ -8,7 +8,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -46,11 +45,9 @@ const liteReceive = inG + ` message_queue{` + onParent + `} batch_size:1 invisib
 
 // The client never repeats its set here.
 func TestLiteSubscriber_IsServedAfterAFailover(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "grpcPort=-1", keepsClients)
+	master := startFirstMember(t, "grpcPort=-1", keepsClients)
 	master.createParentAndGroup()
-	slave := master.startSlave(1, "grpcPort=-1", keepsClients)
-	slave.awaitFollowing(master)
+	slave := master.startFollower(1, "grpcPort=-1", keepsClients)
 	alone := master.startProxy(keepsClients, "namesrvAddr="+master.NameServerAddr()+";"+slave.NameServerAddr())
 	proxies := []guarded{alone, master.guarded, slave.guarded}
 	for round, pair := range [][2]*member{{master, slave}, {slave, master}, {master, slave}} {
@@ -111,11 +108,9 @@ func TestRemotingPort_PassesLiteRequests(t *testing.T) {
 	proxy := g.startProxy(setting)
 	g.awaitRoute(addr, addr, 1)
 	proxy.awaitRPC("", "SendMessage", liteSend("chat"))
-	conn, err := client.Dial(t.Context(), addr)
-	require.NoError(t, err)
+	conn := must(client.Dial(t.Context(), addr))(t)
 	defer conn.Close()
 	const set = `{"subscriptionSet":[{"action":"PARTIAL_ADD","clientId":"r","group":"G","topic":"P","liteTopicSet":["chat"]}]}`
-	_, err = conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set))
-	require.NoError(t, err)
+	must(conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set)))(t)
 	g.wantAt(addr, 0, "", remoting.PopLiteMessage, "clientId=r consumerGroup=G topic=P maxMsgNum=1 invisibleTime=60000 pollTime=20000")
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -21,23 +20,19 @@ var cancelT = control.Change{Action: bulk.Cancel, Selection: bulk.Selection{Topi
 func (g *group) startSlowJob(c control.Change) control.Job {
 	g.t.Helper()
 	c.Rate = 1
-	j, err := g.Control().StartJob(g.t.Context(), c, "")
-	require.NoError(g.t, err)
-	return j
+	return must(g.Control().StartJob(g.t.Context(), c, ""))(g.t)
 }
 
 func (g *group) stopJob(j control.Job) control.Job {
 	g.t.Helper()
-	j, err := g.Control().StopJob(g.t.Context(), j.ID, "")
-	require.NoError(g.t, err)
+	j = must(g.Control().StopJob(g.t.Context(), j.ID, ""))(g.t)
 	return j
 }
 
 func (g *group) finishJob(j control.Job) control.Job {
 	g.t.Helper()
 	if j = g.stopJob(j); j.State == bulk.Stopped {
-		_, err := g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, "")
-		require.NoError(g.t, err)
+		must(g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, ""))(g.t)
 	}
 	return g.awaitJob(j, isDone)
 }
@@ -47,9 +42,7 @@ func isDone(j control.Job) bool { return j.State == bulk.Done }
 func (g *group) awaitJob(j control.Job, holds func(control.Job) bool) control.Job {
 	g.t.Helper()
 	await.Until(g.t, "the job", func() bool {
-		now, err := g.Control().Job(j.ID)
-		require.NoError(g.t, err)
-		j = now
+		j = must(g.Control().Job(j.ID))(g.t)
 		return holds(j)
 	})
 	return j
@@ -88,12 +81,10 @@ func TestMoves_WaitForARunningJobAndAreCountedByAStoppedOne(t *testing.T) {
 }
 
 func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
-	l := startGroups(t, 2)
-	a := l.all[0]
+	l, a, _ := startTwoGroups(t)
 	a.put("m", "TIMER_DELAY_SEC", "3600")
 	c := cancelT
-	p, err := a.Control().Preview(t.Context(), c)
-	require.NoError(t, err)
+	p := must(a.Control().Preview(t.Context(), c))(t)
 	a.drain("{}")
 	a.awaitProblem("counted for a job")
 	c.Before = p.Before
@@ -106,8 +97,7 @@ func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
 }
 
 func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
-	l := startGroups(t, 2)
-	a := l.all[0]
+	l, a, _ := startTwoGroups(t)
 	a.createTopic("Other", 6)
 	l.all[1].createTopic("Other", 6)
 	a.try("Other", "other", "TIMER_DELAY_SEC", "3600")
@@ -127,8 +117,7 @@ func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
 	a.awaitDrained()
 	j = a.finishJob(j)
 	assert.Equal(t, j.Changed+j.Moved, 90, "by ID: %+v", j)
-	undo, err := a.Control().UndoJob(t.Context(), shift.ID, "")
-	require.NoError(t, err)
+	undo := must(a.Control().UndoJob(t.Context(), shift.ID, ""))(t)
 	if undo = a.finishJob(undo); undo.Moved != 1 || undo.Error == "" {
 		t.Errorf("the undo: %+v", undo)
 	}
@@ -148,8 +137,7 @@ func TestMoves_OfKeysThatAreNeededAtOnceAreCounted(t *testing.T) {
 }
 
 func TestKeys_BelongToTheLaterOfASendAndACommit(t *testing.T) {
-	l := startGroups(t, 2)
-	a := l.all[0]
+	l, a, _ := startTwoGroups(t)
 	var halves []*remoting.Command
 	var want []string
 	for i := range 10 {
@@ -165,8 +153,7 @@ func TestKeys_BelongToTheLaterOfASendAndACommit(t *testing.T) {
 }
 
 func TestDrain_SaysThatItsOnlyTargetIsDown(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	_, a, b := startTwoGroups(t)
 	half := a.prepare("m", "TIMER_DELAY_SEC", "3600")
 	a.drain("{}")
 	b.stop()
@@ -188,8 +175,7 @@ func TestDrain_SaysWhyKeysStay(t *testing.T) {
 }
 
 func TestDrain_SendsNoDeadLetterBack(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	_, a, b := startTwoGroups(t)
 	a.sendBack(a.put("dead"), -1)
 	a.drain("{}")
 	a.awaitDrained()

@@ -15,7 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -40,14 +39,12 @@ func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 	cfg.ListenPort, cfg.NamesrvListenPort = 0, 0
 	cfg.HTTPPort = 0
 	log.SetOutput(io.Discard)
-	i, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}})
-	require.NoError(t, err)
+	i := must(node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}}))(t)
 	defer i.Close(context.Background())
 	client := admin.New(admin.Options{NameServers: []string{i.NameServerAddr()}, Timeout: await.Patience})
 	defer client.Close()
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
-	view, err := (&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), "")
-	require.NoError(t, err)
+	view := must((&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), ""))(t)
 	requests := func() (n int) {
 		for _, e := range i.Control().Exchanges() {
 			if e.Code == remoting.Operate {

@@ -35,8 +35,7 @@ func operate(t *testing.T) operated {
 	})
 	require.NoError(o, o.Control().CreateTopic(t.Context(), "T", 1))
 	for range 10 {
-		_, err := o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
-		require.NoError(o, err)
+		must(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(o)
 	}
 	return o
 }
@@ -61,10 +60,8 @@ func (o operated) pop(group string, messages, invisibleMs int) {
 
 // lags returns a group's lag according to the command line, the test API, the metrics and the console.
 func (o operated) lags(group string) string {
-	asked, err := o.admin.Lag(o.Context(), group)
-	require.NoError(o, err)
-	tested, err := o.Control().Lag(group, "")
-	require.NoError(o, err)
+	asked := must(o.admin.Lag(o.Context(), group))(o)
+	tested := must(o.Control().Lag(group, ""))(o)
 	scraped := 0.0
 	for name, value := range metrics(o.T, o.HTTPAddr()) {
 		if strings.HasPrefix(name, "rocketmq_consumer_lag_messages{") && strings.Contains(name, `consumer_group="`+group+`"`) {
@@ -131,9 +128,8 @@ func TestReads_CreateNothing(t *testing.T) {
 		assert.Equal(t, reply.Code, remoting.Success, "request %d: %s", code, reply.Remark)
 	}
 	b := o.Control().Broker()
-	if b.TopicConfig("%RETRY%typo") != nil || b.KnowsGroup("typo") {
-		t.Errorf("topics %v, groups %v", o.Control().Topics(), o.Control().Groups())
-	}
+	assert.Equal(t, b.TopicConfig("%RETRY%typo"), nil)
+	assert.False(t, b.KnowsGroup("typo"), "topics %v, groups %v", o.Control().Topics(), o.Control().Groups())
 	o.join("typo", "CLUSTERING")
 	if got := routeOf(); b.TopicConfig("%RETRY%typo") == nil || len(got) == 0 || !bytes.Equal(got, foretold) {
 		t.Errorf("the route was %s before the heartbeat and is %s", foretold, got)
@@ -154,11 +150,9 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 		},
 	} {
 		require.NoError(o, o.Control().CreateTopic(t.Context(), name, 16))
-		sender, err := o.admin.Sender(t.Context(), name)
-		require.NoError(o, err)
+		sender := must(o.admin.Sender(t.Context(), name))(o)
 		for queueID := range int32(16) {
-			_, err := sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID})
-			require.NoError(o, err)
+			must(sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID}))(o)
 		}
 		call(t, o.BrokerAddr(), remoting.UpdateAndCreateTopic, map[string]string{
 			"topic": name, "defaultTopic": "TBW102", "readQueueNums": "16", "writeQueueNums": "12", "perm": "4", "order": "true",
@@ -168,8 +162,7 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			queues     int32
 			kind, want string
 		}{{0, "DELAY", "0 16 12 4 true DELAY"}, {10, "", "6 10 10 4 true DELAY"}, {8, "", "2 8 8 4 true DELAY"}} {
-			hidden, err := put(step.queues, step.kind)
-			require.NoError(o, err)
+			hidden := must(put(step.queues, step.kind))(o)
 			c := b.TopicConfig(name)
 			got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"])
 			assert.Equal(t, got, step.want, "%s with %d queues", name, step.queues)

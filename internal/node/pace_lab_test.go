@@ -34,8 +34,7 @@ func startPaced(t *testing.T, queues int, set ...string) guarded {
 
 func (g guarded) setGroup(assignments ...string) {
 	g.t.Helper()
-	values, err := attribute.ParseValues(assignments...)
-	require.NoError(g.t, err)
+	values := must(attribute.ParseValues(assignments...))(g.t)
 	require.NoError(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Group: "G"}, values))
 }
 
@@ -43,15 +42,13 @@ func (g guarded) setGroup(assignments ...string) {
 func (g guarded) fill(n int) {
 	g.t.Helper()
 	for range n {
-		_, err := g.Control().Produce(g.t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
-		require.NoError(g.t, err)
+		must(g.Control().Produce(g.t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(g.t)
 	}
 }
 
 func (g guarded) advance(d time.Duration) {
 	g.t.Helper()
-	_, err := g.Control().Advance(g.t.Context(), d)
-	require.NoError(g.t, err)
+	must(g.Control().Advance(g.t.Context(), d))(g.t)
 }
 
 // groupMetric returns wheelmq_group_NAME of G, or 0.
@@ -83,8 +80,7 @@ type poller struct {
 
 func (g guarded) newPoller(id string) *poller {
 	g.t.Helper()
-	conn, err := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr())
-	require.NoError(g.t, err)
+	conn := must(client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return &poller{t: g.t, id: id, conn: conn}
 }

@@ -100,8 +100,7 @@ func TestPause_HoldsNotifications(t *testing.T) {
 	g.setGroup("paused=true")
 	g.fill(1)
 	p := g.newPoller("a")
-	got := fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg")
-	assert.Equal(t, got, "false", "a paused group is told hasMsg")
+	assert.Equal(t, fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg"), "false", "a paused group is told hasMsg")
 	answer := make(chan *remoting.Command)
 	go func() { answer <- p.ask(remoting.Notification, anyQueuePop(10*long, ""), "") }()
 	g.awaitHeld(2)
@@ -218,9 +217,8 @@ func TestLimitAndPause_OfALiteGroup(t *testing.T) {
 	g.advance(time.Second)
 	awaitGot(t, 11, 11, b)
 	const notification = "consumerGroup=G topic=P queueId=-1 pollTime=0 bornTime=0 isLiteConsumer=true clientId="
-	if fieldOf(a.ask(remoting.Notification, notification+"a", ""), "hasMsg") != "false" || sum(a) > 0 {
-		t.Errorf("the paused member is notified, or has %d messages", sum(a))
-	}
+	assert.Equal(t, fieldOf(a.ask(remoting.Notification, notification+"a", ""), "hasMsg"), "false", "the paused member is notified")
+	assert.AtMost(t, sum(a), 0)
 	g.setGroup("max.receive.tps=")
 	awaitGot(t, 40, 40, b)
 }
@@ -232,8 +230,7 @@ func TestAdvanceUntil_StepsThroughALimitAndAPause(t *testing.T) {
 	g.fill(21)
 	p := g.newPoller("a").join("CLUSTERING")
 	ways["pull"](p)
-	_, err := g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour)
-	require.NoError(t, err)
+	must(g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour))(t)
 	const earliest, tick = 60_000 + 2000 - 80, 50
 	if took := g.Control().Broker().NowMillis() - began; took < earliest || took >= earliest+tick {
 		t.Errorf("the messages took %d ms", took)
@@ -267,16 +264,14 @@ func awaitAtMost(t *testing.T, n, perSecond int, since time.Time, pollers ...*po
 	t.Helper()
 	await.Until(t, fmt.Sprint(n, " messages"), func() bool {
 		got := sum(pollers...)
-		if most := 3 + perSecond*int(time.Since(since).Milliseconds()+100)/1000; got > most {
-			t.Fatalf("got %d messages, where the limit allows %d", got, most)
-		}
+		most := 3 + perSecond*int(time.Since(since).Milliseconds()+100)/1000
+		require.AtMost(t, got, most, "messages under the limit")
 		return got >= n
 	})
 }
 
 func TestLimit_IsSharedByBrokerGroups(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	a.fill(1200)
 	b.fill(200)
 	since := time.Now()
@@ -305,8 +300,7 @@ func TestLimit_IsSharedByBrokerGroups(t *testing.T) {
 }
 
 func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "slaveReadEnable=true")
+	master := startFirstMember(t, "slaveReadEnable=true")
 	require.NoError(t, master.Control().CreateTopic(t.Context(), "T", 2))
 	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
 	slave := master.startSlave(1, "slaveReadEnable=true")

@@ -45,8 +45,7 @@ func TestChanges_UsersSurviveACrash(t *testing.T) {
 	slave.want(0, "last", remoting.SendMessageV2, sendFields("T"), "m")
 	list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body)
 	assert.False(t, strings.Contains(list, "gone"), "the deleted user is back")
-	log, err := os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000"))
-	require.NoError(t, err)
+	log := must(os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000")))(t)
 	assert.True(t, bytes.Contains(log, []byte(`"name":"last"`)), "the log lacks the user, or shows its password")
 	assert.False(t, bytes.Contains(log, []byte(password)), "the log lacks the user, or shows its password")
 }
@@ -62,17 +61,13 @@ func TestChanges_SettingsReachTheGroup(t *testing.T) {
 }
 
 func TestChanges_TheClusterNamesADifference(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
-	slave := master.startSlave(1, "timerMaxDelaySec=5", "timerMaxNames=5", "flushIntervalCommitLog=7")
-	slave.awaitFollowing(master)
+	master := startFirstMember(t)
+	slave := master.startFollower(1, "timerMaxDelaySec=5", "timerMaxNames=5", "flushIntervalCommitLog=7")
 	master.awaitRoute(master, slave)
 	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr()}, Timeout: await.Patience})
 	defer c.Close()
 	named := func() (keys []string) {
-		topology, err := c.Topology(t.Context(), nil)
-		require.NoError(t, err)
-		for _, p := range topology.Problems {
+		for _, p := range must(c.Topology(t.Context(), nil))(t).Problems {
 			if _, rest, ok := strings.Cut(p.What, "would change "); ok {
 				keys = append(keys, rest[:strings.Index(rest, ":")])
 			}

@@ -46,10 +46,15 @@ func startMember(t *testing.T, set ...string) *member {
 	return startMemberWith(t, nil, set...)
 }
 
+// startFirstMember begins a parallel test.
+func startFirstMember(t *testing.T, set ...string) *member {
+	t.Parallel()
+	return startMember(t, set...)
+}
+
 func startMemberWith(t *testing.T, wall func() time.Time, set ...string) *member {
 	t.Helper()
-	port, err := freeport.Take(4)
-	require.NoError(t, err)
+	port := must(freeport.Take(4))(t)
 	m := &member{guarded: guarded{t: t}, dir: t.TempDir(), haAddr: freeport.Address(port + 3), wall: wall}
 	m.start(append([]string{
 		fmt.Sprint("namesrvListenPort=", port+1), fmt.Sprint("listenPort=", port+2), "storePathRootDir=" + m.dir,
@@ -84,6 +89,12 @@ func (m *member) startSlave(id int, set ...string) *member {
 	m.t.Helper()
 	return startMember(m.t,
 		append([]string{"brokerRole=SLAVE", fmt.Sprint("brokerId=", id), "namesrvAddr=" + m.NameServerAddr()}, set...)...)
+}
+
+func (m *member) startFollower(id int, set ...string) *member {
+	slave := m.startSlave(id, set...)
+	slave.awaitFollowing(m)
+	return slave
 }
 
 // status is empty while the broker reopens.
@@ -225,8 +236,7 @@ type cable struct {
 }
 
 func newCable(t *testing.T, to string) *cable {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	c := &cable{addr: l.Addr().String()}
 	t.Cleanup(func() { c.silent.Store(false); _ = l.Close() })
 	go func() {

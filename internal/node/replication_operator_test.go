@@ -14,8 +14,7 @@ import (
 
 // Its connection to the name server comes from 127.0.0.1, where it does not listen.
 func TestSlave_RegistersItsBoundAddress(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	master.awaitRoute(master, master.startSlave(1, "bindAddress=127.0.0.2", "brokerIP1="))
 }
 
@@ -26,8 +25,7 @@ func TestAdmin_FollowsANewMaster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
 	tail := &admin.Tail{Topic: "T", QueueID: -1, Last: 1}
-	ends, err := c.Last(ctx, tail, func(*admin.Message) error { return nil })
-	require.NoError(t, err)
+	ends := must(c.Last(ctx, tail, func(*admin.Message) error { return nil }))(t)
 
 	master.stop()
 	require.NoError(t, slave.promote(true))

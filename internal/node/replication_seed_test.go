@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/storeimport"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -68,8 +69,7 @@ func (m *member) awaitSeeded(master *member, pending int) []control.Pending {
 }
 
 func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	master.sendFar("far")
 	master.forget()
 	slave, second := master.startSlave(1), master.startSlave(2)
@@ -94,8 +94,7 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	slave.stop()
 	require.NoError(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
 	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
-	text, err := os.ReadFile(meta)
-	require.NoError(t, err)
+	text := must(os.ReadFile(meta))(t)
 	require.NoError(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
 	slave.start()
 	slave.Crash()
@@ -141,8 +140,7 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 		master.sendFar("m")
 	}
 	shift := control.Change{Action: bulk.Reschedule, All: true, ShiftMs: 1000, Rate: 2}
-	job, err := master.Control().StartJob(t.Context(), shift, "test")
-	require.NoError(t, err)
+	job := must(master.Control().StartJob(t.Context(), shift, "test"))(t)
 	reaches := func(changed int64, state bulk.State) {
 		slave.await("the job", func(replica.Status) bool {
 			j, _ := slave.Control().Job(job.ID)
@@ -151,15 +149,12 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 		})
 	}
 	reaches(1, bulk.Running)
-	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
-	assert.Error(t, err, "a slave stopped its master's job")
+	assert.Error(t, rig.Err(slave.Control().StopJob(t.Context(), job.ID, "test")), "a slave stopped its master's job")
 	master.Crash()
 	require.NoError(t, slave.promote(true))
 	reaches(job.Changed+2, bulk.Running)
-	_, err = slave.Control().StopJob(t.Context(), job.ID, "test")
-	require.NoError(t, err)
-	_, err = slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test")
-	require.NoError(t, err)
+	must(slave.Control().StopJob(t.Context(), job.ID, "test"))(t)
+	must(slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test"))(t)
 	reaches(0, bulk.Done)
 	if list, err := slave.Control().Pending(t.Context()); job.Changed != messages || len(list) != messages {
 		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
@@ -168,11 +163,9 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 
 // A seed makes a slave look complete at once. If the in-sync set has kept it, it can be elected before it follows again.
 func TestSeed_BringsTheUsers(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, protection...)
+	master := startFirstMember(t, protection...)
 	master.addUser("gone")
-	slave := master.startSlave(1, protection...)
-	slave.awaitFollowing(master)
+	slave := master.startFollower(1, protection...)
 	slave.stop()
 	master.want(0, "root", remoting.AuthDeleteUser, "username=gone", "")
 	master.addUser("added")
@@ -212,14 +205,12 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 
 func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 	t.Parallel()
-	recorded, err := zip.OpenReader("../storeimport/testdata/rocksdb.zip")
-	require.NoError(t, err)
+	recorded := must(zip.OpenReader("../storeimport/testdata/rocksdb.zip"))(t)
 	defer recorded.Close()
 	home, imported := t.TempDir(), t.TempDir()
 	require.NoError(t, os.CopyFS(home, recorded))
 	log := testlog.Quiet()
-	_, err = storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log})
-	require.NoError(t, err)
+	must(storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log}))(t)
 	sizes := []string{"mappedFileSizeCommitLog=131072", "maxMessageSize=32768", "fileReservedTime=876000"}
 	master := startMember(t, append(sizes, "storePathRootDir="+imported)...)
 
@@ -236,12 +227,10 @@ func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 }
 
 func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "flushIntervalCommitLog=10", "flushCommitLogThoroughInterval=10")
+	master := startFirstMember(t, "flushIntervalCommitLog=10", "flushCommitLogThoroughInterval=10")
 	master.send("purged")
 	require.NoError(t, master.Control().SetAttributes(t.Context(), control.Owner{Topic: "T"}, attribute.Values{"reserve.time": "90d"}))
-	_, err := master.Control().Purge(t.Context(), control.Purge{Topic: "T"})
-	require.NoError(t, err)
+	must(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
 	master.send("carried")
 	size := master.store().CommitLogFileSize()
 	for master.store().LogEnd() <= size {
@@ -257,13 +246,11 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	master.stop()
 	log, said := test.NewNullLogger()
 	exported := t.TempDir()
-	_, err = broker.Export(t.Context(), master.dir, exported, broker.Heir{}, log, nil)
-	require.NoError(t, err)
+	must(broker.Export(t.Context(), master.dir, exported, broker.Heir{}, log, nil))(t)
 	if !slices.ContainsFunc(said.AllEntries(), func(e *logrus.Entry) bool { return e.Data["topic"] == "T" && e.Data["messages"] == int64(1) }) {
 		t.Error("the export does not say that it lacks a carried message")
 	}
-	_, err = os.Stat(filepath.Join(exported, "carried"))
-	assert.Error(t, err, "the export has files that RocketMQ would never delete")
+	assert.Error(t, rig.Err(os.Stat(filepath.Join(exported, "carried"))), "the export has files that RocketMQ would never delete")
 	master.start()
 	master.awaitWritable()
 	master.wantPulled("T", "carried", "young") // on an event loop, from a file that is not open yet
@@ -272,7 +259,6 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	slave.await("the seed", func(replica.Status) bool { return slave.logged("installed the copy") > 0 })
 	slave.awaitFollowing(master)
 	slave.awaitBodies("carried", "young")
-	_, err = master.Control().Purge(t.Context(), control.Purge{Topic: "T"})
-	require.NoError(t, err)
+	must(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
 	slave.awaitBodies()
 }

@@ -13,10 +13,8 @@ import (
 )
 
 func TestChanges_SettingsReachAFullSlave(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
-	slave := master.startSlave(1)
-	slave.awaitFollowing(master)
+	master := startFirstMember(t)
+	slave := master.startFollower(1)
 	if slave.store().Stats().DiskRatio <= 0.01 {
 		t.Skip("no ratio makes so empty a disk count as full")
 	}
@@ -36,8 +34,7 @@ func TestChanges_NoMoreCopiesThanBrokers(t *testing.T) {
 }
 
 func TestChanges_ThatCannotBeSavedSayWhatHappened(t *testing.T) {
-	t.Parallel()
-	m := startMember(t, protection...)
+	m := startFirstMember(t, protection...)
 	m.want(0, "root", remoting.SendMessageV2, sendFields("T"), "m")
 	m.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G"}`)
 	for _, name := range []string{"wheelmqDeletions.json.tmp", "subscriptionGroup.json.tmp"} {
@@ -61,24 +58,20 @@ func innerWith(secret string) string {
 
 // A slave has the records but has not applied them when it gets the new credentials.
 func TestChanges_UsersSurviveANewInnerSecret(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, protection...)
-	slave := master.startSlave(1, protection...)
-	slave.awaitFollowing(master)
+	master := startFirstMember(t, protection...)
+	slave := master.startFollower(1, protection...)
 	end := slave.store().LogEnd()
 	slave.stop()
 	master.addUser("before")
 	master.want(0, "root", remoting.AuthUpdateUser, "username=inner", `{"password":"rotated"}`)
 	master.addUser("after")
-	piece, err := master.store().ReadLog(end, 1<<20)
-	require.NoError(t, err)
+	piece := must(master.store().ReadLog(end, 1<<20))(t)
 	records := []byte(string(piece.Bytes))
 	piece.Release()
 	master.Crash()
 
 	slave.start()
-	_, err = slave.store().Append(end, records)
-	require.NoError(t, err)
+	must(slave.store().Append(end, records))(t)
 	slave.Crash()
 	slave.start(innerWith("rotated"))
 	slave.wantBody(remoting.AuthListUser, `"before"`, `"rotated"`, `"after"`)
@@ -87,8 +80,7 @@ func TestChanges_UsersSurviveANewInnerSecret(t *testing.T) {
 }
 
 func TestHealth_NamesInnerCredentialsThatAreRefused(t *testing.T) {
-	t.Parallel()
-	m := startMember(t, protection...)
+	m := startFirstMember(t, protection...)
 	m.stop()
 	m.start(innerWith("only in the file"))
 	wantDegraded(t, m.Health().Parts["inner credentials"], "new accessKey")

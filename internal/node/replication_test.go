@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/freeport"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -64,14 +65,12 @@ func TestAlone_RunsNoReplication(t *testing.T) {
 	}
 	m.stop()
 	for _, name := range []string{"wheelmqRole.json", "epochFileCheckpoint", "brokerIdentity", "seed", "controller"} {
-		_, err := os.Stat(filepath.Join(m.dir, name))
-		assert.Error(t, err, "a lone broker wrote %s", name)
+		assert.Error(t, rig.Err(os.Stat(filepath.Join(m.dir, name))), "a lone broker wrote %s", name)
 	}
 }
 
 func TestMaster_OpensItsPortForARegisteredSlaveThatPolls(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	// The test plays RocketMQ's slave, which never asks for the port.
 	names := startGuarded(t, node.Config{WithoutBroker: true})
 	conn := dial(t, names.NameServerAddr())
@@ -86,18 +85,15 @@ func TestMaster_OpensItsPortForARegisteredSlaveThatPolls(t *testing.T) {
 }
 
 func TestSlave_SaysWhyItCannotFollow(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "haListenPort=-1")
+	master := startFirstMember(t, "haListenPort=-1")
 	master.startSlave(1).awaitProblem("haListenPort=-1")
 	master.startSlave(1, "brokerName=other").awaitProblem("finds no master")
-	_, err := master.Control().Demote(t.Context(), replica.Change{})
-	require.ErrorContains(t, err, "no slave has the whole log")
+	require.ErrorContains(t, rig.Err(master.Control().Demote(t.Context(), replica.Change{})), "no slave has the whole log")
 	master.send("after a refused demotion")
 }
 
 func TestSlave_FindsItsMasterWithoutANameServer(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
+	master := startFirstMember(t)
 	master.send("a")
 	master.startSlave(1, "namesrvAddr=", "haMasterAddress="+master.haAddr).awaitBodies("a")
 }
@@ -112,8 +108,7 @@ func TestSlave_Answers(t *testing.T) {
 		assert.Contains(t, slave.want(want, "", code, "", "").Remark, master.BrokerAddr(), "code %d", code)
 	}
 	require.ErrorContains(t, slave.Control().CancelPending(t.Context(), "d1-1"), "is a slave")
-	_, err := slave.Control().StartJob(t.Context(), control.Change{}, "")
-	require.ErrorContains(t, err, "is a slave")
+	require.ErrorContains(t, rig.Err(slave.Control().StartJob(t.Context(), control.Change{}, "")), "is a slave")
 	slave.want(remoting.InvalidParameter, "", remoting.PromoteBroker, "", "{")
 	slave.want(0, "", remoting.NotifyMinBrokerIDChange, "minBrokerId=1", "")
 	slave.wantBody(remoting.GetBrokerHAStatus, `"master":false`, master.haAddr)
@@ -124,9 +119,7 @@ func TestSlave_Answers(t *testing.T) {
 	for _, m := range []*member{master, slave} {
 		m.await("health", func(replica.Status) bool { return m.Health().State == health.Up })
 		_, scraped := ask(m.HTTPAddr(), "/metrics")
-		if !regexp.MustCompile(`wheelmq_replica_lag_bytes{.*slave="1"} 0`).MatchString(scraped) {
-			t.Errorf("no lag in the metrics: %.300s", scraped)
-		}
+		assert.True(t, regexp.MustCompile(`wheelmq_replica_lag_bytes{.*slave="1"} 0`).MatchString(scraped), "no lag in the metrics: %.300s", scraped)
 	}
 }
 
@@ -158,8 +151,7 @@ func TestSlave_ServesReads(t *testing.T) {
 }
 
 func TestSyncMaster_WaitsForItsSlave(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
+	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
 	master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "a")
 	master.awaitProblem("sends time out")
 	master.awaitBodies()
@@ -176,8 +168,7 @@ func TestSyncMaster_WaitsForItsSlave(t *testing.T) {
 
 func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 	a, b := startPair(t)
-	c := a.startSlave(2)
-	c.awaitFollowing(a)
+	c := a.startFollower(2)
 	names := dial(t, a.NameServerAddr())
 	for _, pair := range [][2]*member{{a, b}, {b, a}, {a, b}} {
 		old, next := pair[0], pair[1]
@@ -193,8 +184,7 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 		a.awaitRoute(next, old, c)
 	}
 	// The name server's connections have outlived two brokers, and reach the third.
-	_, err := names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil)
-	require.NoError(t, err)
+	must(names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil))(t)
 	a.stop()
 	b.stop()
 	a.start()
@@ -207,8 +197,7 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 
 func TestPromote_AfterACleanStop(t *testing.T) {
 	a, b := startPair(t, "messageDelayLevel=1s")
-	_, err := a.Control().Produce(t.Context(), control.Produce{Topic: "T", DelayLevel: 1, Body: []byte("delayed")})
-	require.NoError(t, err)
+	must(a.Control().Produce(t.Context(), control.Produce{Topic: "T", DelayLevel: 1, Body: []byte("delayed")}))(t)
 	a.stop()
 	require.NoError(t, b.promote(false))
 	b.awaitBodies("first", "delayed")

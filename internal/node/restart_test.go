@@ -8,35 +8,17 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // inMemory starts an instance whose store is in memory.
 func inMemory(t *testing.T, set ...string) *node.Instance {
 	t.Helper()
-	return startTest(t, &node.TestConfig{Memory: true}, set...)
-}
-
-func startTest(t *testing.T, test *node.TestConfig, set ...string) *node.Instance {
-	t.Helper()
-	cfg := config.Default()
-	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
-	for _, assignment := range set {
-		_, err := cfg.Set(assignment)
-		require.NoError(t, err)
-	}
-	i, err := node.Start(context.Background(), node.Config{Config: cfg, Log: testlog.Quiet(), Test: test})
-	require.NoError(t, err)
-	t.Cleanup(func() {
-		assert.NoError(t, i.Close(context.Background()))
-	})
-	return i
+	return startGuarded(t, node.Config{Test: &node.TestConfig{Memory: true}}, set...).Instance
 }
 
 func sendTo(t *testing.T, i *node.Instance, body string) {
@@ -50,38 +32,33 @@ func sendTo(t *testing.T, i *node.Instance, body string) {
 func stored(t *testing.T, i *node.Instance) int {
 	t.Helper()
 	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-	text, _ := reply.Ext.Get("offset")
-	n, err := strconv.Atoi(string(text))
-	if err != nil {
-		t.Fatalf("end of the queue: %d %s", reply.Code, reply.Remark)
-	}
-	return n
+	return must(strconv.Atoi(fieldOf(reply, "offset")))(t)
 }
 
 func TestInMemory_RestartsInSequence(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t, "flushDiskType=SYNC_FLUSH")
 	broker, namesrv := i.BrokerAddr(), i.NameServerAddr()
-	must := func(what string, err error) {
+	keepsPorts := func(what string, err error) {
 		t.Helper()
 		require.NoError(t, err, what)
 		require.Equal(t, i.BrokerAddr(), broker, what)
 		require.Equal(t, i.NameServerAddr(), namesrv, what)
 	}
 	sendTo(t, i, "1")
-	must("restart", i.Restart(ctx))
+	keepsPorts("restart", i.Restart(ctx))
 	assert.Equal(t, stored(t, i), 1, "messages after a restart")
 	sendTo(t, i, "2")
-	must("kill", i.Kill(ctx))
+	keepsPorts("kill", i.Kill(ctx))
 	assert.Equal(t, stored(t, i), 2, "each message was durable when it was acknowledged")
-	must("snapshot", i.Snapshot(ctx, "two"))
+	keepsPorts("snapshot", i.Snapshot(ctx, "two"))
 	sendTo(t, i, "3")
 	for range 2 {
-		must("restore", i.Restore(ctx, "two"))
+		keepsPorts("restore", i.Restore(ctx, "two"))
 		assert.Equal(t, stored(t, i), 2, "messages after restoring two")
 		sendTo(t, i, "another third")
 	}
-	must("reset", i.Reset(ctx))
+	keepsPorts("reset", i.Reset(ctx))
 	sendTo(t, i, "1")
 	assert.Equal(t, stored(t, i), 1, "messages after a reset and a send")
 	assert.Error(t, i.Restore(ctx, "none"), "what was never kept was restored")
@@ -101,7 +78,7 @@ func TestInMemory_KillLosesWhatWasNotDurable(t *testing.T) {
 func TestOnDisk_KillIsNoCleanEnd(t *testing.T) {
 	ctx := context.Background()
 	dir := t.TempDir()
-	i := startTest(t, &node.TestConfig{}, "storePathRootDir="+dir)
+	i := startGuarded(t, node.Config{Test: &node.TestConfig{}}, "storePathRootDir="+dir).Instance
 	sendTo(t, i, "1")
 	commit := map[string]string{"consumerGroup": "G", "topic": "T", "queueId": "0", "commitOffset": "1"}
 	require.NoError(t, i.Kill(ctx))
@@ -133,8 +110,7 @@ func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 		"": i.Reset,
 	} {
 		sendTo(t, i, "dropped")
-		_, err := i.Control().AddFault(fault.Rule{FsyncFails: true})
-		require.NoError(t, err)
+		must(i.Control().AddFault(fault.Rule{FsyncFails: true}))(t)
 		require.Error(t, i.Restart(ctx), "a server started on a disk that fails")
 		require.NoError(t, repair(ctx), "%q", name)
 		assert.Len(t, i.Control().Faults(), 0, "%q: rules in force", name)
@@ -150,9 +126,7 @@ func TestInMemory_ConcurrentRestarts(t *testing.T) {
 		func(ctx context.Context) error { return i.Snapshot(ctx, "any") },
 	} {
 		for range 2 {
-			all.Go(func() {
-				assert.NoError(t, step(context.Background()))
-			})
+			all.Go(func() { assert.NoError(t, step(context.Background())) })
 		}
 	}
 	all.Wait()

@@ -55,8 +55,7 @@ func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {
 	g.wantStored(160)
 	g.want(0, "", remoting.SendMessageV2, sendFields("Other"), "x")
 
-	_, err := g.Control().Advance(t.Context(), 1500*time.Millisecond)
-	require.NoError(t, err)
+	must(g.Control().Advance(t.Context(), 1500*time.Millisecond))(t)
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(1000))
 	_, scraped := ask(g.HTTPAddr(), "/metrics")
 	metrics := strings.Split(scraped, "\n")
@@ -105,9 +104,7 @@ func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
 		g.want(remoting.FlowControl, "app", remoting.SendMessageV2, sendFields("T")+" onBehalfOf=free", "x")
 	})
 	for _, port := range []guarded{g, alone} {
-		refusals.Go(func() {
-			assert.Equal(t, send(port, "app"), v2.Code_TOO_MANY_REQUESTS, "gRPC answers")
-		})
+		refusals.Go(func() { assert.Equal(t, send(port, "app"), v2.Code_TOO_MANY_REQUESTS, "gRPC answers") })
 	}
 	refusals.Wait()
 	g.wantStored(before)
@@ -155,7 +152,7 @@ func TestSendLimit_IsSharedByTheGroups(t *testing.T) {
 	flood(4)
 	most := int64(perSecond*time.Since(start).Seconds()) + 10
 	if got := stored[0].Load() + stored[1].Load() - before; got == 0 || got > most {
-		t.Errorf("the groups took %d sends, want 1 to %d", got, most)
+		t.Errorf("the groups took %d sends, want 1 to %d", got, most, "messages under the limit")
 	}
 }
 

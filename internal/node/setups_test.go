@@ -59,11 +59,10 @@ func TestACertificateForTheNameServersNameFitsItsBrokers(t *testing.T) {
 		trusted    *testcert.Pair
 		want       bool
 	}{{"localhost:1", ca, true}, {"other.example:1", ca, false}, {"127.0.0.1:1", ca, false}, {"localhost:1", testcert.NewCA(t), false}} {
-		keys, err := transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil)
-		require.NoError(t, err)
+		keys := must(transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil))(t)
 		dialer := client.Dialer{TLS: func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }}
 		queries := admin.New(admin.Options{NameServers: []string{c.nameServer}, Timeout: await.Patience, Dialer: dialer})
-		_, err = queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
+		_, err := queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
 		queries.Close()
 		assert.Equal(t, err == nil, c.want, "by way of %s: %v", c.nameServer, err)
 	}
@@ -93,9 +92,7 @@ func TestDeleteLists(t *testing.T) {
 	} {
 		table := string(g.want(0, "", code, "", "").Body)
 		for name, want := range kept {
-			if strings.Contains(table, name) != want {
-				t.Errorf("the answer to %d has %s: %v, want %v", code, name, !want, want)
-			}
+			assert.Equal(t, strings.Contains(table, name), want, "the answer to %d has %s", code, name)
 		}
 	}
 }
@@ -105,8 +102,7 @@ func TestBatchCQIsServedByOrdinaryQueues(t *testing.T) {
 	g := startGuarded(t, node.Config{})
 	g.want(0, "", remoting.UpdateAndCreateTopic, "topic=T readQueueNums=1 writeQueueNums=1 perm=6 attributes=+queue.type=BatchCQ", "")
 	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
-	config := g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body
-	assert.Contains(t, string(config), `"queue.type":"SimpleCQ"`, "the topic")
+	assert.Contains(t, string(g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body), `"queue.type":"SimpleCQ"`, "the topic")
 }
 
 func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
@@ -175,8 +171,7 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	dialer := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}
 	root := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
 	defer root.Close()
-	users, err := root.Users(t.Context(), "", nil)
-	require.NoError(t, err)
+	users := must(root.Users(t.Context(), "", nil))(t)
 	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
 	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
 	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +

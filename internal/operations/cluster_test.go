@@ -90,7 +90,8 @@ func each(operation string, answers ...string) (scripts []script) {
 }
 
 func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
-	l := newLab(t, script{"resend": "!not-found"}, script{"state": `{"Name":"a"}`}, script{"state": `{"Name":"c","Refusal":"slave"}`, "resend": "!refused"})
+	misrouted, slave := script{"state": `{"Name":"a"}`}, script{"state": `{"Name":"c","Refusal":"slave"}`, "resend": "!refused"}
+	l := newLab(t, script{"resend": "!not-found"}, misrouted, slave)
 	l.Says(l.LeftOut, "Broker:b .* leads to a.*Broker:c Reason:it has no master")
 	l.Says(shown(l.GroupOf("1@b")), "b is left out")
 	l.Says(shown(l.Resend(l.ctx, "1@b", "", "")), "b is left out")

@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -40,13 +41,8 @@ func TestConsumed_IsWaitedFor(t *testing.T) {
 	s.fails(t, "GET", "/test/groups/billing/consumed", nil, 404, "not-found", "billing")
 	s.fails(t, "GET", "/test/groups/billing/consumed?atLeast=1&timeout=50ms", nil, 408, "timeout", "has consumed 0 messages, not 1")
 	goclient.Consumer(t, s.NameServer, "billing", "orders", goclient.Succeeds)
-	got := into[consumedCount](t, s.get(t, "/test/groups/billing/consumed?atLeast=3&timeout=110s"))
-	if got.Group != "billing" || got.Consumed != 3 {
-		t.Errorf("consumed %+v", got)
-	}
-	if got := into[consumedCount](t, s.get(t, "/test/groups/billing/consumed")); got.Consumed != 3 {
-		t.Errorf("without waiting: %+v", got)
-	}
+	assert.Equal(t, into[consumedCount](t, s.get(t, "/test/groups/billing/consumed?atLeast=3&timeout=110s")), consumedCount{"billing", 3})
+	assert.Equal(t, into[consumedCount](t, s.get(t, "/test/groups/billing/consumed")).Consumed, 3, "without waiting")
 	s.fails(t, "GET", "/test/groups/billing/consumed?atLeast=4&timeout=200ms", nil, 408, "timeout", "has consumed 3 messages, not 4")
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "later", "delayLevel": 9})
 	s.post(t, "/test/clock/advance-until?group=billing&consumed=4&limit=1h", nil)

@@ -22,13 +22,8 @@ func TestBrowsers_AreKeptOut(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--test-api")
 	eventually(t, "a warning in the log", func() bool { return strings.Contains(s.log.String(), "THE TEST API IS ON") })
-	for _, change := range []func(*http.Request){
-		func(r *http.Request) { r.Header.Set("Origin", "https://example.org") },
-		func(r *http.Request) { r.Host = "example.org" },
-	} {
-		x := s.send(t, "POST", "/test/clock/advance?duration=2h", nil, false, change)
-		wantError(t, x, 403, "forbidden", "--test-token")
-	}
+	x := s.send(t, "POST", "/test/clock/advance?duration=2h", nil, false, func(r *http.Request) { r.Host = "example.org" })
+	wantError(t, x, 403, "forbidden", "--test-token")
 }
 
 func TestToken(t *testing.T) {

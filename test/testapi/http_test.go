@@ -82,9 +82,7 @@ func (s *server) post(t *testing.T, path string, body any) *exchange {
 // into decodes an answer.
 func into[T any](t *testing.T, x *exchange) (v T) {
 	t.Helper()
-	if err := json.Unmarshal(x.body, &v); err != nil {
-		t.Fatalf("%s: %v", x.body, err)
-	}
+	require.NoError(t, json.Unmarshal(x.body, &v), "%s", x.body)
 	return v
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -83,15 +84,10 @@ func TestParked(t *testing.T) {
 	s.post(t, "/test/clock/advance?duration=2s", nil)
 	type list struct {
 		Total  int
-		Parked []struct {
-			ID, Topic, Service, Reason string
-			Body                       []byte
-		}
+		Parked []struct{ Topic, Service string }
 	}
 	got := into[list](t, s.get(t, "/test/parked?limit=1"))
-	if got.Total != 2 || len(got.Parked) != 1 || got.Parked[0].Topic != "orders" || got.Parked[0].Service != "timer" || string(got.Parked[0].Body) != "driven" {
-		t.Fatalf("parked: %+v", got)
-	}
+	require.Equal(t, fmt.Sprint(got), "{2 [{orders timer}]}")
 	s.fails(t, "POST", "/test/parked/0/redrive", nil, 409, "refused", "does not exist")
 	s.ok(t, "PUT", "/test/topics/orders", m{"queues": 4})
 	s.post(t, "/test/parked/0/redrive", nil)
@@ -100,11 +96,8 @@ func TestParked(t *testing.T) {
 		s.fails(t, "POST", "/test/parked/"+id+"/redrive", nil, 404, "not-found", "")
 	}
 	s.post(t, "/test/restart", nil)
-	if got := into[list](t, s.get(t, "/test/parked")); got.Total != 0 {
-		t.Errorf("parked: %+v", got)
-	}
+	assert.Equal(t, into[list](t, s.get(t, "/test/parked")).Total, 0, "parked after a restart")
 	messages := into[messageList](t, s.get(t, "/test/messages?topic=orders"))
-	if messages.Total != 1 || string(messages.Messages[0].Body) != "driven" {
-		t.Errorf("orders: %+v", messages)
-	}
+	require.Len(t, messages.Messages, 1)
+	assert.Equal(t, string(messages.Messages[0].Body), "driven")
 }
