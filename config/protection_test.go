@@ -15,8 +15,7 @@ func TestMissingProtections_StopTheStart(t *testing.T) {
 		for _, value := range append(p.off, "true") {
 			_, err := c.SetFrom("test", p.key, value)
 			require.NoError(t, err)
-			err := c.Check()
-			assert.Equal(t, err != nil, value == "true", "%v, %v", p.key, value)
+			assert.Equal(t, c.Check() != nil, value == "true", "%s=%s", p.key, value)
 		}
 		c.AllowUnprotected = true
 		if err := c.Check(); err != nil || !strings.HasPrefix(strings.Join(c.Warnings(), ""), "UNPROTECTED: "+p.key) {

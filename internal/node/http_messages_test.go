@@ -185,8 +185,7 @@ func TestHTTP_BinaryAndCompressedBodies(t *testing.T) {
 			t.Errorf("got %d bytes, text %.20q, compressed %q", len(m.Body), m.Text, m.Compressed)
 		}
 	}
-	c.with("Content-Encoding", "gzip").send("", packed.String()[:50])
-	assert.Equal(t, c.receive().Compressed, "GZIP", "a body that is cut short")
+	c.with("Content-Encoding", "gzip").refused(400, "POST T/messages", packed.String()[:50], "unexpected EOF")
 }
 
 func TestHTTP_AListSaysWhatIsStored(t *testing.T) {

@@ -33,7 +33,7 @@ func TestValidate_NamesWhatCannotWork(t *testing.T) {
 		{slave, "cannot have a virtual one"},
 		{elected, "cannot have a virtual one"},
 		{controller, rig.OK},
-		{controller + "httpPort=9878", "httpPort and the controller's port"},
+		{controller + "httpPort=7000 controllerDLegerPeers=n0-a:7000 controllerDLegerSelfId=n0", "httpPort and the controller's port"},
 		{controller + "controllerDLegerPeers=x", "controllerDLegerPeers"},
 		{controller + "controllerDLedgerPeers=n0-a:1", "RocketMQ spells the key"},
 		{controller + "controllerAddr=a:1;b:1", "controllerAddr lists several"},

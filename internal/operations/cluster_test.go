@@ -97,7 +97,9 @@ func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
 	l.Says(shown(l.Resend(l.ctx, "1@b", "", "")), "b is left out")
 	l.Is(shown(l.Resend(l.ctx, "1", "", "")), "c: refused")
 	l.Says(shown(l.NamedTimer(l.ctx, "T", "k")), "but b is left out")
-	l.Says(shown(l.StartJob(l.ctx, control.Change{Selection: control.Selection{IDs: []string{"1@b"}}}, "")), "b is left out")
+	onB := control.Selection{IDs: []string{"1@b"}}
+	l.Says(shown(l.Preview(l.ctx, control.Change{Selection: onB})), "b is left out")
+	l.Says(shown(l.DeadLetters(l.ctx, "G", onB, "", 1)), "takes no IDs")
 	l.Says(shown(rig.Made(l.cluster.View(l.ctx, "a")).GroupOf("1@c")), "not of the chosen broker")
 }
 
@@ -230,4 +232,15 @@ func TestNameOutsiders_NamesThoseThatNoRouteRulesOut(t *testing.T) {
 		assert.Len(t, l.LeftOut, want)
 		assert.True(t, l.Knows("z"))
 	}
+}
+
+func TestView_FailsIfEveryGroupFails(t *testing.T) {
+	down := script{"preview": "!down", "histogram": "!down", "lateness": "!down", "named": "!down", "pending-moves": "!down", "purge": "cut"}
+	l := newLab(t, down, down)
+	l.Is(shown(l.StartJob(l.ctx, control.Change{}, "")), "a: down")
+	l.Is(shown(l.Histogram(l.ctx, control.HistogramQuery{})), "a: down")
+	l.Is(shown(l.Lateness(control.HistogramQuery{})), "a: down")
+	l.Is(shown(l.NamedTimer(l.ctx, "T", "k")), "a: down")
+	l.Is(shown(l.EachPending(l.ctx, "T", nil, nil)), "a: down")
+	l.Says(shown(l.Purge(l.ctx, control.Purge{})), "a: the answer of")
 }
