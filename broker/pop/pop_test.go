@@ -56,7 +56,7 @@ func TestPop_WhatIsNotAcknowledgedComesBackAtItsMillisecond(t *testing.T) {
 		assert.Equal(t, string(got), want, name)
 	}
 	assert.Equal(t, back[0].times, 1)
-	assert.False(t, l.ack(handles[1]), "it was consumed %d times, or a late acknowledgement has an effect", back[0].times)
+	assert.False(t, l.ack(handles[1]), "a late acknowledgement has an effect")
 	wantBodies(t, l.pop(window, 32, 1000), "c")
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 3, "the group's offset")
 }

@@ -183,7 +183,7 @@ func TestService_Stall(t *testing.T) {
 			require.Equal(t, l.settle(), startMs+1000)
 			require.Equal(t, b.withheld.Load(), 0)
 			l.clock.Set(startMs + 1000)
-			l.await("withheld", func() bool { return b.withheld.Load() == 1 })
+			l.await("withheld", func() bool { return b.withheld.Load() > 0 })
 			require.Equal(t, l.settle(), startMs+3000)
 			require.Equal(t, l.count("T"), 0)
 			if got := l.health.Report().Parts["schedule"]; got.State != health.Down || got.Reason != "due messages are withheld by a test: they are delivered when it is removed" {

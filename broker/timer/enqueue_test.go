@@ -33,6 +33,7 @@ func TestService_FilesThatCannotBeWritten(t *testing.T) {
 			}
 			send(0, 10)
 			l.reopen() // writes the near entries to their file
+			l.settle()
 			cutFilesIn(t, dir, "*")
 			send(10, 200)
 			l.clock.Set(startMs + max(0, ahead-hour/2))
