@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/node"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
@@ -28,6 +29,7 @@ type server struct {
 
 func start(t *testing.T, settings ...string) *server {
 	t.Parallel()
+	calllimit.Raise(await.Request)
 	test := &node.TestConfig{Memory: true, API: true, VirtualClock: true, VirtualStart: time.UnixMilli(18e11)}
 	c := node.Config{Config: config.Default(), Test: test, EventLoops: 1, AdminToken: "the-token", Log: testlog.Quiet()}
 	c.ListenPort, c.NamesrvListenPort, c.HTTPPort, c.BindAddress = 0, 0, 0, "127.0.0.1"
@@ -186,7 +188,7 @@ func TestFaults_AreListedWaitedForAndRemoved(t *testing.T) {
 }
 
 func TestRestartKeeps_RestoreGoesBack_ResetForgets(t *testing.T) {
-	s := start(t, "flushDiskType=SYNC_FLUSH")
+	s := start(t, "flushDiskType=SYNC_FLUSH", fmt.Sprint("syncFlushTimeout=", await.Request.Milliseconds()))
 	s.want(`POST messages {"topic":"T","text":"x","keys":"kept"}`, "201")
 	s.want("POST restart", "204")
 	s.want("GET snapshots", "200 {snapshots:[]}")
@@ -251,8 +253,11 @@ func TestUsers_AreChangedOnlyByASuperUser(t *testing.T) {
 	s.want(`POST /admin/users/shop {"maxSendTps":500}`, "200")
 	for _, s.token = range []string{"shop:" + password, "the-token"} {
 		s.want("GET /admin/users/shop", "200 *maxSendTps:500")
+		for _, path := range []string{"", "/shop", "/shop/grant", "/shop/revoke", "/root/password"} {
+			s.want("POST /admin/users"+path+" {}", "403 *super user")
+		}
+		s.want("DELETE /admin/users/shop/acl", "403 *super user")
 		s.want("DELETE /admin/users/root", "403 *super user")
-		s.want(`POST /admin/users/shop/grant {"monitor":true}`, "403 *super user")
 	}
 	s.token = "root:hush"
 	for _, path := range []string{"", "/password", "/grant", "/revoke"} {

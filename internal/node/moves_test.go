@@ -25,8 +25,7 @@ func (g *group) startSlowJob(c control.Change) control.Job {
 
 func (g *group) stopJob(j control.Job) control.Job {
 	g.t.Helper()
-	j = must(g.Control().StopJob(g.t.Context(), j.ID, ""))(g.t)
-	return j
+	return must(g.Control().StopJob(g.t.Context(), j.ID, ""))(g.t)
 }
 
 func (g *group) finishJob(j control.Job) control.Job {

@@ -152,7 +152,7 @@ func TestSendLimit_IsSharedByTheGroups(t *testing.T) {
 	flood(4)
 	most := int64(perSecond*time.Since(start).Seconds()) + 10
 	if got := stored[0].Load() + stored[1].Load() - before; got == 0 || got > most {
-		t.Errorf("the groups took %d sends, want 1 to %d", got, most, "messages under the limit")
+		t.Errorf("the groups took %d sends, want 1 to %d", got, most)
 	}
 }
 
