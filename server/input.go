@@ -23,7 +23,7 @@ type input struct {
 	buffer  []byte
 	need    int  // the length at which held is worth a look
 	skip    int  // bytes of a refused frame that are still to come
-	paused  bool // held begins with a whole request, which waits until the client reads its replies
+	paused  bool // held may have whole requests: the client must read its replies first, or the connection is dead
 	holding *memory.Holding
 }
 

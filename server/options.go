@@ -64,7 +64,7 @@ type Options struct {
 	Log     logrus.FieldLogger
 	Metrics prometheus.Registerer // nil for none
 
-	longerDrain time.Duration // replaces drainLimit in tests
+	longerDrain time.Duration // raises drainLimit in tests
 }
 
 const (

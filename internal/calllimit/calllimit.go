@@ -10,7 +10,7 @@ import (
 
 var floor atomic.Int64
 
-// Raise makes every limit in this process at least d. Only tests call it, before they start a server.
+// Raise makes Of return at least d in this process. Only tests call it, before they start a server.
 func Raise(d time.Duration) { floor.Store(int64(d)) }
 
 // Of returns the limit that applies in place of d.

@@ -71,6 +71,7 @@ func (g *Group) Candidates(v View, unclean bool) []int64 {
 }
 
 // checkLog refuses to make a broker the first master, or master by force, while another broker has more of the log.
+// A forced election that replaces a master is not checked.
 func (g *Group) checkLog(req *remoting.ElectMasterRequest, v View) error {
 	id := req.BrokerID
 	switch latest := v.latest(g.IDs(), id); {

@@ -20,7 +20,7 @@ type Rules struct {
 }
 
 // KeepsSet reports whether a master acknowledges nothing alone. Such a master stops acknowledging while too few slaves
-// are in sync. So the lost slaves still have every acknowledged record, and stay in the set.
+// are in sync. Meanwhile the lost slaves still have every acknowledged record, so they stay in the set.
 func (r Rules) KeepsSet() bool { return r.AllAck && r.MinInSync > 1 }
 
 // A Slave is one connection of a slave. Native means that the slave runs WheelMQ.

@@ -102,8 +102,8 @@ func (u *usage) roll(s *Settings, now int64) {
 	u.period, u.total = now/periodMs, 0
 }
 
-// adapt adds 50 % to each threshold that was reached. If all groups together read too much, adapt takes 20 % off the
-// highest thresholds instead.
+// adapt adds 50 % to each threshold that was reached, unless Settings.Groups fixes it. If all groups together read too
+// much, adapt takes 20 % off the highest thresholds instead.
 func (u *usage) adapt(s *Settings) {
 	aim := s.Total
 	if s.Margin {

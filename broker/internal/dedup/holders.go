@@ -60,7 +60,7 @@ func (r *Request) askHolders(ctx context.Context) (map[digest]*entry, error) {
 	return foreign, nil
 }
 
-// lookUp serves askHolders.
+// lookUp answers another group's askHolders: it returns the entries of the asked keys that this group has taken.
 func (s *Service) lookUp(ctx context.Context, q *inquiry, digests []byte) (found findings, err error) {
 	config := s.opts.Topics.GetString(q.Topic)
 	switch {

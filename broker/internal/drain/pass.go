@@ -224,7 +224,7 @@ func (sw *sweep) move(ctx context.Context, m *delayed.Message) (moved bool, err 
 	return err == nil, err
 }
 
-// leave tells the other groups to stop waiting for this group. Each idle pass calls leave, since a group may have joined.
+// leave tells the other groups to stop waiting for this group. Later passes repeat the call, as a group may have joined.
 func (s *Service) leave(ctx context.Context) error {
 	groups := s.opts.Members.All()
 	for group, listed := range s.opts.Peers.Route(ctx, anyTopic).Others {

@@ -17,7 +17,7 @@ import (
 const (
 	// anyTopic is a topic that every broker has, so the topic's route lists all groups.
 	anyTopic = message.TopicTimer
-	// freshMs is how long a route is used, and how long a group counts as reachable.
+	// freshMs is how long targets caches a route, and the result of trying to reach a group.
 	freshMs = 1000
 )
 

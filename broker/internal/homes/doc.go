@@ -11,7 +11,8 @@
 //
 // Invariants:
 //   - A group stores a keyed send, or gives a key away, only under a view that every other group has agreed to. So two
-//     groups never act under different homes. Only a group that is alone needs no view.
+//     groups never act under different homes. A group that is alone needs no view. Package placement lists the sends
+//     that bypass the home.
 //   - Before the home stores a send, each group with strays transfers that key to the home. The old message is thus
 //     pending until the new message replaces it, in one log.
 //

@@ -25,6 +25,7 @@
 //   - A kill or a failover copies nothing twice. One row announces copies, each copy names its source, and a second row
 //     records the progress. A master that finds only the first row recovers the progress from the log.
 //   - A copy does not outlive its source: the base leaves the copy out once the source has left the topic (copies.go).
+//     Only the copy of a retry stays.
 //
 // Example: a lane opens at log offset 1,000 and closes at 5,000. Messages with the lane's name lie at 500, 2,000, 3,000
 // and 6,000, and the members have consumed only 2,000. The base gets 500, 6,000 and a copy of 3,000.

@@ -12,7 +12,7 @@
 // Invariants:
 //   - A pair has at most one batch, which begins at the group's offset. So a lite topic is consumed in order.
 //   - A ready pair is in the ready list of every subscriber. Sends, subscriptions, acknowledgements, timeouts and moves
-//     of the offset all maintain the lists under one lock.
+//     of the offset all maintain the lists under one lock. Only a wildcard group's list may lack a pair; see below.
 //   - An acknowledgement moves the offset only past messages that are acknowledged or gone.
 //
 // Example: a pop gets the offsets 0 to 2, and the client acknowledges 0 and 2. The group's offset becomes 1. A new

@@ -70,10 +70,10 @@ func (s *Service) position(p *pair) (q store.LightQueue, at int64) {
 	return q, at
 }
 
-// unread returns the number of messages after an offset, which may be offset.None.
+// unread returns the number of messages from an offset on. The offset may be offset.None.
 func unread(q store.LightQueue, at int64) int64 { return max(0, q.Max-max(at, q.Min)) }
 
-// review adds a ready pair to the ready lists, and removes any other pair. s.mu is held.
+// review adds a ready pair to the ready lists, and removes the pair if it is not ready. s.mu is held.
 func (s *Service) review(p *pair) { s.reviewAt(p, atBack) }
 
 func (s *Service) reviewAt(p *pair, where end) {

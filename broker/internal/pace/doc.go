@@ -8,7 +8,7 @@
 // Invariants:
 //   - A token is earned once, and leaves the lender's bucket before reaching the borrower's. So a failed call or a lost
 //     answer can only lower the rate.
-//   - A slave earns nothing while its group has a master.
+//   - A slave earns nothing while a name server lists its master, or the master answers.
 //
 // Example: 3 groups share a limit of 900 messages a second, so each earns 300. If only group a has messages, a borrows up
 // to 600 a second. If group c goes down, the rate falls to 600 until c has been neither listed nor heard for 60 s.

@@ -7,7 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// minHoldMs is the earliest deadline of a held poll. After an immediate empty answer, the client would ask again at once.
+// minHoldMs is the least time from holding a poll to its deadline. After an empty answer, a client asks again at once.
 const minHoldMs = 250
 
 // A Poll is a request for messages.

@@ -1,10 +1,12 @@
 // Package placement passes a client's request on to the broker group that must serve it:
 //
-//   - A send with a timer key or a dedup key goes to the key's home (package homes).
+//   - A send with a timer key or a dedup key goes to the key's home (package homes). The dedup key of an ordered
+//     message has no home, nor has any key of a static topic. A half message without a dedup key is never passed on.
 //   - If a send has a timer key but no delay and no dedup key, only a cancel goes to the home (undelayed.go).
 //   - The messages of a batch go to the homes of their dedup keys (batch.go).
 //   - The end of a transaction follows a half message that went to such a home (once.go).
-//   - Any other send to a group that is being drained goes to a group that takes the topic.
+//   - Any other send to a group that is being drained goes to a group that takes the topic. Retries and dead letters
+//     are stored here.
 //   - A recall also goes to the groups that pending messages have moved to (recall.go).
 //
 // Invariants:

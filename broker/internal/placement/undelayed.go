@@ -13,7 +13,7 @@ func (s *Service) undelayed(h *remoting.SendMessageRequest) bool {
 }
 
 // sendKeyed serves a send whose key has a home. A message without a delay stays with the other messages of its queue, and
-// the home gets only a cancel. With a dedup key, the message itself must go to the home.
+// the home gets only a cancel. If the message's dedup key has a home too, the message itself goes to the home.
 func (s *Service) sendKeyed(ctx context.Context, r *request, name, key string) (*remoting.Command, error) {
 	var h remoting.SendMessageRequest
 	if err := h.Decode(&r.command.Ext); err != nil {
