@@ -46,9 +46,10 @@ type Holding struct {
 	charged atomic.Int64 // changes under share.mu
 	dropped atomic.Bool  // changes under share.mu
 
+	waiting atomic.Pointer[time.Time] // the first lack of room since the holding was empty, or nil
+
 	// Guarded by share.mu.
 	changed time.Time // of the charge
-	waiting time.Time // since when it has lacked room; zero if it has not since it was empty
 	closed  bool
 }
 
@@ -115,10 +116,12 @@ func (h *Holding) Close() {
 func (h *Holding) keepsWaiting() bool {
 	h.share.mu.Lock()
 	defer h.share.mu.Unlock()
-	if h.waiting.IsZero() {
-		h.waiting = time.Now()
+	since := h.waiting.Load()
+	if since == nil {
+		since = new(time.Now())
+		h.waiting.Store(since)
 	}
-	return !h.closed && !h.dropped.Load() && h.due() <= h.share.size && time.Since(h.waiting) < patience
+	return !h.closed && !h.dropped.Load() && h.due() <= h.share.size && time.Since(*since) < patience
 }
 
 // due returns the charge for the bytes that are held.
@@ -132,6 +135,9 @@ func (h *Holding) due() int64 {
 
 // settle brings the charge in line with the bytes. An urgent holding displaces larger ones, not only stalled ones.
 func (h *Holding) settle(grows, urgent bool) bool {
+	if h.waiting.Load() != nil && h.due() == 0 {
+		h.waiting.Store(nil)
+	}
 	if h.due() == h.charged.Load() && !h.dropped.Load() {
 		return true
 	}
@@ -139,7 +145,6 @@ func (h *Holding) settle(grows, urgent bool) bool {
 	defer h.share.mu.Unlock()
 	if h.due() == 0 {
 		h.dropped.Store(false)
-		h.waiting = time.Time{}
 	}
 	if h.closed || h.dropped.Load() {
 		return false
@@ -152,9 +157,6 @@ func (h *Holding) settle(grows, urgent bool) bool {
 		if !h.makeRoom(due, urgent) {
 			if urgent {
 				h.refuse(due)
-			}
-			if urgent && h.charged.Load() == 0 {
-				h.waiting = time.Time{} // without a charge, emptying the holding does not get this far
 			}
 			return false
 		}
