@@ -145,6 +145,20 @@ func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
 	stays.wantAnswer("a.0")
 }
 
+func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
+	l, c := subscribedLab(t, "a")
+	l.sendLite("a.0", "a.1")
+	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
+	l.advance(time.Second)
+	c.wantPop("a.0 a.1")
+	l.advance(time.Minute)
+	for _, m := range c.wantPop("a.0' a.1'") {
+		c.hide(m, time.Second, true)
+	}
+	l.advance(time.Second)
+	c.wantPop("a.0' a.1'")
+}
+
 func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
 	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0")

@@ -430,7 +430,7 @@ func (l *link) unregister() {
 	if l.conn == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), unregisterTimeout)
+	ctx, cancel := calllimit.Context(context.Background(), unregisterTimeout)
 	defer cancel()
 	identity := l.identity()
 	var ext remoting.ExtWriter

@@ -62,9 +62,8 @@ func TestParse(t *testing.T) {
 
 func TestParse_NumberOfAVirtualClockInThePast(t *testing.T) {
 	now := time.Date(2000, time.January, 1, 0, 0, 0, 0, time.UTC)
-	if r, err := Parse("946684800000", now); err != nil || !r.At.Equal(now) {
-		t.Errorf("got %v, %v", r, err)
-	}
+	r, err := Parse("946684800000", now)
+	assert.Equal(t, r.At.UnixNano(), now.UnixNano(), err)
 }
 
 func TestParse_Refused(t *testing.T) {

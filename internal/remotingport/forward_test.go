@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
@@ -49,6 +51,7 @@ func TestChoose_PrefersTheOwnClusterAndItsMasters(t *testing.T) {
 
 // answering returns the address of a server that gives every request the same answer.
 func answering(t *testing.T, code int32, body string) string {
+	calllimit.Raise(await.Request)
 	return rig.Listen(t, func(ex *remoting.Exchange) error {
 		ex.Reply.Code, ex.Reply.Body = code, []byte(body)
 		return nil

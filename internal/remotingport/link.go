@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -45,8 +46,8 @@ func (l *link) queue() (wait func(context.Context) error, end func()) {
 // the timeouts begin now, so that requests do not wait for a dead server one after another.
 func (l *link) prepare(port context.Context, addr string, request *remoting.Command, timeout time.Duration) call {
 	wait, end := l.queue()
-	ctx, cancel := context.WithTimeout(port, timeout)
-	dialing, stopDialing := context.WithTimeout(ctx, shortTimeout)
+	ctx, cancel := calllimit.Context(port, timeout)
+	dialing, stopDialing := calllimit.Context(ctx, shortTimeout)
 	return func() (*remoting.Command, error) {
 		defer end()
 		defer cancel()

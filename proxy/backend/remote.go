@@ -56,7 +56,7 @@ func (b *remote) exchange(ctx context.Context, r *Request) error {
 	}
 	var cancel context.CancelFunc
 	if r.Code == remoting.PopMessage || r.Code == remoting.PopLiteMessage {
-		ctx, cancel = calllimit.Context(context.WithoutCancel(ctx), r.Poll+callTimeout)
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), r.Poll+calllimit.Of(callTimeout))
 	} else {
 		ctx, cancel = bounded(ctx)
 	}

@@ -22,8 +22,13 @@ func TestBrowsers_AreKeptOut(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--test-api")
 	eventually(t, "a warning in the log", func() bool { return strings.Contains(s.log.String(), "THE TEST API IS ON") })
-	x := s.send(t, "POST", "/test/clock/advance?duration=2h", nil, false, func(r *http.Request) { r.Host = "example.org" })
-	wantError(t, x, 403, "forbidden", "--test-token")
+	for _, change := range []func(*http.Request){
+		func(r *http.Request) { r.Header.Set("Origin", "https://example.org") },
+		func(r *http.Request) { r.Host = "example.org" },
+	} {
+		x := s.send(t, "POST", "/test/clock/advance?duration=2h", nil, false, change)
+		wantError(t, x, 403, "forbidden", "--test-token")
+	}
 }
 
 func TestToken(t *testing.T) {
@@ -50,7 +55,7 @@ func TestOtherPathsAndMethods(t *testing.T) {
 	s := start(t, "--test-api")
 	s.fails(t, "GET", "/test/nothing", nil, 404, "not-found", "GET /test/ lists")
 	s.fails(t, "DELETE", "/test/clock", nil, 405, "method", "[GET]")
-	x := s.send(t, "POST", "/test/messages", `{"topic":"T","text":"`+strings.Repeat("x", 8<<20)+`"}`, false, nil)
+	x := s.send(t, "POST", "/test/messages", `{"topic":"T","text":"`+strings.Repeat("x", 9<<20)+`"}`, false, nil)
 	wantError(t, x, 413, "too-large", "8388608")
 }
 

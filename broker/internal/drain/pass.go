@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -235,7 +236,7 @@ func (s *Service) leave(ctx context.Context) error {
 		if !concerned || s.opts.Members.Gone(group) {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, leaveTimeout)
+		limited, cancel := calllimit.Context(ctx, leaveTimeout)
 		err := s.opts.Peers.Call(limited, group, remoting.ForgetBrokerGroup, remoting.ForgetGroupRequest{BrokerName: s.opts.Peers.Self}, nil, nil)
 		cancel()
 		if err != nil && !errors.Is(err, peers.ErrUnsupported) {
