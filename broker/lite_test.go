@@ -146,7 +146,7 @@ func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
 }
 
 func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0", "a.1")
 	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
 	l.advance(time.Second)

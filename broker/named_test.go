@@ -69,6 +69,7 @@ func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
 		l.broker.Router().Serve(&ex)
 		require.True(t, ex.Deferred(), "the sender is not slowed")
 		stored := l.stored(message.TopicTimer) > before
+		await.Until(t, "the answer", func() bool { return len(p.answer) > 0 })
 		reply := <-p.answer
 		if stored && (reply.Code != remoting.Success || fieldIn(reply, "recallHandle") == "") {
 			t.Fatalf("code %d %s without a recall handle", reply.Code, reply.Remark)

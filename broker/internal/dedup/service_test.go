@@ -79,6 +79,16 @@ func TestSend_ARefusedOneTakesNoKey(t *testing.T) {
 	})
 }
 
+func TestPromote_KnowsTheOldMastersLastKeys(t *testing.T) {
+	r := rig.New(t)
+	slave := opened(r)
+	slave.standby.Store(true)
+	r.Must(opened(r).send("k"))
+	r.Must(slave.Promote())
+	r.Must(slave.send("k"))
+	r.Is(r.Bodies("T"), "[k]")
+}
+
 func TestSend_NeedsTheWordOfAGroupThatMayHoldItsKey(t *testing.T) {
 	r, theirs := rig.New(t), rig.New(t)
 	theirs.Topic("T", "+dedup.window=1m")
