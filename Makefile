@@ -100,10 +100,10 @@ ci: deps test ## what every change must pass: adds lint, the race detector and t
 other-suites: $(OLDER_BIN)
 	export WHEELMQ_OLDER_BIN=$(OLDER_BIN); $(SUITE) -p $(AT_ONCE) $(OTHERS)
 
-$(OLDER_BIN): # without optimization, which halves the time of the build
-	mkdir -p $@-source && git archive $(LAST_RELEASE) | tar -x -C $@-source
-	go build -C $@-source $(COMPILE) -buildvcs=false -gcflags '$(MODULE)/...=-N -l -dwarf=false' -o $@ ./cmd/wheelmq
-	rm -r $@-source
+# The source stays outside the tree, which lint walks meanwhile. Without optimization the build takes half the time.
+$(OLDER_BIN):
+	source=$$(mktemp -d) && trap 'rm -r $$source' EXIT && git archive $(LAST_RELEASE) | tar -x -C $$source && \
+	go build -C $$source $(COMPILE) -buildvcs=false -gcflags '$(MODULE)/...=-N -l -dwarf=false' -o $@ ./cmd/wheelmq
 
 meanwhile: # takes the time in which the suites wait
 	nice -n 19 $(MAKE) lint
