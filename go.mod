@@ -2,6 +2,13 @@ module github.com/wheelmq/wheelmq
 
 go 1.26.0
 
+// Builds create and remove folders here, which would fail a walk of ./... that runs meanwhile.
+ignore (
+	./bin
+	./dist
+	./java
+)
+
 require (
 	github.com/apache/rocketmq-clients/golang/v5 v5.1.4
 	github.com/cespare/xxhash/v2 v2.3.0
