@@ -61,7 +61,7 @@ func loadDelays(r *request) (any, error) {
 	d.PendingPage, d.Unfinished, err = r.view.SearchPending(r.ctx, control.PendingFilter{
 		Topic: s.Topic, Key: s.Key, Find: true, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs,
 		After: r.Get("after"), Limit: pageSize,
-	}, searchTime)
+	}, searchTime())
 	// A job knows no names and no pending IDs, so it would miss messages of the list.
 	if s.Key != "" && slices.ContainsFunc(d.Pending, func(p control.Pending) bool {
 		return !message.MeansID(s.Key, p.MsgID) && !slices.Contains(message.SplitKeys(p.Keys), s.Key)

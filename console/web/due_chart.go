@@ -25,7 +25,7 @@ func loadDueChart(r *request, fromMs, toMs int64, topic string) (*dueChart, erro
 	t := &dueChart{Axis: chart.Cover(fromMs, toMs, r.Zone)}
 	h, err := r.view.HistogramWithin(r.ctx, control.HistogramQuery{
 		FromMs: t.FromMs, ToMs: t.ToMs, StepMs: t.StepMs, Topic: topic,
-	}, searchTime)
+	}, searchTime())
 	if errors.Is(err, context.DeadlineExceeded) {
 		return t, nil
 	}

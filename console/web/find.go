@@ -148,7 +148,7 @@ func (f *results) findNames(r *request) error {
 
 func (f *results) findPending(r *request) error {
 	filter := control.PendingFilter{Key: f.Text, Find: true, Limit: pageSize}
-	page, unfinished, err := r.view.SearchPending(r.ctx, filter, searchTime)
+	page, unfinished, err := r.view.SearchPending(r.ctx, filter, searchTime())
 	if r.Visitor.MayRead("") {
 		f.Pending = page
 	} else if err == nil {
@@ -163,7 +163,7 @@ func (f *results) findPending(r *request) error {
 // keepReadable takes the messages that the visitor may read from a first page and its successors. It keeps no count,
 // which would tell of the others.
 func (f *results) keepReadable(r *request, filter control.PendingFilter, page control.PendingPage, unfinished bool) (bool, error) {
-	ctx, cancel := context.WithTimeout(r.ctx, searchTime)
+	ctx, cancel := context.WithTimeout(r.ctx, searchTime())
 	defer cancel()
 	for {
 		for _, p := range page.Pending {
@@ -181,7 +181,7 @@ func (f *results) keepReadable(r *request, filter control.PendingFilter, page co
 		}
 		filter.After = page.Next
 		var err error
-		if page, unfinished, err = r.view.SearchPending(r.ctx, filter, searchTime); err != nil {
+		if page, unfinished, err = r.view.SearchPending(r.ctx, filter, searchTime()); err != nil {
 			return false, err
 		}
 	}

@@ -82,7 +82,7 @@ var readKeyed = operations.Define("console-keyed", func(ctx context.Context, t o
 	if part.NoIndex || len(q.Words) == 0 {
 		return part, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	ctx, cancel := context.WithTimeout(ctx, searchTime())
 	defer cancel()
 	for _, topic := range q.Topics {
 		if ctx.Err() != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/duration"
 	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/operations"
@@ -188,4 +189,4 @@ func (r *request) selection() control.Selection {
 }
 
 // searchTime bounds a search, so that a page over millions of messages answers with what it has.
-const searchTime = 2 * time.Second
+func searchTime() time.Duration { return calllimit.Of(2 * time.Second) }

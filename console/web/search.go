@@ -88,7 +88,7 @@ func browseTopic(ctx context.Context, t operations.Target, q operations.PageQuer
 	if b.SQL, err = s.compile(); err != nil {
 		return page, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, searchTime)
+	ctx, cancel := context.WithTimeout(ctx, searchTime())
 	defer cancel()
 	size := 0 // of the properties, since a row keeps little of its body
 	next, err := t.Broker.Browse(ctx, b, func(v *message.View) bool {

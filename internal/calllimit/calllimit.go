@@ -1,4 +1,4 @@
-// Package calllimit bounds how long a server waits for another on behalf of a client. The limits are short, so that the
+// Package calllimit bounds how long a server searches, or waits for another, for a client. The limits are short, so that the
 // client gets a reason before it gives up. A test that has no silent server raises them, because its machine may stall.
 package calllimit
 

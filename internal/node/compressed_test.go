@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,6 +28,8 @@ func (o operated) page(path string) string {
 // The test is not parallel, because it counts the allocations of the process.
 func TestLists_DecompressWithinABound(t *testing.T) {
 	const messages, bodyBytes = 40, 3_900_000
+	calllimit.Raise(await.Request) // a search that runs out of time shows fewer rows
+	defer calllimit.Raise(0)
 	o := operate(t)
 	encoder := must(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
@@ -43,9 +47,7 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		rows := strings.Count(o.page("/console/topic?topic=T"+query), `"excerpt">order order`)
 		runtime.ReadMemStats(&after)
-		// A search in the bodies ends after two seconds with the rows that it has.
-		enough := rows == messages || (rows > 0 && query == "&text=last")
-		if allocated := after.TotalAlloc - before.TotalAlloc; !enough || allocated > uint64(rows+1)*bodyBytes/2 {
+		if allocated := after.TotalAlloc - before.TotalAlloc; rows != messages || allocated > uint64(rows+1)*bodyBytes/2 {
 			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
 		}
 	}

@@ -140,9 +140,9 @@ func TestSendToUnknownTopic_CreatesIt(t *testing.T) {
 }
 
 // TestLargeBodies_UpToTheLimit sends the largest body allowed and one byte
-// more. The client itself has no limit.
+// more. The client itself has no limit. The test runs alone: an event loop reads
+// 64 KiB of a connection per round, and the other tests make each round long.
 func TestLargeBodies_UpToTheLimit(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, 1)
 	const most = 4 << 20
 	p := l.producer(t, producer.WithCompressMsgBodyOverHowmuch(2*most), producer.WithRetry(0))
