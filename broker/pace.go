@@ -2,7 +2,7 @@ package broker
 
 import (
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // assemblePace creates the rates that the broker groups share, and the gates of paused and limited consumer groups.

@@ -2,8 +2,8 @@ package broker
 
 import (
 	"github.com/wheelmq/wheelmq/broker/internal/quota"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // assembleQuota creates the limits on sends.

@@ -12,13 +12,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

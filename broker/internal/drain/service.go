@@ -13,10 +13,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -7,9 +7,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

@@ -12,7 +12,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/due"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -22,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )

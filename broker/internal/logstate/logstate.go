@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )

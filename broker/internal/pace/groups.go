@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (

@@ -10,12 +10,12 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/internal/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )

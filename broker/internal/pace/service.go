@@ -6,11 +6,11 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // receiveKind is the Key.Kind of a consumer group's limit.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // Members remembers the other groups that may hold keys of a topic. It is safe for concurrent use.

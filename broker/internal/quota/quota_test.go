@@ -7,8 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
-	"github.com/wheelmq/wheelmq/broker/internal/tasks"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
