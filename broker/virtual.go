@@ -39,24 +39,11 @@ func (b *Broker) VirtualTime() *virtualtime.Engine { return b.time }
 // InFlight returns the tracker of unfinished messages. It is nil without Options.TrackInFlight or a virtual clock.
 func (b *Broker) InFlight() *inflight.Tracker { return b.inFlight }
 
-// settlePollMs is how often Settle polls for the end of a group commit.
-const settlePollMs = 1
-
 // Settle waits until all accepted messages are readable and all due messages are delivered. It returns the next due
 // or retry time in ms, or math.MaxInt64.
 func (b *Broker) Settle(ctx context.Context) (next int64, err error) {
-	timer := b.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for end := b.store.MaxCommitLogOffset(); b.store.Published() < end; {
-		if err := b.store.Stalled(); err != nil {
-			return 0, fmt.Errorf("broker: settle: %w", err)
-		}
-		timer.Arm(b.opts.WireClock.NowMillis() + settlePollMs)
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
-			return 0, fmt.Errorf("broker: settle: the last messages are not durable: %w", ctx.Err())
-		}
+	if err := b.store.AwaitPublished(ctx, b.store.MaxCommitLogOffset()); err != nil {
+		return 0, fmt.Errorf("broker: settle: %w", err)
 	}
 	next = clock.Never
 	for _, s := range b.services {

@@ -63,6 +63,7 @@ func (s *Store) commitLoop() {
 // commit publishes and answers the pending puts that the disk and the replicas have. It never retries a sync: a
 // second one may succeed without writing anything.
 func (s *Store) commit() {
+	defer s.wakeAwaiting()
 	s.mu.Lock()
 	end, idle, abandoned := s.commitLog.end.Load(), len(s.waiting()) == 0, s.abandoned
 	s.mu.Unlock()

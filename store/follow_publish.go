@@ -27,6 +27,7 @@ func (s *Store) Confirm(offset int64) error {
 
 // publishTo is Confirm with changeMu held.
 func (s *Store) publishTo(end int64) error {
+	defer s.wakeAwaiting()
 	if end = min(end, s.HeldEnd()); end >= s.Published() && s.unconfirmed.Swap(false) {
 		s.wakeFlush() // the next start must know, also if the log does not grow
 	}

@@ -85,6 +85,7 @@ func (s *Store) Abandon() {
 	s.mu.Lock()
 	s.abandoned = s.awaited() != nil
 	s.mu.Unlock()
+	s.wakeAwaiting()
 	s.Reconfirm()
 }
 

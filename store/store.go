@@ -68,6 +68,8 @@ type Store struct {
 
 	confirmedAtOpen int64 // see Confirmed
 
+	awaiting atomic.Pointer[chan struct{}] // see nextCommit
+
 	watch    chan struct{}
 	watching atomic.Bool
 	timeouts atomic.Int64

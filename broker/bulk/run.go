@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -133,7 +134,7 @@ func (r *runner) change(ctx context.Context, m *candidate) error {
 		if err := r.apply(m); err == nil || tries == maxTries {
 			return err
 		}
-		if err := sleep(ctx, r.s.opts.WireClock, due.Backoff(tries)); err != nil {
+		if err := tasks.Sleep(ctx, r.s.opts.WireClock, due.Backoff(tries)); err != nil {
 			return err
 		}
 	}
@@ -177,20 +178,9 @@ func (r *runner) pace(ctx context.Context) error {
 	if rate := r.job.Change.Rate; rate > 0 {
 		early := r.pacedFrom + (r.paced-1)*1000/rate - now
 		if early > 0 {
-			return sleep(ctx, wire, early)
+			return tasks.Sleep(ctx, wire, early)
 		}
 		r.pacedFrom += max(0, -early-maxBurstMs)
-	}
-	return ctx.Err()
-}
-
-func sleep(ctx context.Context, c clock.Clock, ms int64) error {
-	timer := c.NewTimer()
-	defer timer.Disarm()
-	timer.Arm(c.NowMillis() + ms)
-	select {
-	case <-timer.C():
-	case <-ctx.Done():
 	}
 	return ctx.Err()
 }

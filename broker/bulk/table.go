@@ -131,16 +131,9 @@ func (s *Service) snapshot() table {
 
 // flush makes all appended records readable and durable.
 func (s *Service) flush() error {
-	store, wire := s.opts.Store, s.opts.WireClock
-	end, deadline := store.MaxCommitLogOffset(), wire.NowMillis()+commitWaitMs
-	for store.Published() < end {
-		if err := store.Stalled(); err != nil {
-			return fmt.Errorf("bulk: %w", err)
-		}
-		if wire.NowMillis() > deadline {
-			return fmt.Errorf("bulk: the commit log was not synced within %d ms", commitWaitMs)
-		}
-		_ = sleep(context.Background(), wire, 1) // fails only with its context
+	store := s.opts.Store
+	if err := store.AwaitPublishedWithin(context.Background(), store.MaxCommitLogOffset(), commitWaitMs); err != nil {
+		return fmt.Errorf("bulk: %w", err)
 	}
 	return store.Flush()
 }

@@ -4,13 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // ErrClosed is wrapped by Settle when the loop has stopped.
@@ -58,12 +57,10 @@ type LoopOptions struct {
 // Loop runs the passes of one service, sleeps between them, and owns the service's goroutines.
 // It is safe for concurrent use.
 type Loop struct {
-	opts   LoopOptions
-	ctx    context.Context
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	opts  LoopOptions
+	tasks *tasks.Group
 
-	wake        chan struct{}
+	wake        tasks.Signal
 	settle      chan chan int64
 	sleepsUntil atomic.Int64
 	listening   atomic.Bool // the next Arrived wakes the loop
@@ -72,23 +69,19 @@ type Loop struct {
 
 // NewLoop returns a Loop that is not running yet.
 func NewLoop(opts LoopOptions) *Loop {
-	l := &Loop{opts: opts, wake: make(chan struct{}, 1), settle: make(chan chan int64)}
-	l.ctx, l.cancel = context.WithCancel(context.Background())
+	l := &Loop{opts: opts, tasks: tasks.New(opts.WireClock), wake: tasks.NewSignal(), settle: make(chan chan int64)}
 	l.sleepsUntil.Store(clock.Never)
 	return l
 }
 
 // Go runs fn on a goroutine that Stop waits for. fn must return when Context is done.
-func (l *Loop) Go(fn func()) { l.wg.Go(func() { pagefault.Contain(fn) }) }
+func (l *Loop) Go(fn func()) { l.tasks.Go(func(context.Context) { fn() }) }
 
 // Context returns a context that Stop cancels.
-func (l *Loop) Context() context.Context { return l.ctx }
+func (l *Loop) Context() context.Context { return l.tasks.Context() }
 
 // Stop ends Run and waits for the goroutines started by Go.
-func (l *Loop) Stop() {
-	l.cancel()
-	l.wg.Wait()
-}
+func (l *Loop) Stop() { l.tasks.Stop() }
 
 // Run calls pass with the time of the message clock, in ms, until Stop. Call it once, through Go.
 func (l *Loop) Run(pass func(now int64, p *Plan)) {
@@ -103,7 +96,7 @@ func (l *Loop) Run(pass func(now int64, p *Plan)) {
 	}
 	var p Plan
 	var settling []chan int64
-	for l.ctx.Err() == nil {
+	for l.Context().Err() == nil {
 		l.step(pass, &p)
 		if p.Again {
 			continue
@@ -127,7 +120,7 @@ func (l *Loop) Run(pass func(now int64, p *Plan)) {
 		case <-l.wake:
 		case answer := <-l.settle:
 			settling = append(settling, answer)
-		case <-l.ctx.Done():
+		case <-l.Context().Done():
 		}
 	}
 }
@@ -156,12 +149,7 @@ func (l *Loop) step(pass func(now int64, p *Plan), p *Plan) {
 }
 
 // Wake ends the current or the next sleep. It never blocks.
-func (l *Loop) Wake() {
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
-}
+func (l *Loop) Wake() { l.wake.Wake() }
 
 // SleepsUntil returns the time of the next planned pass, or clock.Never during a pass. A caller that has added
 // work due before that time must call Wake.
@@ -184,7 +172,7 @@ func (l *Loop) Settle(ctx context.Context) (next int64, err error) {
 			request = nil
 		case next = <-answer:
 			return next, nil
-		case <-l.ctx.Done():
+		case <-l.Context().Done():
 			err = ErrClosed
 		case <-ctx.Done():
 			err = ctx.Err()

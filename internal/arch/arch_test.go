@@ -122,7 +122,8 @@ func TestImportsPointDown(t *testing.T) {
 
 // wire are the packages that may ask the machine for the time: sockets know no other, and tests that wait.
 var wire = []string{"clock", "server", "ha", "transport", "remoting/client", "proxy", "proxy/backend", "proxy/internal/liteset", "proxy/lease", "proxy/session", "internal/await",
-	"controller", "controller/client", "controller/consensus", "namesrv/relay", "broker/replica", "internal/memory", "internal/scrape", "internal/descriptors"}
+	"controller", "controller/client", "controller/consensus", "namesrv/relay", "broker/replica", "internal/memory", "internal/scrape", "internal/descriptors",
+	"internal/tasks", "internal/conns"}
 
 // TestTimeComesFromTheClock bans the machine's time, timers and sleeping everywhere but in the
 // clock and on the wire.

@@ -51,12 +51,8 @@ func (s *Service) step(ctx context.Context) (pauseMs int64) {
 		return pauseMs
 	}
 	s.savedAtMs = now
-	err := s.save(ctx)
-	switch {
-	case err == nil:
-		s.unsaved.Store(nil)
-	case errors.Is(err, errUnconfirmed): // the store's health says so
-	case s.unsaved.Swap(&err) == nil:
+	// The store's health reports an unconfirmed log.
+	if err := s.save(ctx); !errors.Is(err, errUnconfirmed) && s.unsaved.Note(err) {
 		s.opts.Log.WithError(err).Error("cannot save the dedup keys; retrying")
 	}
 	return pauseMs
@@ -137,10 +133,8 @@ func (s *Service) saveAt(ctx context.Context, from int64, end func() int64) (err
 
 // flushLog makes the log durable below an offset, so that no power cut keeps a key and loses its message.
 func (s *Service) flushLog(ctx context.Context, end int64) error {
-	for waited := 0; s.opts.Store.Published() < end; waited++ {
-		if waited == confirmMs || s.opts.Store.Stalled() != nil || s.tasks.Sleep(ctx, 1) != nil {
-			return errUnconfirmed
-		}
+	if s.opts.Store.AwaitPublishedWithin(ctx, end, confirmMs) != nil {
+		return errUnconfirmed
 	}
 	return s.opts.Store.Flush()
 }

@@ -144,11 +144,11 @@ func (s *Service) replay(ctx context.Context) {
 
 // makeRoom frees the table's memory by saving a checkpoint. After a failure the keys stay in memory.
 func (s *Service) makeRoom(ctx context.Context) {
-	if s.unsaved.Load() != nil {
+	if s.unsaved.Err() != nil {
 		return
 	}
 	if err := s.saveAt(ctx, s.tail.At, s.opts.Store.Published); err != nil {
-		s.unsaved.Store(&err)
+		s.unsaved.Note(err)
 		s.opts.Log.WithError(err).Error("cannot save the dedup keys; retrying")
 	}
 }

@@ -74,7 +74,7 @@ type Service struct {
 	savedFrom atomic.Int64
 	// knownFromMs is the time before which keys may be missing from the table, or 0.
 	knownFromMs atomic.Int64
-	unsaved     atomic.Pointer[error]
+	unsaved     tasks.Failure
 	// unreadable is the last failure of a read. Damage stays until a start rebuilds the table.
 	unreadable atomic.Pointer[error]
 

@@ -50,8 +50,8 @@ func (s *Service) Check() health.Result {
 	if err := s.table.Err(); err != nil {
 		return degraded("the table of dedup keys fails: %v; a restart rebuilds a damaged one", err)
 	}
-	if err := s.unsaved.Load(); err != nil {
-		return degraded("cannot save the dedup keys: %v", *err)
+	if err := s.unsaved.Err(); err != nil {
+		return degraded("cannot save the dedup keys: %v", err)
 	}
 	if name := s.incompleteTopic(); name != "" {
 		return degraded("some dedup keys are lost, so topic %s may store a duplicate until its window has passed", name)

@@ -75,8 +75,8 @@ type Service struct {
 	bases    rowmap.Map[base]
 	resumes  atomic.Int64
 	damaged  atomic.Bool
-	failure  atomic.Pointer[error] // of the last pass
-	changed  sync.Map              // has the names of the groups whose attributes may differ from their row
+	failure  tasks.Failure // of the last pass
+	changed  sync.Map      // has the names of the groups whose attributes may differ from their row
 
 	working   tasks.Lock      // held while rows or copies are written; guards the fields below
 	written   int64           // end of the last record that was appended
@@ -159,8 +159,8 @@ func (s *Service) Arrived(a store.Arrival) {
 
 // Check implements health.Check.
 func (s *Service) Check() health.Result {
-	if err := s.failure.Load(); err != nil {
-		return health.Result{State: health.Degraded, Reason: "a lane cannot be opened, closed or handed over: " + (*err).Error()}
+	if err := s.failure.Err(); err != nil {
+		return health.Result{State: health.Degraded, Reason: "a lane cannot be opened, closed or handed over: " + err.Error()}
 	}
 	if s.damaged.Load() {
 		return health.Result{State: health.Degraded, Reason: "a record of " + message.TopicLanes + " is damaged; check the lanes"}
@@ -188,12 +188,12 @@ func (s *Service) pass(now int64, p *due.Plan) {
 		p.WakeAtWire(s.nextRenew)
 	}
 	if err == nil || ctx.Err() != nil {
-		s.failure.Store(nil)
+		s.failure.Note(nil)
 		return
 	}
 	p.Again = false
 	p.WakeAtWire(wire + retryMs)
-	if s.failure.Swap(&err) == nil {
+	if s.failure.Note(err) {
 		s.opts.Log.WithError(err).Error("cannot open, close or hand over a lane; retrying")
 	}
 }

@@ -1,7 +1,6 @@
 package lanes
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,7 +9,6 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -148,10 +146,8 @@ func (s *Service) put(rec *message.Record) error {
 
 // confirm waits until what put has appended is readable, and applies the new rows. The caller holds working.
 func (s *Service) confirm(ctx context.Context) error {
-	for s.opts.Store.Published() < s.written {
-		if err := cmp.Or(s.opts.Store.Stalled(), tasks.Sleep(ctx, s.opts.WireClock, 1)); err != nil {
-			return fmt.Errorf("the disk or a slave has not confirmed the log: %w", err)
-		}
+	if err := s.opts.Store.AwaitPublished(ctx, s.written); err != nil {
+		return err
 	}
 	s.refresh()
 	return nil

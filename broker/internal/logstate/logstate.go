@@ -1,7 +1,6 @@
 package logstate
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -124,12 +123,7 @@ func (l *Log) Save(ctx context.Context, name Name, v any) error {
 
 // Settle waits until all records so far are published. Every slave that a send waits for then has these records.
 func (l *Log) Settle(ctx context.Context) error {
-	for end := l.store.MaxCommitLogOffset(); l.store.Published() < end; {
-		if err := cmp.Or(l.store.Stalled(), l.tasks.Sleep(ctx, 1)); err != nil {
-			return fmt.Errorf("the disk or a slave has not confirmed the log: %w", err)
-		}
-	}
-	return nil
+	return l.store.AwaitPublished(ctx, l.store.MaxCommitLogOffset())
 }
 
 // Sync is Settle, and also waits for the disk. What this group tells another group must survive a power cut.

@@ -57,7 +57,7 @@ type Service struct {
 	loop   *tasks.Loop
 
 	sent, received atomic.Int64
-	failure        atomic.Pointer[error] // of the last step
+	failure        tasks.Failure // of the last step
 }
 
 // New returns a Service, which appends nothing before Start.
@@ -96,16 +96,16 @@ func (s *Service) Sent() int64 { return s.sent.Load() }
 
 // Problem returns why the messages in transit do not arrive, or nil.
 func (s *Service) Problem() error {
-	if err := s.failure.Load(); err != nil {
-		return peers.Explain(*err)
+	if err := s.failure.Err(); err != nil {
+		return peers.Explain(err)
 	}
 	return nil
 }
 
 // Check is degraded while messages are owed to a group that does not take them.
 func (s *Service) Check() health.Result {
-	if err := s.failure.Load(); err != nil {
-		return health.Result{State: health.Degraded, Reason: "messages on their way to another broker group may be late: " + (*err).Error()}
+	if err := s.failure.Err(); err != nil {
+		return health.Result{State: health.Degraded, Reason: "messages on their way to another broker group may be late: " + err.Error()}
 	}
 	return health.Result{State: health.Up}
 }
@@ -113,11 +113,7 @@ func (s *Service) Check() health.Result {
 func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	open, err := s.maintainOutbox(ctx)
 	err = errors.Join(err, s.recoverInbox(ctx))
-	switch {
-	case ctx.Err() != nil:
-	case err == nil:
-		s.failure.Store(nil)
-	case s.failure.Swap(&err) == nil:
+	if ctx.Err() == nil && s.failure.Note(err) {
 		s.opts.Log.WithError(err).Warn("cannot move messages to another broker group; retrying")
 	}
 	if open || err != nil {
