@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -321,18 +322,10 @@ func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change
 
 // settle gives a group five seconds to reconnect, so that only lasting problems are reported.
 func (c *Client) settle(ctx context.Context, addr string, status replica.Status) replica.Status {
-	const patience, intervalMs = 5 * time.Second, 100
+	const patience, interval = 5 * time.Second, 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	timer := clock.Real{}.NewTimer()
-	defer timer.Disarm()
-	for len(status.Problems) > 0 {
-		timer.Arm(clock.Real{}.NowMillis() + intervalMs)
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
-			return status
-		}
+	for len(status.Problems) > 0 && tasks.Pause(ctx, interval) {
 		// A demoted broker does not answer while it reopens.
 		if later, err := c.ReplicaStatus(ctx, addr); err == nil {
 			status = later

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -139,7 +139,7 @@ func (c *Client) AwaitTopic(ctx context.Context, topic string, waiting func()) (
 			waiting()
 			waited = true
 		}
-		if !c.pauseBeforeRetry(ctx) {
+		if !tasks.Pause(ctx, retryMs*time.Millisecond) {
 			return true, ctx.Err()
 		}
 	}
@@ -176,7 +176,7 @@ func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message
 		}
 		var gone *UnreachableError
 		if errors.As(err, &gone) || hasCode(err, remoting.SystemBusy) || hasCode(err, remoting.ServiceNotAvailable) {
-			if !c.pauseBeforeRetry(ctx) {
+			if !tasks.Pause(ctx, retryMs*time.Millisecond) {
 				return nil
 			}
 			continue
@@ -210,16 +210,3 @@ func (c *Client) moveToMaster(ctx context.Context, topic string, e *end) bool {
 
 // retryMs is the pause before an unreachable broker is tried again.
 const retryMs = 500
-
-// pauseBeforeRetry sleeps and reports whether ctx is still live.
-func (c *Client) pauseBeforeRetry(ctx context.Context) bool {
-	timer := clock.Real{}.NewTimer()
-	timer.Arm(clock.Real{}.NowMillis() + retryMs)
-	defer timer.Disarm()
-	select {
-	case <-timer.C():
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

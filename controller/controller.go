@@ -29,6 +29,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -57,7 +58,7 @@ type Controller struct {
 	unclean, notifies atomic.Bool // enableElectUncleanMaster, notifyBrokerRoleChanged
 	elections         atomic.Int64
 
-	kick   chan struct{}
+	kick   tasks.Signal
 	ctx    context.Context
 	cancel context.CancelFunc
 	wg     sync.WaitGroup
@@ -65,7 +66,7 @@ type Controller struct {
 
 // New returns a Controller. Its routes may be served after Start.
 func New(opts Options) *Controller {
-	c := &Controller{opts: opts, table: newTable(), liveness: election.NewLiveness(), kick: make(chan struct{}, 1)}
+	c := &Controller{opts: opts, table: newTable(), liveness: election.NewLiveness(), kick: tasks.NewSignal()}
 	c.unclean.Store(opts.Config.EnableElectUncleanMaster)
 	c.notifies.Store(opts.Config.NotifyBrokerRoleChanged)
 	return c
@@ -118,10 +119,7 @@ func (c *Controller) Close() error {
 func (c *Controller) ConnClosed(conn remoting.Conn) {
 	c.node.ConnClosed(conn)
 	if c.liveness.ConnClosed(conn.ID(), time.Now()) {
-		select {
-		case c.kick <- struct{}{}:
-		default:
-		}
+		c.kick.Wake()
 	}
 }
 

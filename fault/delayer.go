@@ -1,48 +1,19 @@
 package fault
 
 import (
-	"sync"
+	"context"
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
-// delayer sends delayed replies. They are rare, so each has a goroutine.
-type delayer struct {
-	wireClock clock.Clock
-	stop      chan struct{}
-
-	mu     sync.Mutex // guards closed and orders wg.Go before wg.Wait
-	closed bool
-	wg     sync.WaitGroup
-}
-
-// after calls send after the delay, unless the server stops first.
-func (d *delayer) after(delay time.Duration, send func()) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.closed {
-		return
-	}
-	due := clock.Ceil(d.wireClock) + delay.Milliseconds()
-	d.wg.Go(func() {
-		timer := d.wireClock.NewTimer()
-		defer timer.Disarm()
-		timer.Arm(due)
-		select {
-		case <-timer.C():
+// after calls send after the delay, unless the server stops first. Delayed replies are rare, so each has a goroutine.
+func (r *Rules) after(delay time.Duration, send func()) {
+	due := clock.Ceil(r.delays.Clock) + delay.Milliseconds()
+	r.delays.Go(func(ctx context.Context) {
+		if tasks.Wait(ctx, r.delays.Clock, due, nil) {
 			send()
-		case <-d.stop:
 		}
 	})
-}
-
-func (d *delayer) close() {
-	d.mu.Lock()
-	if !d.closed {
-		d.closed = true
-		close(d.stop)
-	}
-	d.mu.Unlock()
-	d.wg.Wait()
 }

@@ -67,7 +67,7 @@ func (e *exchange) decide(reply *remoting.Reply) {
 	for _, f := range *e.rules.list.Load() {
 		switch {
 		case f.action == delay && e.plan.Delay == 0 && e.applies(f):
-			e.plan.Delay, e.plan.After = max(f.rule.Delay, time.Millisecond), e.rules.delayer.after
+			e.plan.Delay, e.plan.After = max(f.rule.Delay, time.Millisecond), e.rules.after
 			e.plan.Awaited = false // a stop drops the answer
 		case f.action == dropReply && !e.plan.Drop && e.applies(f):
 			e.plan.Drop = true

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // Options configures Rules.
@@ -29,20 +30,20 @@ type Rules struct {
 	watchers map[int]func()
 	watched  int
 
-	delayer delayer
+	delays *tasks.Group
 }
 
 // New returns an empty rule set. The caller must Close it.
 func New(opts Options) *Rules {
 	r := &Rules{opts: opts, watchers: make(map[int]func())}
 	r.list.Store(&[]*Fault{})
-	r.delayer.wireClock, r.delayer.stop = opts.Wire, make(chan struct{})
+	r.delays = tasks.New(opts.Wire)
 	return r
 }
 
 // Close drops delayed replies and waits for their goroutines.
 func (r *Rules) Close() error {
-	r.delayer.close()
+	r.delays.Stop()
 	return nil
 }
 

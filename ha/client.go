@@ -12,6 +12,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/internal/truncation"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/transport"
@@ -104,7 +105,7 @@ func (c *Client) Run(ctx context.Context) error {
 			warned = time.Now()
 			c.opts.Log.WithError(err).Warn("cannot copy the master's log; retrying")
 		}
-		if !pause(ctx, backoff) {
+		if !tasks.Pause(ctx, backoff) {
 			return nil
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/quorum"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -109,7 +110,7 @@ func (s *Server) Drain(ctx context.Context) error {
 		if !behind && status.Confirmed >= status.End {
 			return nil
 		}
-		if !pause(ctx, drainInterval) {
+		if !tasks.Pause(ctx, drainInterval) {
 			return fmt.Errorf("ha: the slaves have not reached offset %d: %w", status.End, ctx.Err())
 		}
 	}
@@ -136,7 +137,7 @@ func (s *Server) acceptLoop() {
 			return
 		case err != nil:
 			s.refuse("a slave", err)
-			pause(s.ctx, reviewInterval)
+			tasks.Pause(s.ctx, reviewInterval)
 		case open.Load() >= maxConnections:
 			s.refuse("a slave", errors.Join(fmt.Errorf("%d connections are open", maxConnections), conn.Close()))
 		default:
@@ -146,15 +147,5 @@ func (s *Server) acceptLoop() {
 				s.serve(conn)
 			})
 		}
-	}
-}
-
-// pause waits and reports whether ctx is still alive.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -2,7 +2,6 @@ package namesrv
 
 import (
 	"errors"
-	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
@@ -11,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -52,15 +52,14 @@ type Server struct {
 	relays map[string]openRelay // by broker name
 	retry  RetryShare
 	doubt  doubt
-	kick   chan struct{}
-	stop   chan struct{}
-	wg     sync.WaitGroup
+	kick   tasks.Signal
+	tasks  *tasks.Group
 }
 
 // New returns a Server.
 func New(opts Options) *Server {
 	s := &Server{opts: opts, table: NewTable(), kv: newKVConfig(), config: newSettings(opts.Settings),
-		relays: make(map[string]openRelay), kick: make(chan struct{}, 1), stop: make(chan struct{})}
+		relays: make(map[string]openRelay), kick: tasks.NewSignal(), tasks: tasks.New(opts.WireClock)}
 	s.table.nowMs = func() int64 { return s.opts.WireClock.NowMillis() }
 	s.table.startedMs, s.table.log = s.table.nowMs(), opts.Log
 	s.doubt.clients = make(map[uint64]remoting.Conn)
@@ -111,8 +110,7 @@ func (s *Server) Start() {
 	if err := metrics.Register(s.opts.Metrics, "namesrv", s.gauges...); err != nil {
 		s.opts.Log.WithError(err).Warn("name server metrics are not available")
 	}
-	s.wg.Add(1)
-	go s.expireLoop()
+	s.tasks.Repeat(s.kick, s.expire)
 }
 
 // Close stops the expiry loop and the relays, and unregisters the metrics.
@@ -120,8 +118,7 @@ func (s *Server) Close() (err error) {
 	for _, r := range s.relays {
 		err = errors.Join(err, r.Close())
 	}
-	close(s.stop)
-	s.wg.Wait()
+	s.tasks.Stop()
 	if s.opts.Metrics != nil {
 		for _, g := range s.gauges {
 			s.opts.Metrics.Unregister(g)
@@ -130,30 +127,14 @@ func (s *Server) Close() (err error) {
 	return err
 }
 
-func (s *Server) expireLoop() {
-	defer s.wg.Done()
-	timer := s.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for {
-		next, gone := s.table.Expire(s.opts.WireClock.NowMillis())
-		s.report(gone, "broker registration expired")
-		clock.Rearm(timer, min(next, s.reviewDoubt()))
-		select {
-		case <-timer.C():
-		case <-s.kick:
-		case <-s.stop:
-			return
-		}
-	}
+func (s *Server) expire() (nextMs int64) {
+	next, gone := s.table.Expire(s.opts.WireClock.NowMillis())
+	s.report(gone, "broker registration expired")
+	return min(next, s.reviewDoubt())
 }
 
-// wake makes expireLoop look at the brokers again.
-func (s *Server) wake() {
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
-}
+// wake makes expire look at the brokers again.
+func (s *Server) wake() { s.kick.Wake() }
 
 func (s *Server) report(gone []remoting.BrokerIdentity, why string) {
 	for _, id := range gone {

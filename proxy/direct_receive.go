@@ -12,6 +12,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -140,7 +141,7 @@ func (r *directReceive) pollHere(ctx context.Context, local *backend.Local) erro
 	}
 	err := r.take(ctx, local, wait)
 	if err == nil && len(r.batch.Messages) == 0 {
-		sleep(ctx, min(time.Until(until), turnWait)) // a broker that stops holds no pop
+		tasks.Pause(ctx, min(time.Until(until), turnWait)) // a broker that stops holds no pop
 	}
 	return err
 }
@@ -188,7 +189,7 @@ func (r *directReceive) follow(ctx context.Context, w *watch) {
 	}
 	r.note(w.broker, r.take(ctx, w.broker, wait))
 	if r.batch.LeftOut[w.broker.Name()] != nil {
-		sleep(ctx, min(time.Until(r.end), turnWait))
+		tasks.Pause(ctx, min(time.Until(r.end), turnWait))
 	}
 }
 

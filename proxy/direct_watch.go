@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -70,7 +71,7 @@ func (ws *watches) join(r *taking, broker backend.Broker) *watch {
 		began := time.Now()
 		w.hasMessages, w.err = w.ask(ctx)
 		if !w.hasMessages {
-			sleep(ctx, turnWait-time.Since(began)) // a broker that fails or stops answers at once
+			tasks.Pause(ctx, turnWait-time.Since(began)) // a broker that fails or stops answers at once
 		}
 		ws.mu.Lock()
 		defer ws.mu.Unlock()

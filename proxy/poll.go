@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/proxy/session"
@@ -35,7 +36,7 @@ func (s *service) longPoll(
 		}
 		if s.draining.Err() != nil {
 			// An answer at once would make the client spin until the port closes.
-			sleep(s.closing, deadlineMargin)
+			tasks.Pause(s.closing, deadlineMargin)
 			return errNoNewMessage
 		}
 		if err := s.checkUnread(client.Unread.Load()); err != nil {

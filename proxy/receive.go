@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/proxy/session"
@@ -42,7 +43,7 @@ func (s *service) ReceiveMessage(req *v2.ReceiveMessageRequest, stream v2.Messag
 			return err
 		}
 		if r.req.BatchSize <= 0 {
-			sleep(ctx, time.Until(r.end))
+			tasks.Pause(ctx, time.Until(r.end))
 			return errNoNewMessage
 		}
 		if r.lite() {

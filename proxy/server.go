@@ -27,6 +27,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/lease"
 	"github.com/wheelmq/wheelmq/proxy/session"
@@ -114,7 +115,7 @@ func (s *Server) Start(l net.Listener) {
 	if cluster := s.service.Cluster; cluster.Local() == nil {
 		s.probe(s.connections)
 		cluster.Go(func(ctx context.Context) {
-			for sleep(ctx, probeInterval) {
+			for tasks.Pause(ctx, probeInterval) {
 				s.probe(ctx)
 			}
 		})
@@ -178,7 +179,7 @@ func (s *Server) Close(ctx context.Context) {
 	defer cancel()
 	for _, client := range sessions {
 		for client.Connected() && s.Leases().Held(client.Client) > 0 && settle.Err() == nil {
-			sleep(settle, 5*time.Millisecond)
+			tasks.Pause(settle, 5*time.Millisecond)
 		}
 	}
 	s.goodbye()
@@ -198,16 +199,6 @@ func (s *Server) Abort() {
 	s.serving.Wait()
 	s.service.sessions.Close()
 	s.service.leases.Close()
-}
-
-// sleep reports whether d has passed before ctx ended.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }
 
 // millis converts a configured time, of which 34 years are enough.

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -102,8 +103,6 @@ const pollMillis = 2
 func (mq *Broker) await(timeout time.Duration, holds func() (bool, string)) {
 	mq.t.Helper()
 	real := clock.Real{}
-	alarm := real.NewTimer()
-	defer alarm.Disarm()
 	deadline := real.NowMillis() + timeout.Milliseconds()
 	for {
 		ok, state := holds()
@@ -113,8 +112,7 @@ func (mq *Broker) await(timeout time.Duration, holds func() (bool, string)) {
 		if real.NowMillis() >= deadline {
 			mq.t.Fatalf("wheelmqtest: after %v %s", timeout, state)
 		}
-		alarm.Arm(real.NowMillis() + pollMillis)
-		<-alarm.C()
+		tasks.Pause(context.Background(), pollMillis*time.Millisecond)
 	}
 }
 

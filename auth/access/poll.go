@@ -2,18 +2,19 @@ package access
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const refreshTimeout = 5 * time.Second
 
 // poll calls refresh now and then periodically. A lasting failure is logged once and shows in health.
 func (c *Control) poll(registry *health.Registry, periodMs int64, refresh func(context.Context) error) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
+	running := tasks.New(c.opts.WireClock)
+	ctx := running.Context()
 	var failing atomic.Bool
 	var logged string
 	once := func() {
@@ -37,22 +38,6 @@ func (c *Control) poll(registry *health.Registry, periodMs int64, refresh func(c
 		}
 		return health.Result{State: health.Up}
 	})
-	var wg sync.WaitGroup
-	wg.Go(func() {
-		timer := c.opts.WireClock.NewTimer()
-		defer timer.Disarm()
-		for {
-			timer.Arm(c.opts.WireClock.NowMillis() + periodMs)
-			select {
-			case <-timer.C():
-				once()
-			case <-ctx.Done():
-				return
-			}
-		}
-	})
-	return func() {
-		cancel()
-		wg.Wait()
-	}
+	running.Every(periodMs, once)
+	return running.Stop
 }

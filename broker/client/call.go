@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -66,34 +67,27 @@ func (r *Registry) Ask(conn remoting.Conn, q *Question, done func(answer *remoti
 
 // calls tracks the running calls of Ask.
 type calls struct {
-	log logrus.FieldLogger
+	log   logrus.FieldLogger
+	tasks *tasks.Group
 
-	mu    sync.Mutex // guards count, and orders ask and end
+	mu    sync.Mutex // guards count
 	count int
-	ctx   context.Context
-	stop  context.CancelFunc
-	wg    sync.WaitGroup
-}
-
-func (c *calls) begin(log logrus.FieldLogger) {
-	c.log = log
-	c.ctx, c.stop = context.WithCancel(context.Background())
 }
 
 func (c *calls) ask(conn remoting.Conn, q *Question, done func(answer *remoting.Command, err error)) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	switch {
-	case c.ctx.Err() != nil:
-		return ErrStopping
-	case c.count >= maxCalls:
+	if c.count >= maxCalls {
 		return ErrManyCalls
 	}
-	c.count++
-	c.wg.Go(func() {
+	started := c.tasks.Go(func(ctx context.Context) {
 		defer c.finish()
-		done(Call(c.ctx, conn, q))
+		done(Call(ctx, conn, q))
 	})
+	if !started {
+		return ErrStopping
+	}
+	c.count++
 	return nil
 }
 
@@ -105,14 +99,6 @@ func (c *calls) finish() {
 	c.mu.Lock()
 	c.count--
 	c.mu.Unlock()
-}
-
-// end cancels the running calls and refuses new ones.
-func (c *calls) end() {
-	c.mu.Lock()
-	c.stop()
-	c.mu.Unlock()
-	c.wg.Wait()
 }
 
 func (c *calls) waiting() int {

@@ -6,29 +6,10 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 )
 
-// expireLoop disconnects clients that stopped sending heartbeats.
-func (r *Registry) expireLoop() {
-	defer r.wg.Done()
-	alarm := r.opts.WireClock.NewTimer()
-	defer alarm.Disarm()
-	for {
-		clock.Rearm(alarm, r.expire())
-		select {
-		case <-r.stop:
-			return
-		case <-alarm.C():
-		case <-r.kick:
-		}
-	}
-}
-
 // ExpireAfter changes how long a client lives without a heartbeat, ms.
 func (r *Registry) ExpireAfter(ms int64) {
 	r.expireMs.Store(ms)
-	select {
-	case r.kick <- struct{}{}:
-	default:
-	}
+	r.kick.Wake()
 }
 
 // expire removes and disconnects silent members. It returns the time of the next check, or clock.Never.
@@ -118,11 +99,7 @@ func (r *Registry) eachMember(visit func(*Member)) {
 
 // wakeExpiry wakes the loop if it has no deadline.
 func (r *Registry) wakeExpiry() {
-	if !r.idle.CompareAndSwap(true, false) {
-		return
-	}
-	select {
-	case r.kick <- struct{}{}:
-	default:
+	if r.idle.CompareAndSwap(true, false) {
+		r.kick.Wake()
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/multimap"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -77,12 +78,10 @@ type Registry struct {
 	saved      *savedSubscriptions
 	conflicts  atomic.Int64 // logged subscription conflicts
 
-	expireMs atomic.Int64  // as Options.ExpireMs
-	idle     atomic.Bool   // the expiry loop has no deadline
-	kick     chan struct{} // wakes the expiry loop
-	stop     chan struct{}
-	stopOnce sync.Once
-	wg       sync.WaitGroup
+	expireMs atomic.Int64 // as Options.ExpireMs
+	idle     atomic.Bool  // the expiry loop has no deadline
+	kick     tasks.Signal // wakes the expiry loop
+	tasks    *tasks.Group
 }
 
 // New returns an empty registry.
@@ -97,12 +96,12 @@ func New(opts Options) (*Registry, error) {
 		channels:   make(map[string]map[uint64]*producerChannel),
 		senders:    make(map[senderKey]*sender),
 		requesters: newRequesters(),
-		saved:      newSavedSubscriptions(&opts),
-		kick:       make(chan struct{}, 1),
-		stop:       make(chan struct{}),
+		kick:       tasks.NewSignal(),
+		tasks:      tasks.New(opts.WireClock),
 	}
+	r.saved = newSavedSubscriptions(&opts, r.tasks)
 	r.expireMs.Store(opts.ExpireMs)
-	r.calls.begin(opts.Log)
+	r.calls = calls{log: opts.Log, tasks: r.tasks}
 	if err := r.register(); err != nil {
 		return nil, err
 	}
@@ -112,19 +111,16 @@ func New(opts Options) (*Registry, error) {
 // Start begins to expire silent clients.
 func (r *Registry) Start() {
 	r.expect()
-	r.wg.Add(1)
-	go r.expireLoop()
+	r.tasks.Repeat(r.kick, r.expire)
 	if r.opts.Config != nil {
-		r.wg.Go(func() { r.saved.run(r.stop) })
+		r.saved.saver.Start()
 	}
 }
 
 // Close stops the registry, cancels calls to clients and saves its files.
 func (r *Registry) Close() error {
-	r.stopOnce.Do(func() { close(r.stop) })
-	r.calls.end()
-	r.wg.Wait()
-	r.saved.save()
+	r.tasks.Stop()
+	_ = r.saved.saver.Save() // the saver logs a failure, and heartbeats bring the subscriptions again
 	r.saveLeaving()
 	return nil
 }

@@ -7,9 +7,7 @@ import (
 
 // SubscriptionChanges returns a number that grows with every change of the saved subscriptions.
 func (r *Registry) SubscriptionChanges() int64 {
-	r.saved.mu.RLock()
-	defer r.saved.mu.RUnlock()
-	return r.saved.changes
+	return r.saved.saver.Changes()
 }
 
 // ExportSubscriptions returns the saved subscriptions for a replica.

@@ -8,8 +8,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/bounded"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const subscriptionsFile = "wheelmqSubscriptions.json"
@@ -22,17 +22,14 @@ const saveMs = 1000
 
 // savedSubscriptions persists the last subscriptions of every group, for pulls that precede a heartbeat.
 type savedSubscriptions struct {
-	wireClock clock.Clock
-	log       logrus.FieldLogger
-	dir       persist.Dir // nil disables saving
+	saver *tasks.Saver
+	log   logrus.FieldLogger
+	dir   persist.Dir // nil disables saving
 
-	mu      sync.RWMutex // guards the fields below
-	changes int64
-	groups  map[string]map[string]*Subscription
-	count   int
-	bytes   int
-	dirty   bool
-	kick    chan struct{} // dirty has become true
+	mu     sync.RWMutex // guards the fields below
+	groups map[string]map[string]*Subscription
+	count  int
+	bytes  int
 }
 
 // rememberedFile is the content of subscriptionsFile: {"groups":{"group":{"topic":{…}}}}.
@@ -49,11 +46,11 @@ type rememberedSubscription struct {
 	ClassFilterMode bool     `json:"classFilterMode,omitempty"`
 }
 
-func newSavedSubscriptions(opts *Options) *savedSubscriptions {
-	m := &savedSubscriptions{
-		wireClock: opts.WireClock, log: opts.Log, dir: opts.Config,
-		groups: make(map[string]map[string]*Subscription), kick: make(chan struct{}, 1),
-	}
+func newSavedSubscriptions(opts *Options, running *tasks.Group) *savedSubscriptions {
+	m := &savedSubscriptions{log: opts.Log, dir: opts.Config, groups: make(map[string]map[string]*Subscription)}
+	m.saver = running.NewSaver(func() int64 { return saveMs }, m.write, func(err error) {
+		m.log.WithError(err).Warn("cannot save subscriptions")
+	})
 	m.load()
 	return m
 }
@@ -122,7 +119,7 @@ func (m *savedSubscriptions) set(group string, s *Subscription) {
 	old := m.groups[group][s.Topic]
 	m.put(group, s)
 	if old == nil || old.Version != s.Version || old.Expression != s.Expression || old.ExpressionType != s.ExpressionType {
-		m.change()
+		m.saver.Touch()
 	}
 }
 
@@ -138,17 +135,7 @@ func (m *savedSubscriptions) forget(group string) {
 		m.bytes -= s.size()
 	}
 	delete(m.groups, group)
-	m.change()
-}
-
-// change wakes the saver. m.mu is held.
-func (m *savedSubscriptions) change() {
-	m.dirty = true
-	m.changes++
-	select {
-	case m.kick <- struct{}{}:
-	default:
-	}
+	m.saver.Touch()
 }
 
 func (m *savedSubscriptions) subscription(group, topic []byte) *Subscription {
@@ -157,39 +144,14 @@ func (m *savedSubscriptions) subscription(group, topic []byte) *Subscription {
 	return m.groups[string(group)][string(topic)]
 }
 
-// run saves the file saveMs after each first change, until stop is closed.
-func (m *savedSubscriptions) run(stop <-chan struct{}) {
-	alarm := m.wireClock.NewTimer()
-	defer alarm.Disarm()
-	for {
-		select {
-		case <-stop:
-			return
-		case <-m.kick:
-			alarm.Arm(m.wireClock.NowMillis() + saveMs)
-		}
-		select {
-		case <-stop:
-			return
-		case <-alarm.C():
-		}
-		m.save()
+func (m *savedSubscriptions) write() error {
+	if m.dir == nil {
+		return nil
 	}
-}
-
-// save writes the file if it is dirty. A failed write is retried with the next change.
-func (m *savedSubscriptions) save() {
-	m.mu.Lock()
-	if !m.dirty || m.dir == nil {
-		m.mu.Unlock()
-		return
-	}
-	m.dirty = false
+	m.mu.RLock()
 	file := m.file()
-	m.mu.Unlock()
-	if err := m.dir.Save(subscriptionsFile, file); err != nil {
-		m.log.WithError(err).Warn("cannot save subscriptions")
-	}
+	m.mu.RUnlock()
+	return m.dir.Save(subscriptionsFile, file)
 }
 
 // file returns the content of the file. m.mu is held.

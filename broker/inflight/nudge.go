@@ -3,7 +3,7 @@ package inflight
 import (
 	"context"
 
-	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // Nudges back off from firstNudgeMs to lastNudgeMs. Most handlers take about a millisecond.
@@ -76,18 +76,8 @@ func (t *Tracker) allAsked(before map[Place]int64) bool {
 
 // await waits until holds returns true or the wire clock reaches until.
 func (t *Tracker) await(ctx context.Context, until int64, holds func() bool) {
-	var timer clock.Timer
-	for now := t.opts.WireClock.NowMillis(); !holds() && now < until; now = t.opts.WireClock.NowMillis() {
-		if timer == nil {
-			timer = t.opts.WireClock.NewTimer()
-			defer timer.Disarm()
-		}
-		timer.Arm(now + 1)
-		select {
-		case <-timer.C():
-		case <-t.pulls:
-		case <-ctx.Done():
-			return
-		}
+	wire := t.opts.WireClock
+	for now := wire.NowMillis(); !holds() && now < until && ctx.Err() == nil; now = wire.NowMillis() {
+		tasks.Wait(ctx, wire, now+1, t.pulls)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -44,8 +45,8 @@ type Place struct {
 // Tracker records deliveries and progress. It is safe for concurrent use.
 type Tracker struct {
 	opts  Options
-	kick  chan struct{} // returned by Changed
-	pulls chan struct{} // signals a pull
+	kick  tasks.Signal // returned by Changed
+	pulls tasks.Signal // signals a pull
 
 	mu       sync.Mutex // guards the fields below; never held across a call
 	places   map[Place]*place
@@ -75,7 +76,7 @@ type channel struct {
 // New returns an empty Tracker.
 func New(opts Options) *Tracker {
 	return &Tracker{
-		opts: opts, kick: make(chan struct{}, 1), pulls: make(chan struct{}, 1),
+		opts: opts, kick: tasks.NewSignal(), pulls: tasks.NewSignal(),
 		places: make(map[Place]*place), sentBack: make(map[string]int64),
 		pops: make(map[string]*pops),
 	}
@@ -85,12 +86,8 @@ func New(opts Options) *Tracker {
 func (t *Tracker) Changed() <-chan struct{} { return t.kick }
 
 func (t *Tracker) changed() {
-	for _, c := range []chan struct{}{t.kick, t.pulls} {
-		select {
-		case c <- struct{}{}:
-		default:
-		}
-	}
+	t.kick.Wake()
+	t.pulls.Wake()
 }
 
 // Asked records a pull request.

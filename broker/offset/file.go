@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -48,7 +49,10 @@ type file struct {
 
 // New loads the table from its file; without a readable one it is empty.
 func New(opts Options) (*Table, error) {
-	t := &Table{opts: opts, rows: make(map[string]*row), dirty: make(chan struct{}, 1), stop: make(chan struct{})}
+	t := &Table{opts: opts, rows: make(map[string]*row), tasks: tasks.New(opts.WireClock)}
+	t.saver = t.tasks.NewSaver(t.flushMs.Load, t.write, func(err error) {
+		opts.Log.WithError(err).Error("cannot save consumer offsets")
+	})
 	t.SaveWithin(opts.FlushMs)
 	t.load()
 	if err := t.importLMQ(); err != nil {
@@ -73,56 +77,16 @@ func (t *Table) SaveWithin(flushMs int64) {
 }
 
 // Start starts saving in the background.
-func (t *Table) Start() {
-	t.started.Add(1)
-	go t.run()
-}
+func (t *Table) Start() { t.saver.Start() }
 
 // Close stops the background saves and saves the file once more.
 func (t *Table) Close() error {
-	t.stopOnce.Do(func() { close(t.stop) })
-	t.started.Wait()
+	t.tasks.Stop()
 	return t.Save()
 }
 
-func (t *Table) run() {
-	defer t.started.Done()
-	alarm := t.opts.WireClock.NewTimer()
-	defer alarm.Disarm()
-	for {
-		t.asleep.Store(true)
-		if t.changes.Load() != t.saved.Load() {
-			t.wake()
-		}
-		select {
-		case <-t.stop:
-			return
-		case <-t.dirty:
-		}
-		alarm.Arm(t.opts.WireClock.NowMillis() + t.flushMs.Load())
-		select {
-		case <-t.stop:
-			return
-		case <-alarm.C():
-		}
-		known := t.saveErr.Load() != nil
-		if err := t.Save(); err != nil && !known {
-			t.opts.Log.WithError(err).Error("cannot save consumer offsets")
-		}
-	}
-}
-
 // changed schedules a save.
-func (t *Table) changed() {
-	t.changes.Add(1)
-	t.wake()
-}
-
-func (t *Table) wake() {
-	if t.asleep.Load() && t.asleep.CompareAndSwap(true, false) {
-		t.dirty <- struct{}{}
-	}
-}
+func (t *Table) changed() { t.saver.Touch() }
 
 // SaveAll is Save, and also saves Options.Light.
 func (t *Table) SaveAll() error {
@@ -133,13 +97,9 @@ func (t *Table) SaveAll() error {
 }
 
 // Save writes the file if the table has changed.
-func (t *Table) Save() error {
-	t.saveMu.Lock()
-	defer t.saveMu.Unlock()
-	changes := t.changes.Load()
-	if changes == t.saved.Load() {
-		return nil
-	}
+func (t *Table) Save() error { return t.saver.Save() }
+
+func (t *Table) write() error {
 	taken, err := t.encoded(), error(nil)
 	if t.opts.Before != nil {
 		err = t.opts.Before()
@@ -148,12 +108,8 @@ func (t *Table) Save() error {
 		err = t.opts.Config.Save(fileName, taken)
 	}
 	if err != nil {
-		err = fmt.Errorf("offset: save: %w", err)
-		t.saveErr.Store(&err)
-		return err
+		return fmt.Errorf("offset: save: %w", err)
 	}
-	t.saved.Store(changes)
-	t.saveErr.Store(nil)
 	return nil
 }
 
@@ -287,14 +243,12 @@ func (t *Table) clamp() {
 // saveCorrection saves before the log can grow and make the old file look valid.
 func (t *Table) saveCorrection() {
 	t.changed()
-	if err := t.Save(); err != nil {
-		t.opts.Log.WithError(err).Error("cannot save consumer offsets")
-	}
+	_ = t.Save() // the saver logs a failure, and tries again
 }
 
 func (t *Table) check() health.Result {
-	if err := t.saveErr.Load(); err != nil {
-		return health.Result{State: health.Degraded, Reason: "cannot save consumer offsets: " + (*err).Error()}
+	if err := t.saver.Err(); err != nil {
+		return health.Result{State: health.Degraded, Reason: "cannot save consumer offsets: " + err.Error()}
 	}
 	return health.Result{State: health.Up}
 }

@@ -9,7 +9,7 @@ type Snapshot file
 func (t *Table) Snapshot() *Snapshot { return (*Snapshot)(t.snapshot()) }
 
 // Changes returns a number that grows with every change of the table.
-func (t *Table) Changes() int64 { return t.changes.Load() }
+func (t *Table) Changes() int64 { return t.saver.Changes() }
 
 // Get returns a committed offset, or None.
 func (s *Snapshot) Get(group, topic string, queueID int32) int64 {
@@ -93,7 +93,7 @@ func (t *Table) Import(master *Snapshot, fallIsReset bool) {
 // Lower moves the offsets that are ahead of the master's back, and saves that. It must precede the import of pops:
 // after a crash, the larger of a saved offset and its window's cursor wins.
 func (t *Table) Lower(master *Snapshot) error {
-	lowered := t.saveErr.Load() != nil
+	lowered := t.saver.Err() != nil
 	t.eachProgress(func(key string, r *row, queueID int32, p *progress) {
 		if to := max(master.OffsetTable.get(key, queueID), None); to < p.committed && !p.local && !t.Owned(r.group) {
 			p.committed, lowered = to, true

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/multimap"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // None means that there is no offset.
@@ -72,19 +73,12 @@ type Table struct {
 	ownLogEnd  atomic.Int64 // see RelyOn
 	lmqVersion int64        // see importLMQ
 
-	resets   atomic.Int64 // queues with an unfinished reset
-	commits  atomic.Int64 // since the start, for the data version
-	version  dataVersion  // as loaded
-	changes  atomic.Int64 // counts changes that need a save
-	saved    atomic.Int64 // value of changes at the last save
-	flushMs  atomic.Int64 // as Options.FlushMs
-	saveMu   sync.Mutex   // one save at a time
-	saveErr  atomic.Pointer[error]
-	asleep   atomic.Bool   // run waits for dirty
-	dirty    chan struct{} // wakes run
-	stop     chan struct{}
-	stopOnce sync.Once
-	started  sync.WaitGroup
+	resets  atomic.Int64 // queues with an unfinished reset
+	commits atomic.Int64 // since the start, for the data version
+	version dataVersion  // as loaded
+	flushMs atomic.Int64 // as Options.FlushMs
+	tasks   *tasks.Group
+	saver   *tasks.Saver
 }
 
 // row is one group's progress in one topic.

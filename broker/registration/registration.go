@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -68,11 +69,9 @@ type Options struct {
 
 // Service registers with every name server, each on a goroutine of its own.
 type Service struct {
-	opts    Options
-	role    atomic.Pointer[Role]
-	wg      sync.WaitGroup
-	baseCtx context.Context
-	cancel  context.CancelFunc
+	opts  Options
+	role  atomic.Pointer[Role]
+	tasks *tasks.Group
 
 	reached atomic.Bool // see HasRegistered
 
@@ -86,7 +85,7 @@ type link struct {
 	addr   string
 	ctx    context.Context // ends when the name server is removed or the service closes
 	cancel context.CancelFunc
-	change chan struct{}
+	change tasks.Signal
 	conn   *client.Conn // used only by run
 	role   Role         // of the last full registration; used only by run
 	// version is what the name server has got over conn in this role, or nil. It is used only by run.
@@ -100,9 +99,8 @@ type link struct {
 
 // New returns a service that registers once it is started.
 func New(opts Options) *Service {
-	s := &Service{opts: opts}
+	s := &Service{opts: opts, tasks: tasks.New(opts.WireClock)}
 	s.role.Store(&opts.Role)
-	s.baseCtx, s.cancel = context.WithCancel(context.Background())
 	s.opts.PeriodMs = min(max(opts.PeriodMs, minPeriodMs), maxPeriodMs)
 	return s
 }
@@ -125,7 +123,7 @@ func (s *Service) Start() {
 func (s *Service) SetNameServers(addrs []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.baseCtx.Err() != nil {
+	if s.tasks.Context().Err() != nil {
 		return
 	}
 	var links []*link
@@ -138,10 +136,10 @@ func (s *Service) SetNameServers(addrs []string) {
 	}
 	for _, addr := range addrs {
 		if !slices.ContainsFunc(links, func(l *link) bool { return l.addr == addr }) {
-			l := &link{s: s, addr: addr, change: make(chan struct{}, 1)}
-			l.ctx, l.cancel = context.WithCancel(s.baseCtx)
+			l := &link{s: s, addr: addr, change: tasks.NewSignal()}
+			l.ctx, l.cancel = context.WithCancel(s.tasks.Context())
 			links = append(links, l)
-			s.wg.Go(l.run)
+			s.tasks.Go(func(context.Context) { l.run() })
 		}
 	}
 	s.links = links
@@ -157,13 +155,7 @@ func (s *Service) currentLinks() []*link {
 }
 
 // Close unregisters and stops. A name server that does not answer delays it by a second.
-func (s *Service) Close(context.Context) error {
-	s.mu.Lock()
-	s.cancel()
-	s.mu.Unlock()
-	s.wg.Wait()
-	return nil
-}
+func (s *Service) Close(context.Context) error { return s.tasks.Close() }
 
 // check reports down if no name server knows the broker and degraded if only some do.
 func (s *Service) check() health.Result {
@@ -205,14 +197,7 @@ func (l *link) note(changed []*topic.Config) {
 		l.changed[config.TopicName] = *config
 	}
 	l.mu.Unlock()
-	l.wake()
-}
-
-func (l *link) wake() {
-	select {
-	case l.change <- struct{}{}:
-	default:
-	}
+	l.change.Wake()
 }
 
 // take returns the changed topics and forgets them.

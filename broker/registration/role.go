@@ -34,6 +34,6 @@ func (s *Service) SetRole(role Role) {
 		return
 	}
 	for _, l := range s.currentLinks() {
-		l.wake()
+		l.change.Wake()
 	}
 }

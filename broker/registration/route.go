@@ -15,7 +15,7 @@ const routeTimeout = time.Second
 
 // Route returns a topic's route from the first name server that answers. It is empty for an unknown topic.
 func (s *Service) Route(topic string) (route remoting.TopicRouteData, err error) {
-	ctx, cancel := calllimit.Context(s.baseCtx, routeTimeout)
+	ctx, cancel := calllimit.Context(s.tasks.Context(), routeTimeout)
 	defer cancel()
 	var last error
 	for _, l := range s.currentLinks() {

@@ -36,7 +36,7 @@ func newElected(m *Member) (*elected, error) {
 }
 
 // hint asks the controller instead of believing the sender.
-func (p *elected) hint(string) { signal(p.again) }
+func (p *elected) hint(string) { p.again.Wake() }
 
 func (p *elected) close() {
 	if p.client != nil {
@@ -181,7 +181,7 @@ func (p *elected) handOverIfFull(ctx context.Context, v *view, now *verdict) err
 // alter proposes an in-sync set, and returns the one that the controller holds afterwards. All proposals of a term
 // share req, one after the other.
 func (p *elected) alter(ctx context.Context, req *remoting.AlterSyncStateSetRequest, want ha.SyncStateSet) (ha.SyncStateSet, error) {
-	defer signal(p.again)
+	defer p.again.Wake()
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	set, err := p.client.AlterSyncStateSet(ctx, *req, remoting.SyncStateSet(want))
@@ -216,7 +216,7 @@ func (p *elected) giveUpSlaves(ctx context.Context) error {
 }
 
 func (p *elected) promote(ctx context.Context, change Change) error {
-	defer signal(p.again)
+	defer p.again.Wake()
 	if p.client == nil || !p.alive() {
 		return errors.New("this broker sends no heartbeats to its controller; see its health")
 	}

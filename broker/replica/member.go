@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -130,7 +131,7 @@ type Member struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 	turn   chan struct{} // holds a token while no change of the role runs; Start puts the first
-	wakeUp chan struct{}
+	wakeUp tasks.Signal
 
 	lookingForSlave, inviting atomic.Bool
 	activation                sync.Once
@@ -154,7 +155,7 @@ func New(opts Options) (m *Member, err error) {
 
 // Lone returns the Member of a broker that has no server around it and so never has a slave.
 func Lone(c *config.Config) *Member {
-	m := &Member{opts: Options{Config: c}, turn: make(chan struct{}, 1), wakeUp: make(chan struct{}, 1)}
+	m := &Member{opts: Options{Config: c}, turn: make(chan struct{}, 1), wakeUp: tasks.NewSignal()}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.now.Store(&view{mode: Alone, standing: standing{role: Master}, replaced: make(chan struct{})})
 	m.policy = &manual{m: m}
@@ -263,7 +264,7 @@ func (m *Member) run() {
 	}
 }
 
-func (m *Member) wake() { signal(m.wakeUp) }
+func (m *Member) wake() { m.wakeUp.Wake() }
 
 func (m *Member) awaitTurn(ctx context.Context) error {
 	select {
@@ -358,13 +359,6 @@ func (m *Member) Abort() {
 }
 
 var errReopening = errors.New("the broker is reopening its store")
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
 
 // pause waits for d or for early, which may be nil. It reports whether ctx is still live.
 func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {

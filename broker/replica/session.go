@@ -9,6 +9,7 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,7 +21,7 @@ type session struct {
 	timeout  time.Duration // after which the controller gives a silent broker up
 	interval time.Duration
 	client   *controller.Client // set by start
-	again    chan struct{}
+	again    tasks.Signal
 
 	lease     lease
 	joined    atomic.Pointer[time.Time] // when the controller registered the broker; nil before
@@ -40,7 +41,7 @@ type contact struct {
 func newSession(m *Member) *session {
 	c := m.opts.Config
 	s := &session{
-		m: m, timeout: millis(c.ControllerHeartBeatTimeoutMills), again: make(chan struct{}, 1),
+		m: m, timeout: millis(c.ControllerHeartBeatTimeoutMills), again: tasks.NewSignal(),
 		identity: identity{m.opts.FS, remoting.BrokerGroup{ClusterName: c.BrokerClusterName, BrokerName: c.BrokerName}},
 	}
 	s.interval = min(millis(c.BrokerHeartbeatInterval), s.timeout/6)
@@ -60,7 +61,7 @@ func (s *session) start() {
 // dropLease gives the lease up until the controller has answered again.
 func (s *session) dropLease() {
 	s.lease.drop()
-	signal(s.again)
+	s.again.Wake()
 }
 
 // suspendHeartbeats withholds heartbeats until the controller has had time to elect another broker.
@@ -234,7 +235,7 @@ func (s *session) poll(ctx context.Context) error {
 	}
 	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id, s.expected()) {
 		if _, err = s.elect(ctx, remoting.ElectMasterRequest{BrokerID: v.id}); err == nil {
-			signal(s.again)
+			s.again.Wake()
 		}
 	}
 	return err

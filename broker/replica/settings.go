@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // settingsPoll is how often a slave with a full disk asks for the settings of its group.
@@ -14,7 +15,7 @@ const settingsPoll = 500 * time.Millisecond
 // copySettings asks the master for the settings while the disk takes no records. A setting may be what ends that.
 func (f *follower) copySettings(ctx context.Context) {
 	var stamp string
-	var failing bool
+	var failure tasks.Failure
 	for pause(ctx, settingsPoll, nil) {
 		if f.broker.Store().Appendable() == nil || needsOperator(f.failure()) {
 			stamp = ""
@@ -24,10 +25,9 @@ func (f *follower) copySettings(ctx context.Context) {
 		if err == nil {
 			stamp, err = f.broker.SlaveSync().CopySettings(ctx, f.addr, stamp)
 		}
-		if err != nil && !failing && ctx.Err() == nil {
+		if failure.Note(err) && ctx.Err() == nil {
 			f.m.opts.Log.WithError(err).Warn("this slave copies no log, and cannot ask for the settings of its group")
 		}
-		failing = err != nil
 	}
 }
 

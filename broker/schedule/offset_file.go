@@ -11,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/bitset"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -27,12 +28,12 @@ const (
 // offsetFile is delayOffset.json. It saves offsets only after their copies are durable, so a power cut loses no
 // message.
 type offsetFile struct {
-	s *Service
+	s       *Service
+	failure tasks.Failure // of the last save
 
 	mu      sync.Mutex // guards all below
 	version remoting.DataVersion
 	saved   snapshot
-	failed  error // of the last save
 }
 
 // offsetTable is the file's content: RocketMQ's map from level to first undelivered unit, and members that
@@ -125,16 +126,8 @@ func (f *offsetFile) restoreLevel(l *level, q *store.ConsumeQueue, table *offset
 
 // run periodically saves the offsets.
 func (f *offsetFile) run() {
-	timer := f.s.opts.WireClock.NewTimer()
-	defer timer.Disarm()
 	var taken *snapshot
-	for {
-		timer.Arm(f.s.opts.WireClock.NowMillis() + f.s.saveMs.Load())
-		select {
-		case <-timer.C():
-		case <-f.s.loop.Context().Done():
-			return
-		}
+	for tasks.Sleep(f.s.loop.Context(), f.s.opts.WireClock, f.s.saveMs.Load()) == nil {
 		if f.s.topics.wanted.Load() {
 			f.s.count(countAtOnce)
 		}
@@ -152,12 +145,12 @@ func (f *offsetFile) run() {
 // changed returns a snapshot if a save is needed, or nil.
 func (f *offsetFile) changed() *snapshot {
 	f.mu.Lock()
-	saved, failed := f.saved, f.failed
+	saved := f.saved
 	f.mu.Unlock()
 	f.s.mu.Lock()
 	progress := f.s.progress
 	f.s.mu.Unlock()
-	if progress == saved.progress && failed == nil &&
+	if progress == saved.progress && f.failure.Err() == nil &&
 		f.s.opts.Store.MaxCommitLogOffset()-saved.table.CopiesFrom < maxSearch {
 		return nil
 	}
@@ -242,19 +235,11 @@ func (f *offsetFile) save(snap *snapshot) error {
 	f.version.Timestamp = f.s.opts.Clock.NowMillis()
 	snap.table.DataVersion = f.version
 	err := f.s.opts.Config.Save(fileName, snap.table)
-	switch {
-	case err == nil:
+	if err == nil {
 		f.saved = *snap
-	case f.failed == nil:
+	}
+	if f.failure.Note(err) {
 		f.s.opts.Log.WithError(err).Error("delay offsets cannot be saved; the next start will scan more of the commit log")
 	}
-	f.failed = err
 	return err
-}
-
-// failure returns the error of the last save.
-func (f *offsetFile) failure() error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.failed
 }

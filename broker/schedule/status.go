@@ -149,7 +149,7 @@ func (s *Service) check() health.Result {
 				l.number, plural.Count(n, "message"), s.blockedReason(l.number))
 		}
 	}
-	if err := s.file.failure(); err != nil {
+	if err := s.file.failure.Err(); err != nil {
 		return degraded("the progress of the delay levels cannot be saved: %v", err)
 	}
 	return health.Result{State: health.Up}

@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store"
@@ -206,14 +207,7 @@ func (r *Replica) FollowClock(ctx context.Context, masterAddr string) {
 
 // sleep reports whether ms passed before ctx ended.
 func (r *Replica) sleep(ctx context.Context, ms int64) bool {
-	timer := r.WireClock.NewTimer()
-	defer timer.Disarm()
-	timer.Arm(r.WireClock.NowMillis() + ms)
-	select {
-	case <-timer.C():
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return tasks.Sleep(ctx, r.WireClock, ms) == nil
 }
 
 func (r *Replica) fetch(ctx context.Context, conn *client.Conn, o order) error {

@@ -2,6 +2,7 @@ package slavesync
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"hash/maphash"
@@ -9,11 +10,14 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // replicatedWaitMs is how long an answer to a RocketMQ slave waits for the replicas. The slave gives up after 3 s.
 const replicatedWaitMs = 1000
+
+const pollMs = 5 // between looks at the replicas
 
 // Server is the master's side. It runs nothing by itself.
 type Server struct {
@@ -133,15 +137,12 @@ func (s *Server) whenReplicated(body []byte, err error) ([]byte, error) {
 func (s *Server) AwaitReplicas() error {
 	s.state.Differences.Use(difference.OffsetsSafeForSlaves)
 	end := s.state.Store.MaxCommitLogOffset()
-	timer := s.wireClock.NewTimer()
-	defer timer.Disarm()
 	for waited := 0; s.state.Store.Replicated() < end; waited += pollMs {
 		if waited >= replicatedWaitMs {
 			return remoting.Errorf(remoting.SystemBusy,
 				"a replica lacks the log up to offset %d; with these offsets it would skip messages", end)
 		}
-		timer.Arm(s.wireClock.NowMillis() + pollMs)
-		<-timer.C()
+		tasks.Wait(context.Background(), s.wireClock, s.wireClock.NowMillis()+pollMs, nil)
 	}
 	return nil
 }

@@ -10,13 +10,11 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 const (
 	roundMs = 100 // between requests to a WheelMQ master
-	pollMs  = 5   // between looks at the log while progress waits for it
 	// slowRounds is the interval of RocketMQ's parts and of the users.
 	slowRounds = 10
 	// A part rests one round for every bytesPerRound of its size: about 1 MB a second, but at least every 10 s.
@@ -26,7 +24,7 @@ const (
 	callTimeout = 10 * time.Second
 )
 
-// session copies from one master. Its goroutine owns the fields from timer on.
+// session copies from one master. Its goroutine owns the fields from round on.
 type session struct {
 	*Client
 	addr   string
@@ -35,7 +33,6 @@ type session struct {
 	urgent chan syncRequest
 	status atomic.Pointer[Status]
 
-	timer    clock.Timer
 	round    int
 	copies   []replicaPart
 	conn     Conn      // nil while disconnected
@@ -84,19 +81,17 @@ func (s *session) stop() {
 func (s *session) run(ctx context.Context) {
 	defer close(s.done)
 	defer s.disconnect()
-	s.timer = s.opts.WireClock.NewTimer()
-	defer s.timer.Disarm()
+	timer := s.opts.WireClock.NewTimer()
+	defer timer.Disarm()
 	for ; ctx.Err() == nil; s.round++ {
 		s.ask(ctx)
-		left := int64(roundMs)
-		for ; s.release() && left > 0 && s.sleep(ctx, pollMs); left -= pollMs {
-		}
+		left := s.releaseForARound(ctx)
 		if ctx.Err() == nil {
 			s.report()
 		}
-		s.timer.Arm(s.opts.WireClock.NowMillis() + left)
+		timer.Arm(s.opts.WireClock.NowMillis() + left)
 		select {
-		case <-s.timer.C():
+		case <-timer.C():
 		case r := <-s.urgent:
 			r.result <- s.syncAll(ctx, r.ctx)
 		case <-ctx.Done():
@@ -104,14 +99,16 @@ func (s *session) run(ctx context.Context) {
 	}
 }
 
-func (s *session) sleep(ctx context.Context, ms int64) (whole bool) {
-	s.timer.Arm(s.opts.WireClock.NowMillis() + ms)
-	select {
-	case <-s.timer.C():
-		return true
-	case <-ctx.Done():
-		return false
+// releaseForARound applies the held progress as the log arrives, and returns the rest of the round.
+func (s *session) releaseForARound(ctx context.Context) (leftMs int64) {
+	leftMs = roundMs
+	until := s.opts.WireClock.NowMillis() + roundMs
+	var err error
+	for end := s.release(); end > 0 && leftMs > 0 && err == nil; end = s.release() {
+		err = s.opts.Store.AwaitPublishedWithin(ctx, end, leftMs)
+		leftMs = min(leftMs, until-s.opts.WireClock.NowMillis())
 	}
+	return leftMs
 }
 
 // syncAll implements Sync. Users that cannot be copied show in the Status, but do not prevent a hand-over.
@@ -124,9 +121,10 @@ func (s *session) syncAll(ctx, caller context.Context) error {
 		s.copies[i].next, s.copies[i].held = 0, nil
 	}
 	s.users.next = 0
-	for s.ask(ctx); s.release(); {
-		if !s.sleep(ctx, pollMs) {
-			return fmt.Errorf("slavesync: waiting for the master's log: %w", ctx.Err())
+	s.ask(ctx)
+	for end := s.release(); end > 0; end = s.release() {
+		if err := s.opts.Store.AwaitPublished(ctx, end); err != nil {
+			return fmt.Errorf("slavesync: waiting for the master's log: %w", err)
 		}
 	}
 	s.report()
@@ -247,17 +245,19 @@ func (s *session) receive(p *replicaPart, a *answer) {
 	}
 }
 
-// release applies the progress that the log covers, and reports whether more is held.
-func (s *session) release() (holding bool) {
+// release applies the progress that the log covers, and returns the log offset that the next needs, or 0.
+func (s *session) release() (awaited int64) {
 	for i := range s.copies {
 		p := &s.copies[i]
 		if p.held != nil && p.logEnd <= s.opts.Store.Published() {
 			s.apply(p, p.held)
 			p.held = nil
 		}
-		holding = holding || p.held != nil
+		if p.held != nil && (awaited == 0 || p.logEnd < awaited) {
+			awaited = p.logEnd
+		}
 	}
-	return holding
+	return awaited
 }
 
 func (s *session) apply(p *replicaPart, c *content) {

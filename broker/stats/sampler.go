@@ -15,25 +15,6 @@ const (
 	dayEvery, dayKept       = 3600, 25
 )
 
-func (s *Service) run() {
-	defer s.wg.Done()
-	alarm := s.opts.WireClock.NewTimer()
-	defer alarm.Disarm()
-	s.tick()
-	next := s.opts.WireClock.NowMillis()
-	for {
-		// From the last instant, not from now: a late tick does not shift the next.
-		next = max(next+1000, s.opts.WireClock.NowMillis())
-		alarm.Arm(next)
-		select {
-		case <-s.stop:
-			return
-		case <-alarm.C():
-			s.tick()
-		}
-	}
-}
-
 // tick samples the totals, and every tenth time the counters.
 func (s *Service) tick() {
 	now := s.opts.WireClock.NowMillis()

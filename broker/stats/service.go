@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/multimap"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // Options configure a Service.
@@ -48,9 +49,7 @@ type Service struct {
 	ticks          int64
 	day            int // day of the year of the last sample
 	putDay, gotDay daily
-	stop           chan struct{}
-	stopOnce       sync.Once
-	wg             sync.WaitGroup
+	tasks          *tasks.Group
 }
 
 // daily is a total at the last two midnights.
@@ -61,7 +60,7 @@ func New(opts Options) (*Service, error) {
 	s := &Service{
 		opts: opts, bootMs: opts.WireClock.NowMillis(),
 		topics: make(map[string]*Topic), groups: make(map[string]*Group),
-		stop: make(chan struct{}),
+		tasks: tasks.New(opts.WireClock),
 	}
 	s.day = s.dayOf(s.bootMs)
 	if err := s.register(); err != nil {
@@ -72,16 +71,17 @@ func New(opts Options) (*Service, error) {
 
 // Start begins to take samples.
 func (s *Service) Start() {
-	s.wg.Add(1)
-	go s.run()
+	next := s.opts.WireClock.NowMillis()
+	s.tasks.Repeat(nil, func() int64 {
+		s.tick()
+		// From the last instant, not from now: a late tick does not shift the next.
+		next = max(next+1000, s.opts.WireClock.NowMillis())
+		return next
+	})
 }
 
 // Close stops.
-func (s *Service) Close() error {
-	s.stopOnce.Do(func() { close(s.stop) })
-	s.wg.Wait()
-	return nil
-}
+func (s *Service) Close() error { return s.tasks.Close() }
 
 // TopicCounters returns a topic's counters, which live until DeleteTopic. It does not
 // allocate for a known topic.

@@ -109,10 +109,10 @@ func (sv *saver) rebuilding() bool {
 	return sv.enqueuer.rebuilt
 }
 
-// confirmed reports whether the replicas that the store waits for have the log up to end. The next master may cut the
-// rest, and a checkpoint beyond a cut costs a rebuild.
+// confirmed waits briefly until the replicas that the store waits for have the log up to end. The next master may cut
+// the rest, and a checkpoint beyond a cut costs a rebuild.
 func (sv *saver) confirmed(end int64) bool {
-	return sv.store.Published() >= end && !sv.store.Unconfirmed()
+	return sv.store.AwaitPublishedWithin(sv.loop.Context(), end, flushWaitMs) == nil && !sv.store.Unconfirmed()
 }
 
 // await waits up to flushWaitMs for a condition.
@@ -139,7 +139,7 @@ func (sv *saver) write(canWait bool) (err error) {
 	if err := sv.awaitFlush(c.logEnd, canWait); err != nil {
 		return err
 	}
-	if canWait && !sv.await(func() bool { return sv.confirmed(c.logEnd) }) {
+	if canWait && !sv.confirmed(c.logEnd) {
 		return nil // the next round tries again
 	}
 	for _, tl := range sv.state.timelines {

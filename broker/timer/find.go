@@ -9,10 +9,10 @@ import (
 	"math"
 	"runtime/debug"
 	"slices"
-	"sync"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -35,8 +35,7 @@ var ErrCommonKey = fmt.Errorf("%w: more than %d delayed messages have had the ke
 type Finder struct {
 	service  *Service
 	outlived outlived
-	stop     context.CancelFunc
-	running  sync.WaitGroup
+	tasks    *tasks.Group
 }
 
 // Found is the result of a search.
@@ -49,20 +48,15 @@ type Found struct {
 
 // NewFinder returns a Finder. It must be started after the service, and closed before it.
 func NewFinder(s *Service) *Finder {
-	return &Finder{service: s, outlived: outlived{env: &s.env, scans: &s.scans, wake: make(chan struct{}, 1)}}
+	return &Finder{service: s, tasks: tasks.New(s.opts.WireClock), outlived: outlived{env: &s.env, scans: &s.scans, wake: tasks.NewSignal()}}
 }
 
 // Start begins to index the timers that outlive their records in the commit log.
-func (f *Finder) Start() {
-	var ctx context.Context
-	ctx, f.stop = context.WithCancel(context.Background())
-	f.running.Go(func() { f.outlived.run(ctx) })
-}
+func (f *Finder) Start() { f.tasks.Go(f.outlived.run) }
 
 // Close stops what Start began.
 func (f *Finder) Close() error {
-	f.stop()
-	f.running.Wait()
+	f.tasks.Stop()
 	return f.outlived.close()
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -44,7 +45,7 @@ const (
 type outlived struct {
 	*env
 	scans     *fileScans
-	wake      chan struct{}
+	wake      tasks.Signal
 	doneBelow [2]atomic.Int64 // the low watermark of each timeline
 
 	mu        sync.Mutex // guards the fields below, which only run changes
@@ -269,7 +270,7 @@ func (o *outlived) each(ctx context.Context, kind byte, by uint64, visit func(h 
 		return err == nil
 	})
 	if failed != nil {
-		o.signal()
+		o.wake.Wake()
 		return fmt.Errorf("%w: %w", store.ErrNotIndexed, failed)
 	}
 	return err
@@ -287,19 +288,12 @@ func (o *outlived) covering(ctx context.Context, logMin int64) (*keytable.Snapsh
 		if failure != nil {
 			return nil, fmt.Errorf("%w: old timers cannot be indexed: %w", store.ErrNotIndexed, failure)
 		}
-		o.signal()
+		o.wake.Wake()
 		if waited >= coverWaitMs || !sleep(o.opts.WireClock, coverPollMs, nil, ctx.Done()) {
 			return nil, fmt.Errorf("%w: the index of old timers is being built", store.ErrNotIndexed)
 		}
 	}
 	return nil, nil
-}
-
-func (o *outlived) signal() {
-	select {
-	case o.wake <- struct{}{}:
-	default:
-	}
 }
 
 // open takes the lock and returns the Browser that browse makes, which may be nil. The caller must close it. inOrder

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"math"
+
+	"github.com/wheelmq/wheelmq/clock"
 )
 
 // saveIntervalMs is how often auto-skip saves the clock, in real time.
@@ -18,23 +20,18 @@ func (e *Engine) SetAutoSkip(on bool) {
 // AutoSkip reports whether auto-skip is on.
 func (e *Engine) AutoSkip() bool { return e.autoSkip.Load() }
 
-// runAutoSkip is the auto-skip goroutine.
-func (e *Engine) runAutoSkip() {
-	for e.ctx.Err() == nil {
-		if e.autoSkip.Load() {
-			pending, err := e.skipOnce(e.ctx)
-			if err != nil && e.ctx.Err() == nil {
-				e.opts.Log.WithError(err).Warn("auto-skip cannot advance the virtual clock")
-			}
-			if pending {
-				continue
-			}
+// skipAll jumps while auto-skip is on and a message is pending.
+func (e *Engine) skipAll() (nextMs int64) {
+	for ctx := e.tasks.Context(); ctx.Err() == nil && e.autoSkip.Load(); {
+		pending, err := e.skipOnce(ctx)
+		if err != nil && ctx.Err() == nil {
+			e.opts.Log.WithError(err).Warn("auto-skip cannot advance the virtual clock")
 		}
-		select {
-		case <-e.kick:
-		case <-e.ctx.Done():
+		if !pending {
+			break
 		}
 	}
+	return clock.Never
 }
 
 // skipOnce waits for idle consumers and jumps to the next due time. It reports whether anything is still pending. It

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // Errors of an Engine.
@@ -62,53 +62,41 @@ type Engine struct {
 	turn chan struct{} // holds a token while no call is advancing the clock
 
 	autoSkip atomic.Bool
-	saveAt   int64           // next save by auto-skip; wire clock, ms
-	kick     chan struct{}   // see Kick
-	ctx      context.Context // ends with Close
-	cancel   context.CancelFunc
-	wg       sync.WaitGroup
+	saveAt   int64        // next save by auto-skip; wire clock, ms
+	kick     tasks.Signal // see Kick
+	tasks    *tasks.Group
 }
 
 // New returns an Engine with auto-skip off.
 func New(opts Options) *Engine {
-	e := &Engine{opts: opts, turn: make(chan struct{}, 1), kick: make(chan struct{}, 1)}
-	e.ctx, e.cancel = context.WithCancel(context.Background())
+	e := &Engine{opts: opts, turn: make(chan struct{}, 1), kick: tasks.NewSignal(), tasks: tasks.New(opts.WireClock)}
 	e.turn <- struct{}{}
 	return e
 }
 
 // Start starts the auto-skip goroutine.
-func (e *Engine) Start() { e.wg.Go(e.runAutoSkip) }
+func (e *Engine) Start() { e.tasks.Repeat(e.kick, e.skipAll) }
 
 // Close fails running calls with ErrClosed.
-func (e *Engine) Close() error {
-	e.cancel()
-	e.wg.Wait()
-	return nil
-}
+func (e *Engine) Close() error { return e.tasks.Close() }
 
 // Now returns the virtual time in Unix ms.
 func (e *Engine) Now() int64 { return e.opts.Clock.NowMillis() }
 
 // Kick signals that a message may have become pending or a client idle. It never blocks.
-func (e *Engine) Kick() {
-	select {
-	case e.kick <- struct{}{}:
-	default:
-	}
-}
+func (e *Engine) Kick() { e.kick.Wake() }
 
 // begin acquires the clock. Close also cancels the returned context.
 func (e *Engine) begin(ctx context.Context) (_ context.Context, end func(), err error) {
 	select {
 	case <-e.turn:
-	case <-e.ctx.Done():
+	case <-e.tasks.Context().Done():
 		return nil, nil, ErrClosed
 	case <-ctx.Done():
 		return nil, nil, fmt.Errorf("%w: another call is advancing the clock: %w", ErrBusy, ctx.Err())
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	stop := context.AfterFunc(e.ctx, cancel)
+	stop := context.AfterFunc(e.tasks.Context(), cancel)
 	return ctx, func() {
 		stop()
 		cancel()
@@ -255,7 +243,7 @@ func (e *Engine) settle(ctx context.Context) (next int64, err error) {
 
 // waitError wraps the cause of an abandoned wait.
 func (e *Engine) waitError(ctx context.Context, why error) error {
-	if e.ctx.Err() != nil {
+	if e.tasks.Context().Err() != nil {
 		return ErrClosed
 	}
 	if err := ctx.Err(); err != nil {

@@ -1,9 +1,9 @@
 package watchdog
 
 import (
+	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -11,8 +11,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -56,16 +56,14 @@ type Options struct {
 type Watchdog struct {
 	opts    Options
 	watches []*watch
-	stop    chan struct{}
-	judging sync.WaitGroup
-	polling sync.WaitGroup
+	judging *tasks.Group
+	polling *tasks.Group
 }
 
 // watch is the state of one monitored service.
 type watch struct {
 	Watched
-	ask    chan struct{} // requests a poll
-	asking atomic.Bool   // a poll is running
+	asking atomic.Bool // a poll is running
 	last   atomic.Pointer[sample]
 
 	// The fields below, except verdict, belong to the watchdog's goroutine.
@@ -91,9 +89,9 @@ type verdict struct {
 
 // New returns a Watchdog that is idle until Start.
 func New(opts Options) (*Watchdog, error) {
-	w := &Watchdog{opts: opts, stop: make(chan struct{})}
+	w := &Watchdog{opts: opts, judging: tasks.New(opts.WireClock), polling: tasks.New(opts.WireClock)}
 	for _, s := range opts.Services {
-		one := &watch{Watched: s, ask: make(chan struct{}, 1)}
+		one := &watch{Watched: s}
 		one.last.Store(&sample{})
 		one.verdict.Store(&verdict{})
 		w.watches = append(w.watches, one)
@@ -109,24 +107,16 @@ func (w *Watchdog) Start() {
 	now := w.opts.WireClock.NowMillis()
 	for _, one := range w.watches {
 		one.progressAt = now
-		w.polling.Go(func() { pagefault.Contain(func() { w.poll(one) }) })
 	}
 	w.judging.Go(w.run)
 }
 
 // Close stops polling. It does not wait for a running poll, because a hung service may answer only after it is
 // closed; see Wait.
-func (w *Watchdog) Close() error {
-	close(w.stop)
-	w.judging.Wait()
-	return nil
-}
+func (w *Watchdog) Close() error { return w.judging.Close() }
 
 // Wait waits for running polls. Call it after closing the services and before closing the store.
-func (w *Watchdog) Wait() error {
-	w.polling.Wait()
-	return nil
-}
+func (w *Watchdog) Wait() error { return w.polling.Close() }
 
 // Hangs reports whether a service has overdue messages and makes no progress.
 func (w *Watchdog) Hangs(name string) bool {
@@ -138,38 +128,25 @@ func (w *Watchdog) Hangs(name string) bool {
 	return false
 }
 
-// poll samples one service on request. A sample may block indefinitely.
-func (w *Watchdog) poll(one *watch) {
-	for {
-		select {
-		case <-w.stop:
-			return
-		case <-one.ask:
-			var l sample
-			l.messages, l.lateMs, l.why = one.Service.Overdue()
-			l.signs = one.Service.Signs()
-			one.last.Store(&l)
-			one.asking.Store(false)
-		}
-	}
+// poll samples one service. A sample may block indefinitely.
+func (one *watch) poll(context.Context) {
+	var l sample
+	l.messages, l.lateMs, l.why = one.Service.Overdue()
+	l.signs = one.Service.Signs()
+	one.last.Store(&l)
+	one.asking.Store(false)
 }
 
-func (w *Watchdog) run() {
-	timer := w.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for {
+func (w *Watchdog) run(ctx context.Context) {
+	for ctx.Err() == nil {
 		now := w.opts.WireClock.NowMillis()
 		for _, one := range w.watches {
 			w.judge(one, now)
 			if !one.asking.Swap(true) {
-				one.ask <- struct{}{}
+				w.polling.Go(one.poll)
 			}
 		}
-		timer.Arm(now + periodMs)
-		select {
-		case <-w.stop:
-			return
-		case <-timer.C():
+		if tasks.Wait(ctx, w.opts.WireClock, now+periodMs, nil) {
 			w.logPause(w.opts.WireClock.NowMillis() - now - periodMs)
 		}
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // A Peer is a member of the group.
@@ -58,7 +59,7 @@ func (n *Node) form() {
 		if tries%600 == 30 {
 			n.opts.Log.WithError(err).Warn("this controller has not joined its group")
 		}
-		if !pause(n.ctx, retryInterval) {
+		if !tasks.Pause(n.ctx, retryInterval) {
 			return
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
@@ -63,7 +64,7 @@ type Node struct {
 	waiting atomic.Pointer[error] // why a new node has no group yet
 
 	leaderConn atomic.Uint64 // id of the connection that the leader sends on
-	suspect    chan struct{} // signals that it closed
+	suspect    tasks.Signal  // signals that it closed
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -72,7 +73,7 @@ type Node struct {
 
 // Open recovers a node from its directory and starts it. The caller passes the peers' requests to Serve.
 func Open(opts Options) (*Node, error) {
-	n := &Node{opts: opts, opened: make(chan struct{}), suspect: make(chan struct{}, 1)}
+	n := &Node{opts: opts, opened: make(chan struct{}), suspect: tasks.NewSignal()}
 	cfg := raftConfig(opts)
 	var err error
 	if n.storage, err = openStorage(opts.Dir, cfg.Logger); err != nil {
@@ -193,14 +194,4 @@ func (n *Node) Confirm(term Term) error {
 		}
 	}
 	return ErrNotLeader
-}
-
-// pause waits and reports whether ctx still lasts.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

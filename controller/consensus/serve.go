@@ -10,6 +10,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -64,10 +65,7 @@ func (n *Node) answer(ex *remoting.Exchange) (any, error) {
 // ConnClosed tells the node that a connection to its port has ended. It does not block.
 func (n *Node) ConnClosed(conn remoting.Conn) {
 	if conn.ID() == n.leaderConn.Load() {
-		select {
-		case n.suspect <- struct{}{}:
-		default:
-		}
+		n.suspect.Wake()
 	}
 }
 
@@ -88,7 +86,7 @@ func (n *Node) replaceDeadLeaders() {
 		if leader.ID == "" || rank < 0 {
 			continue
 		}
-		if s, err := n.ask(leader, turn); (err == nil && s.Leads) || !pause(n.ctx, time.Duration(rank)*turn) {
+		if s, err := n.ask(leader, turn); (err == nil && s.Leads) || !tasks.Pause(n.ctx, time.Duration(rank)*turn) {
 			continue
 		}
 		// A vote for an earlier candidate counts as contact.

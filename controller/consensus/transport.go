@@ -9,6 +9,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -148,7 +149,7 @@ func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 			t.followed[to.Addr] = sent
 		}
 		t.mu.Unlock()
-		if err == nil || isHeartbeat(req) || !pause(t.ctx, retryInterval) || !t.persists(to, req.Term) {
+		if err == nil || isHeartbeat(req) || !tasks.Pause(t.ctx, retryInterval) || !t.persists(to, req.Term) {
 			return err
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // dlqPrefix begins the name of a group's dead-letter topic.
@@ -163,16 +164,11 @@ const pause = 10 * time.Millisecond
 
 // poll calls done until it returns true or an error, or ctx ends.
 func (a *API) poll(ctx context.Context, done func() (bool, error)) error {
-	timer := a.wireClock.NewTimer()
-	defer timer.Disarm()
 	for {
 		if ok, err := done(); ok || err != nil {
 			return err
 		}
-		timer.Arm(clock.Ceil(a.wireClock) + pause.Milliseconds())
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
+		if !tasks.Wait(ctx, a.wireClock, clock.Ceil(a.wireClock)+pause.Milliseconds(), nil) {
 			return nil
 		}
 	}

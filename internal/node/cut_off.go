@@ -2,10 +2,11 @@ package node
 
 import (
 	"context"
-	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -28,18 +29,9 @@ func (n *node) watchCutOff() {
 		return
 	}
 	n.health.RegisterServing("network", n.checkCutOff)
-	ctx, cancel := context.WithCancel(context.Background())
-	var watching sync.WaitGroup
-	watching.Go(func() {
-		for pause(ctx, cutOffPollMs) {
-			n.reviewCutOff()
-		}
-	})
-	n.onClose("watch of the network", func(context.Context) error {
-		cancel()
-		watching.Wait()
-		return nil
-	})
+	watching := tasks.New(clock.Real{})
+	watching.Every(cutOffPollMs, n.reviewCutOff)
+	n.onClose("watch of the network", func(context.Context) error { return watching.Close() })
 }
 
 func (n *node) reviewCutOff() {

@@ -2,8 +2,10 @@ package node
 
 import (
 	"context"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // linger precedes a stop. A master hands over and goes on as a slave, which forwards sends and serves pulls until
@@ -20,5 +22,5 @@ func (n *node) linger(ctx context.Context) {
 		return
 	}
 	n.log.WithField("seconds", n.cfg.StopLingerSeconds).Info("handed over; forwarding to the new master before the stop")
-	pause(ctx, 1000*n.cfg.StopLingerSeconds)
+	tasks.Pause(ctx, time.Duration(n.cfg.StopLingerSeconds)*time.Second)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/proxy/backend"
@@ -151,21 +152,8 @@ func (n *node) releaseHeld() {
 		}
 	})
 	if held {
-		pause(context.Background(), lastAnswersMs)
+		tasks.Pause(context.Background(), lastAnswersMs*time.Millisecond)
 	}
-}
-
-// pause waits on the machine's clock and reports whether ctx has lasted.
-func pause(ctx context.Context, ms int64) bool {
-	wire := clock.Real{}
-	timer := wire.NewTimer()
-	defer timer.Disarm()
-	timer.Arm(wire.NowMillis() + ms)
-	select {
-	case <-timer.C():
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // abortConnections closes all connections without answering.

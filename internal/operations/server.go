@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -43,7 +44,7 @@ type task struct {
 	cancel context.CancelFunc
 	code   int32 // of the requests that may read it
 	pieces chan piece
-	asked  chan struct{}
+	asked  tasks.Signal
 }
 
 type piece struct {
@@ -116,7 +117,7 @@ func (s *Server) begin(ex *remoting.Exchange, req request) (name string, err err
 	if user, signed := ex.Req.Ext.Get("AccessKey"); signed {
 		caller = string(user) + "@" + caller
 	}
-	t := &task{code: ex.Req.Code, pieces: make(chan piece), asked: make(chan struct{}, 1)}
+	t := &task{code: ex.Req.Code, pieces: make(chan piece), asked: tasks.NewSignal()}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	name = rand.Text()
 	s.tasks[name] = t
@@ -150,14 +151,8 @@ func (s *Server) run(ctx context.Context, run procedure, caller string, req requ
 
 // expire removes a task once it is read, cancelled or abandoned.
 func (s *Server) expire(name string, t *task) {
-	timer := s.wireClock.NewTimer()
-	defer timer.Disarm()
 	for t.ctx.Err() == nil {
-		timer.Arm(s.wireClock.NowMillis() + abandonMs)
-		select {
-		case <-t.asked:
-		case <-t.ctx.Done():
-		case <-timer.C():
+		if tasks.Wait(t.ctx, s.wireClock, s.wireClock.NowMillis()+abandonMs, t.asked) {
 			t.cancel()
 		}
 	}
@@ -168,10 +163,7 @@ func (s *Server) expire(name string, t *task) {
 
 // answer sends the next piece of a task's output, or an empty one after holdMs.
 func (s *Server) answer(reply *remoting.Pending, name string, t *task) {
-	select {
-	case t.asked <- struct{}{}:
-	default:
-	}
+	t.asked.Wake()
 	timer := s.wireClock.NewTimer()
 	defer timer.Disarm()
 	timer.Arm(s.wireClock.NowMillis() + holdMs)

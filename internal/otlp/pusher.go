@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -27,6 +26,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -51,9 +51,8 @@ type Pusher struct {
 	opts    Options
 	conn    *grpc.ClientConn
 	startMs int64
-	failing bool // belongs to run
-	cancel  context.CancelFunc
-	running sync.WaitGroup
+	failing bool // belongs to step
+	tasks   *tasks.Group
 }
 
 // Start starts a Pusher. It does not wait for the collector.
@@ -66,9 +65,8 @@ func Start(opts Options) (*Pusher, error) {
 	if err != nil {
 		return nil, fmt.Errorf("otlp: %w", err)
 	}
-	ctx, cancel := context.WithCancel(metadata.NewOutgoingContext(context.Background(), metadata.New(opts.Headers)))
-	p := &Pusher{opts: opts, conn: conn, startMs: clock.WallMillis(opts.WireClock), cancel: cancel}
-	p.running.Go(func() { p.run(ctx) })
+	p := &Pusher{opts: opts, conn: conn, startMs: clock.WallMillis(opts.WireClock), tasks: tasks.New(opts.WireClock)}
+	p.tasks.NewLoop(p.step).Start()
 	return p, nil
 }
 
@@ -90,27 +88,16 @@ func parseTarget(target string) (addr string, security credentials.TransportCred
 
 // Close ends the pushes.
 func (p *Pusher) Close() error {
-	p.cancel()
-	p.running.Wait()
+	p.tasks.Stop()
 	return p.conn.Close()
 }
 
-func (p *Pusher) run(ctx context.Context) {
-	timer := p.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for {
-		err := p.push(ctx)
-		if ctx.Err() != nil {
-			return
-		}
+func (p *Pusher) step(ctx context.Context) (pauseMs int64) {
+	err := p.push(metadata.NewOutgoingContext(ctx, metadata.New(p.opts.Headers)))
+	if ctx.Err() == nil {
 		p.report(err)
-		timer.Arm(p.opts.WireClock.NowMillis() + p.opts.Interval.Milliseconds())
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
-			return
-		}
 	}
+	return p.opts.Interval.Milliseconds()
 }
 
 // report logs the first failure and the recovery.

@@ -19,9 +19,9 @@ import (
 	"github.com/pires/go-proxyproto"
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/descriptors"
-
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -49,7 +49,7 @@ type Relay struct {
 
 	tenure  atomic.Pointer[tenure]
 	vacant  atomic.Bool
-	problem atomic.Pointer[error] // of the latest connection
+	problem tasks.Failure // of the latest connection
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -82,26 +82,19 @@ func (r *Relay) Usable() bool { return r.master() != "" || !r.vacant.Load() }
 
 // Health reports why the latest client did not reach the master.
 func (r *Relay) Health() health.Result {
-	if err := r.problem.Load(); err != nil {
-		return health.Result{State: health.Degraded, Reason: (*err).Error()}
+	if err := r.problem.Err(); err != nil {
+		return health.Result{State: health.Degraded, Reason: err.Error()}
 	}
 	return health.Result{State: health.Up}
 }
 
 func (r *Relay) fail(err error) {
-	if r.ctx.Err() == nil && r.problem.Swap(&err) == nil {
+	if r.ctx.Err() == nil && r.problem.Note(err) {
 		r.log.WithError(err).Warn("the relay cannot serve a client")
 	}
 }
 
-func (r *Relay) pause() bool {
-	select {
-	case <-time.After(pollInterval):
-		return true
-	case <-r.ctx.Done():
-		return false
-	}
-}
+func (r *Relay) pause() bool { return tasks.Pause(r.ctx, pollInterval) }
 
 // follow tracks the master. A lost registration alone ends no connection: the master may still serve.
 func (r *Relay) follow() {
@@ -116,7 +109,7 @@ func (r *Relay) follow() {
 		next := &tenure{addr: addr}
 		next.ctx, next.end = context.WithCancel(r.ctx)
 		r.tenure.Store(next)
-		r.problem.Store(nil)
+		r.problem.Note(nil)
 		if old != nil {
 			old.end()
 		}
@@ -172,7 +165,7 @@ func (r *Relay) serve(client net.Conn) {
 		_ = master.SetReadDeadline(time.Now().Add(silenceTime))
 	})
 	if n, _ := io.CopyN(client, master, 1); n > 0 {
-		r.problem.Store(nil)
+		r.problem.Note(nil)
 		_, _ = io.Copy(client, master)
 	} else if !left.Load() && t.ctx.Err() == nil {
 		r.fail(fmt.Errorf("%s closed a connection unanswered: under access control its trustedProxies must list this host", t.addr))

@@ -12,7 +12,9 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -49,11 +51,9 @@ type Cluster struct {
 
 	checkingMasters sync.Once
 
-	ctx   context.Context // of background work
-	stop  context.CancelFunc
-	tasks sync.WaitGroup
+	tasks *tasks.Group
 
-	mu      sync.RWMutex // guards what follows, and ctx against Go
+	mu      sync.RWMutex // guards what follows
 	remotes map[string]*remote
 	topics  map[string]*Topic
 	last    map[string]*Topic // the routes with several groups, also after Invalidate
@@ -64,12 +64,11 @@ type Cluster struct {
 func New(opts Options) *Cluster {
 	c := &Cluster{
 		opts: opts, local: opts.Local, remotes: make(map[string]*remote), topics: make(map[string]*Topic),
-		last: make(map[string]*Topic), changed: make(chan struct{}),
+		last: make(map[string]*Topic), changed: make(chan struct{}), tasks: tasks.New(clock.Real{}),
 	}
 	if l := c.local; l != nil {
 		l.master = &remote{cluster: c, name: l.BrokerName, dial: l.DialMaster}
 	}
-	c.ctx, c.stop = context.WithCancel(context.Background())
 	return c
 }
 
@@ -77,21 +76,13 @@ func New(opts Options) *Cluster {
 func (c *Cluster) Local() *Local { return c.local }
 
 // Go runs work that belongs to no RPC. Close cancels and awaits it; after Close nothing runs.
-func (c *Cluster) Go(work func(context.Context)) {
-	c.mu.RLock()
-	defer c.mu.RUnlock()
-	if c.ctx.Err() == nil {
-		c.tasks.Go(func() { work(c.ctx) })
-	}
-}
+func (c *Cluster) Go(work func(context.Context)) { c.tasks.Go(work) }
 
 // Close ends background work and closes the shared connections.
 func (c *Cluster) Close() {
-	c.mu.Lock()
-	c.stop()
-	c.mu.Unlock()
+	c.tasks.Cancel()
 	c.links.close()
-	c.tasks.Wait()
+	c.tasks.Stop()
 }
 
 // broker returns the Broker for a name server's entry, or nil if the entry has no address.

@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // masterCheckInterval is how often the proxy looks up the brokers that hold its polls. A silent master fails no poll,
@@ -51,14 +53,8 @@ func (b *remote) notePoll(topic string) (done func()) {
 }
 
 func (c *Cluster) checkMasters(ctx context.Context) {
-	ticker := time.NewTicker(masterCheckInterval)
-	defer ticker.Stop()
-	for failing := false; ; {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			return
-		}
+	var failure tasks.Failure
+	for tasks.Pause(ctx, masterCheckInterval) {
 		if c.local != nil {
 			c.local.elsewhere()
 		}
@@ -67,10 +63,9 @@ func (c *Cluster) checkMasters(ctx context.Context) {
 			_, failed := c.loadShares(ctx, nil, topic, nil) // it moves the brokers to their addresses
 			err = cmp.Or(err, failed)
 		}
-		if err != nil && !failing && ctx.Err() == nil {
+		if failure.Note(err) && ctx.Err() == nil {
 			c.opts.Log.WithError(err).Warn("cannot look up the masters that hold polls; a poll may outlast a failover")
 		}
-		failing = err != nil
 	}
 }
 

@@ -7,17 +7,6 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-func (s *Service) applyLoop() {
-	for {
-		select {
-		case <-s.arrived:
-			s.CatchUp()
-		case <-s.stop:
-			return
-		}
-	}
-}
-
 // CatchUp makes a slave apply the records that it has published.
 func (s *Service) CatchUp() {
 	s.applying.Lock()

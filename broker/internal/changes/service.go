@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -40,14 +41,14 @@ type Service struct {
 	opts  Options
 	kinds map[string]*kind
 
-	arrived, changed chan struct{}
-	stop             chan struct{}
-	tasks            sync.WaitGroup
+	tasks   *tasks.Group
+	arrived tasks.Signal
+	saver   *tasks.Saver // times the snapshots
 
 	// unlogged counts the changes that slaves can get only with a copy, and gaps the records that this broker could not apply.
 	unlogged, gaps atomic.Int64
 	covered        atomic.Int64 // by the snapshots
-	saveErr        atomic.Pointer[error]
+	saveErr        tasks.Failure
 
 	applying sync.Mutex   // serialises the applying of records and copies
 	applied  atomic.Int64 // the log is applied below this offset
@@ -62,17 +63,19 @@ type Service struct {
 	edits   int64   // changes and records so far
 	saved   int64   // edits that the snapshots cover
 	onceEnd int64   // end of the last appended record that must be applied only once
-	last    *put    // the last record
+	lastEnd int64   // end of the last appended record
 	refused *error  // why the last failed append has failed
 	begun   []int64 // the log's end at the beginning of each running Do
 }
 
 // New returns a service without kinds. Call Add for each kind, and then Recover.
 func New(opts Options) *Service {
-	return &Service{
-		opts: opts, kinds: make(map[string]*kind), standby: opts.Standby,
-		arrived: make(chan struct{}, 1), changed: make(chan struct{}, 1), stop: make(chan struct{}),
-	}
+	s := &Service{opts: opts, kinds: make(map[string]*kind), standby: opts.Standby, arrived: tasks.NewSignal()}
+	s.tasks = tasks.New(opts.WireClock)
+	s.saver = s.tasks.NewSaver(s.delayMs, s.Save, func(err error) {
+		opts.Log.WithError(err).Error("cannot write the snapshots; the log keeps their changes meanwhile")
+	})
+	return s
 }
 
 // Start applies the records that Recover has left, and begins to log.
@@ -85,16 +88,18 @@ func (s *Service) Start() {
 	}
 	s.mu.Unlock()
 	s.saveOrReport()
-	s.tasks.Go(s.saveLoop)
+	s.saver.Start()
 	if s.opts.Standby {
-		s.tasks.Go(s.applyLoop)
+		s.tasks.Repeat(s.arrived, func() int64 {
+			s.CatchUp()
+			return clock.Never
+		})
 	}
 }
 
 // Close writes the snapshots. Later changes are saved by their tables.
 func (s *Service) Close() error {
-	close(s.stop)
-	s.tasks.Wait()
+	s.tasks.Stop()
 	s.CatchUp()
 	s.mu.Lock()
 	s.running = false
@@ -113,7 +118,7 @@ func (s *Service) Promote() error {
 }
 
 // Arrived notices a record of the changes' topic.
-func (s *Service) Arrived(store.Arrival) { signal(s.arrived) }
+func (s *Service) Arrived(store.Arrival) { s.arrived.Wake() }
 
 // Pin returns the first record that the snapshots lack.
 func (s *Service) Pin() (logOffset int64, ok bool) {
@@ -127,22 +132,10 @@ func (s *Service) Pin() (logOffset int64, ok bool) {
 }
 
 // Err returns why the snapshots cannot be written, or nil.
-func (s *Service) Err() error {
-	if err := s.saveErr.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (s *Service) Err() error { return s.saveErr.Err() }
 
 func (s *Service) queue() *store.ConsumeQueue {
 	return s.opts.Store.Queue([]byte(message.TopicChanges), 0)
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }
 
 var errUnreadable = errors.New("a record is damaged")

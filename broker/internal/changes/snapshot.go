@@ -57,19 +57,6 @@ func (s *Service) applyLeft() {
 func (s *Service) Save() error {
 	s.saving.Lock()
 	defer s.saving.Unlock()
-	return s.save()
-}
-
-// WhileSaved tries to bring the snapshots up to date, and calls f while no snapshot can be written.
-func (s *Service) WhileSaved(f func()) {
-	s.saveOrReport()
-	s.saving.Lock()
-	defer s.saving.Unlock()
-	f()
-}
-
-// save implements Save. The caller holds saving.
-func (s *Service) save() error {
 	s.mu.Lock()
 	edits, covers := s.edits, s.settled()
 	current, whole := edits == s.saved, len(s.begun) == 0
@@ -83,10 +70,10 @@ func (s *Service) save() error {
 	}
 	if err != nil {
 		err = fmt.Errorf("changes: save the tables: %w", err)
-		s.saveErr.Store(&err)
+		s.saveErr.Note(err)
 		return err
 	}
-	s.saveErr.Store(nil)
+	s.saveErr.Note(nil)
 	s.covered.Store(covers)
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -94,39 +81,23 @@ func (s *Service) save() error {
 	if whole {
 		s.saved = edits
 	} else {
-		signal(s.changed)
+		s.saver.Touch()
 	}
 	return nil
 }
 
-// saveOrReport saves, and after a failure tries again later.
-func (s *Service) saveOrReport() {
-	known := s.Err() != nil
-	if err := s.Save(); err != nil {
-		signal(s.changed)
-		if !known {
-			s.opts.Log.WithError(err).Error("cannot write the snapshots; the log keeps their changes meanwhile")
-		}
-	}
+// WhileSaved tries to bring the snapshots up to date, and calls f while no snapshot can be written.
+func (s *Service) WhileSaved(f func()) {
+	s.saveOrReport()
+	s.saving.Lock()
+	defer s.saving.Unlock()
+	f()
 }
 
-func (s *Service) saveLoop() {
-	timer := s.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for {
-		select {
-		case <-s.changed:
-		case <-s.stop:
-			return
-		}
-		timer.Arm(s.opts.WireClock.NowMillis() + s.delayMs())
-		select {
-		case <-timer.C():
-			s.saveOrReport()
-		case <-s.stop:
-			return
-		}
-	}
+// saveOrReport saves, and after a failure tries again later.
+func (s *Service) saveOrReport() {
+	s.saver.Touch()
+	_ = s.saver.Save() // the saver logs a failure
 }
 
 func (s *Service) delayMs() int64 {

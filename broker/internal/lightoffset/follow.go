@@ -83,7 +83,7 @@ func (t *Table) read(q *store.ConsumeQueue, at int64, use func(header, []byte) e
 	if err := t.withBody(q, at, use); err != nil {
 		err = fmt.Errorf("record %d of %s is unreadable, so some light queues may deliver messages again: %w",
 			at, message.TopicLightOffsets, err)
-		if t.log.damage.Swap(&err) == nil {
+		if t.log.damage.Note(err) {
 			t.opts.Log.WithError(err).Error("cannot read all offsets of light queues")
 		}
 	}

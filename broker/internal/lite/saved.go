@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"sync"
 	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -20,11 +22,11 @@ const (
 
 // savedSets holds the sets as last saved. A slave holds the master's sets.
 type savedSets struct {
-	dirty   atomic.Bool
-	kick    chan struct{} // dirty has become true
+	tasks   *tasks.Group
+	saver   *tasks.Saver
 	version atomic.Int64
 
-	mu   sync.Mutex // one save at a time; guards sets
+	mu   sync.Mutex // guards sets
 	sets sets
 }
 
@@ -44,20 +46,15 @@ type savedClient struct {
 // setChanged notes that a client has gained or lost a lite topic.
 func (s *Service) setChanged() {
 	s.changes.Add(1)
-	s.saved.touch()
-}
-
-func (saved *savedSets) touch() {
-	if !saved.dirty.Swap(true) {
-		select {
-		case saved.kick <- struct{}{}:
-		default:
-		}
-	}
+	s.saved.saver.Touch()
 }
 
 func (s *Service) loadSets() {
-	s.saved.kick = make(chan struct{}, 1)
+	delayMs := func() int64 { return saveMs + s.Counts().Subscriptions/subscriptionsPerMs }
+	s.saved.tasks = tasks.New(s.opts.WireClock)
+	s.saved.saver = s.saved.tasks.NewSaver(delayMs, s.writeSets, func(err error) {
+		s.opts.Log.WithError(err).Warn("cannot save the lite subscriptions; after a restart clients may wait for their next refresh")
+	})
 	if s.opts.Config == nil {
 		return
 	}
@@ -95,34 +92,12 @@ func (s *Service) restoreSets() {
 	}
 }
 
-func (s *Service) keepSaving() {
-	alarm, stop := s.opts.WireClock.NewTimer(), s.loop.Context().Done()
-	defer alarm.Disarm()
-	for {
-		select {
-		case <-stop:
-			return
-		case <-s.saved.kick:
-		}
-		alarm.Arm(s.opts.WireClock.NowMillis() + saveMs + s.Counts().Subscriptions/subscriptionsPerMs)
-		select {
-		case <-stop:
-			return
-		case <-alarm.C():
-		}
-		if err := s.Save(); err != nil {
-			s.opts.Log.WithError(err).Warn("cannot save the lite subscriptions; after a restart clients may wait for their next refresh")
-		}
-	}
-}
+// Save writes the sets if they have changed.
+func (s *Service) Save() error { return s.saved.saver.Save() }
 
-// Save writes the sets if they have changed. A failed write is repeated with the next change.
-func (s *Service) Save() error {
+func (s *Service) writeSets() error {
 	s.saved.mu.Lock()
 	defer s.saved.mu.Unlock()
-	if !s.saved.dirty.Swap(false) {
-		return nil
-	}
 	if !s.standby.Load() {
 		s.saved.sets = s.collectSets()
 	}
@@ -190,7 +165,7 @@ func (s *Service) ImportSets(body []byte) error {
 	defer s.saved.mu.Unlock()
 	if len(master.Clients) > 0 || len(s.saved.sets.Clients) > 0 {
 		s.saved.sets = master
-		s.saved.touch()
+		s.saved.saver.Touch()
 	}
 	return nil
 }

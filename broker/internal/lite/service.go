@@ -128,12 +128,13 @@ func (s *Service) Set(settings Settings) {
 // Start runs the loop and the saving of the sets.
 func (s *Service) Start() {
 	s.loop.Go(func() { s.loop.Run(s.pass) })
-	s.loop.Go(s.keepSaving)
+	s.saved.saver.Start()
 }
 
 // Close ends the loop and saves the sets.
 func (s *Service) Close() error {
 	s.loop.Stop()
+	s.saved.tasks.Stop()
 	return s.Save()
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 // recheckMs bounds the sleep until a pause ends. The end is a time on the wall clock, which may be stepped.
@@ -17,7 +18,7 @@ const recheckMs = 1000
 type Gate struct {
 	opts *Options
 	name string
-	kick chan struct{} // wakes run
+	kick tasks.Signal // wakes run
 
 	mu       sync.Mutex        // guards the fields below and those of its turns; taken before the locks of Bucket and longpoll
 	settings subscription.Pace // without the pauses that have ended
@@ -33,7 +34,7 @@ type Gate struct {
 }
 
 func newGate(opts *Options, name string) *Gate {
-	return &Gate{opts: opts, name: name, kick: make(chan struct{}, 1), line: newLine()}
+	return &Gate{opts: opts, name: name, kick: tasks.NewSignal(), line: newLine()}
 }
 
 // set applies new settings. With no limit and no pause, the gate lets everything pass and run ends.
@@ -44,14 +45,14 @@ func (g *Gate) set(settings subscription.Pace) {
 	key := Key{receiveKind, g.name}
 	if settings.PerSecond > 0 {
 		b := g.opts.Rates.Set(key, settings.PerSecond)
-		b.change(func() { b.received = g.wake })
+		b.change(func() { b.received = g.kick.Wake })
 		g.bucket = b
 	} else if g.bucket != nil {
 		g.opts.Rates.Remove(key)
 		g.bucket = nil
 	}
 	g.apply(settings)
-	g.wake()
+	g.kick.Wake()
 }
 
 // apply makes all held polls ask again. g.mu is held.
@@ -65,18 +66,11 @@ func (g *Gate) apply(settings subscription.Pace) {
 	}
 }
 
-func (g *Gate) wake() {
-	select {
-	case g.kick <- struct{}{}:
-	default:
-	}
-}
-
 // run serves the line and ends pauses on time.
 func (g *Gate) run(ctx context.Context) {
-	timer := g.opts.Clock.NewTimer()
-	defer timer.Disarm()
-	for {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
+	tasks.Repeat(ctx, g.opts.Clock, g.kick, func() int64 {
 		g.mu.Lock()
 		next := g.step()
 		if g.settings.NextEnd() != subscription.Forever {
@@ -90,23 +84,17 @@ func (g *Gate) run(ctx context.Context) {
 			g.opts.Clients.Rebalance([]byte(g.name))
 		}
 		if removed {
-			return
+			end()
 		}
-		clock.Rearm(timer, next)
-		select {
-		case <-timer.C():
-		case <-g.kick:
-		case <-ctx.Done():
-			return
-		}
-	}
+		return next
+	})
 }
 
 // step ends the pauses that are over, serves the line, and returns when the next step is due. g.mu is held.
 func (g *Gate) step() (next int64) {
 	if g.settings.NextEnd() <= clock.WallMillis(g.opts.Clock) {
 		g.apply(g.settings)
-		g.wake()
+		g.kick.Wake()
 	}
 	g.serve()
 	next = clock.Never
@@ -129,7 +117,7 @@ func (g *Gate) serve() {
 			g.readyAt = readyAt
 			if readyAt < g.alarm {
 				g.alarm = readyAt
-				g.wake()
+				g.kick.Wake()
 			}
 			return
 		}

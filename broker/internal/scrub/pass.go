@@ -2,11 +2,13 @@ package scrub
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 const (
@@ -20,19 +22,17 @@ const (
 	maxStep        = 1 << 20
 )
 
-func (s *Service) passLoop() {
-	timer := s.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for s.ctx.Err() == nil {
+var errReplaced = errors.New("another pass is requested")
+
+func (s *Service) passLoop(ctx context.Context) {
+	for ctx.Err() == nil {
 		wakeAt := s.opts.WireClock.NowMillis() + quietMs
 		if s.opts.OnlyOnRequest {
 			wakeAt = clock.Never
 		}
-		if err := s.sleep(timer, wakeAt, s.requested); err != nil && !errors.Is(err, errWoken) {
-			return
-		}
-		for from, due := s.next(); due && s.ctx.Err() == nil; from, due = s.next() {
-			(&pass{Service: s, timer: timer}).run(from)
+		tasks.Wait(ctx, s.opts.WireClock, wakeAt, s.requested)
+		for from, due := s.next(); due && ctx.Err() == nil; from, due = s.next() {
+			(&pass{Service: s, ctx: ctx}).run(from)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (s *Service) next() (from int64, due bool) {
 // pass is one reading of the log, the queues and the timers' files.
 type pass struct {
 	*Service
-	timer   clock.Timer
+	ctx     context.Context
 	unpaced int64 // bytes read since the last pause
 	savedAt int64
 	failure error
@@ -73,7 +73,7 @@ func (p *pass) run(from int64) {
 		return
 	}
 	unread, err := p.opts.Timers(p.ctx, p.pace)
-	if p.ctx.Err() != nil || errors.Is(err, errWoken) {
+	if p.ctx.Err() != nil || errors.Is(err, errReplaced) {
 		return
 	}
 	p.fail(err)
@@ -143,11 +143,10 @@ func (p *pass) pace(bytes int64) error {
 	}
 	pause := p.unpaced * 1000 / p.rate()
 	p.unpaced = 0
-	err := p.sleep(p.timer, p.opts.WireClock.NowMillis()+pause, p.requested)
-	if errors.Is(err, errWoken) && !p.isReplaced() {
-		return nil
+	if !tasks.Wait(p.ctx, p.opts.WireClock, p.opts.WireClock.NowMillis()+pause, p.requested) && p.isReplaced() {
+		return errReplaced
 	}
-	return err
+	return p.ctx.Err()
 }
 
 // isReplaced reports whether another pass is requested.

@@ -1,7 +1,10 @@
 package scrub
 
 import (
+	"context"
+
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -15,24 +18,22 @@ const (
 )
 
 // repairLoop asks the replicas for damaged records, at once and then at growing intervals.
-func (s *Service) repairLoop() {
-	timer := s.opts.WireClock.NewTimer()
-	defer timer.Disarm()
+func (s *Service) repairLoop(ctx context.Context) {
 	since, pause := s.opts.WireClock.NowMillis(), int64(retryMs)
 	savedCount := 0
-	for s.ctx.Err() == nil {
+	for ctx.Err() == nil {
 		list := s.opts.Store.Damages().List
 		var copies []string
 		if len(list) > 0 {
-			copies = s.opts.Group.Copies(s.ctx)
+			copies = s.opts.Group.Copies(ctx)
 		}
 		now := s.opts.WireClock.NowMillis()
 		if len(list) > 0 && len(copies) == 0 && s.opts.Group.Replicated() && now-since < patienceMs {
-			_ = s.sleep(timer, now+pollMs, nil) // the loop sees the end of ctx
+			tasks.Wait(ctx, s.opts.WireClock, now+pollMs, nil)
 			continue
 		}
 		for _, d := range list {
-			s.repair(d, copies, pause == retryMs)
+			s.repair(ctx, d, copies, pause == retryMs)
 		}
 		if len(list) != savedCount {
 			savedCount = len(list)
@@ -45,7 +46,7 @@ func (s *Service) repairLoop() {
 		if len(list) == 0 {
 			wakeAt = clock.Never
 		}
-		if s.sleep(timer, wakeAt, s.damaged) == nil {
+		if tasks.Wait(ctx, s.opts.WireClock, wakeAt, s.damaged) {
 			continue
 		}
 		pause = retryMs
@@ -57,12 +58,12 @@ func (s *Service) repairLoop() {
 }
 
 // repair replaces a damaged record with a replica's copy, or else lets readers skip the record.
-func (s *Service) repair(d store.Damage, copies []string, logged bool) {
+func (s *Service) repair(ctx context.Context, d store.Damage, copies []string, logged bool) {
 	defer s.opts.Store.GiveUp(d)
-	if len(copies) == 0 || s.ctx.Err() != nil {
+	if len(copies) == 0 || ctx.Err() != nil {
 		return
 	}
-	err := s.opts.Store.Repair(d, func(offset int64) ([]byte, error) { return s.opts.Group.FetchRecord(s.ctx, copies, offset) })
+	err := s.opts.Store.Repair(d, func(offset int64) ([]byte, error) { return s.opts.Group.FetchRecord(ctx, copies, offset) })
 	if err != nil && logged {
 		s.opts.Log.WithError(err).WithField("where", d.String()).Warn("cannot repair damage from a replica; retrying")
 	}

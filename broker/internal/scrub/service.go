@@ -4,7 +4,6 @@ package scrub
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -74,17 +74,13 @@ func (s *Status) Sound() bool {
 
 // Service runs the passes and the repairs. Each has a goroutine only once it is needed.
 type Service struct {
-	opts   Options
-	ctx    context.Context
-	cancel context.CancelFunc
-	tasks  sync.WaitGroup
+	opts  Options
+	tasks *tasks.Group
 
-	requested chan struct{} // wakes the passes
-	damaged   chan struct{} // wakes the repairs
-	repairs   sync.Once     // starts repairLoop
+	requested tasks.Signal // wakes the passes
+	damaged   tasks.Signal // wakes the repairs
+	repairs   sync.Once    // starts repairLoop
 	passes    sync.Once
-
-	closeMu sync.Mutex // keeps a task from starting during Close
 
 	saveMu  sync.Mutex // serializes saves and guards hasFile
 	hasFile bool
@@ -98,8 +94,7 @@ type Service struct {
 
 // New returns a Service that does nothing before Start.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts, requested: make(chan struct{}, 1), damaged: make(chan struct{}, 1)}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s := &Service{opts: opts, tasks: tasks.New(opts.WireClock), requested: tasks.NewSignal(), damaged: tasks.NewSignal()}
 	s.load()
 	opts.Health.Register("damage", s.check)
 	return s, metrics.Register(opts.Metrics, "scrub",
@@ -120,7 +115,7 @@ func New(opts Options) (*Service, error) {
 func (s *Service) Start() {
 	s.opts.Store.OnDamage(func() bool {
 		s.spawn(&s.repairs, s.repairLoop)
-		signal(s.damaged)
+		s.damaged.Wake()
 		return s.opts.Group.Replicated()
 	})
 	if !s.opts.OnlyOnRequest {
@@ -129,20 +124,13 @@ func (s *Service) Start() {
 }
 
 // spawn starts a loop once, unless the service is closed.
-func (s *Service) spawn(once *sync.Once, loop func()) {
-	s.closeMu.Lock()
-	defer s.closeMu.Unlock()
-	if s.ctx.Err() == nil {
-		once.Do(func() { s.tasks.Go(loop) })
-	}
+func (s *Service) spawn(once *sync.Once, loop func(context.Context)) {
+	once.Do(func() { s.tasks.Go(loop) })
 }
 
 // Close ends a pass and saves its position.
 func (s *Service) Close() error {
-	s.closeMu.Lock()
-	s.cancel()
-	s.closeMu.Unlock()
-	s.tasks.Wait()
+	s.tasks.Stop()
 	s.save()
 	return nil
 }
@@ -151,7 +139,7 @@ func (s *Service) Close() error {
 func (s *Service) Request() Status {
 	s.change(func() { s.again, s.status.Running = true, true })
 	s.spawn(&s.passes, s.passLoop)
-	signal(s.requested)
+	s.requested.Wake()
 	return s.Status()
 }
 
@@ -213,26 +201,4 @@ func (s *Service) check() health.Result {
 		reasons = append(reasons, "a part of the store cannot be read: "+status.Error)
 	}
 	return health.Result{State: health.Degraded, Reason: strings.Join(reasons, "; ") + "; see wheelmq scrub"}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
-}
-
-var errWoken = errors.New("woken")
-
-// sleep waits for an instant of the wire clock. It returns errWoken after a value from wake.
-func (s *Service) sleep(timer clock.Timer, untilMs int64, wake <-chan struct{}) error {
-	clock.Rearm(timer, untilMs)
-	select {
-	case <-timer.C():
-		return nil
-	case <-wake:
-		return errWoken
-	case <-s.ctx.Done():
-		return s.ctx.Err()
-	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -78,14 +79,14 @@ func (s *Set) startWatch(at *brokerCopy) {
 	at.watch = watched
 	s.background(func(ctx context.Context) {
 		if falseAlarm {
-			sleep(ctx, falseAlarmPause)
+			tasks.Pause(ctx, falseAlarmPause)
 		}
 		started := time.Now()
 		found, err := s.awaitMessage(ctx, at.broker)
 		state := announced
 		if !found {
 			state = unwatched
-			sleep(ctx, quietPause-time.Since(started))
+			tasks.Pause(ctx, quietPause-time.Since(started))
 		}
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -114,11 +115,4 @@ func (s *Set) awaitMessage(ctx context.Context, broker backend.Broker) (found bo
 		return false, err
 	}
 	return string(r.Field("hasMsg")) == "true", nil
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
 }
