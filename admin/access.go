@@ -31,7 +31,7 @@ func (c *Client) CheckConsume(ctx context.Context, addr, topic, group string) er
 func (c *Client) checkAccess(ctx context.Context, addr string, code int32, a auth.Actions, fields map[string]string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	conn, err := c.conn(ctx, addr)
+	conn, err := c.pool.Get(ctx, addr, c.opts.Dialer.Dial)
 	if err != nil {
 		return &UnreachableError{addr, err}
 	}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -62,8 +63,7 @@ type connections struct {
 	names  sync.Map // of the masters that name servers have listed, by address
 	probes sync.Map // functions that return the result of a probe, by address
 
-	mu    sync.Mutex // guards conns
-	conns map[string]*client.Conn
+	pool conns.Pool
 }
 
 // New returns a Client that connects on first use.
@@ -72,7 +72,7 @@ func New(opts Options) *Client {
 		opts.Timeout = DefaultTimeout
 	}
 	opts.Dialer = opts.Dialer.Via(opts.NameServers)
-	c := &Client{opts: opts, connections: &connections{conns: make(map[string]*client.Conn)}}
+	c := &Client{opts: opts, connections: new(connections)}
 	if opts.Local != nil {
 		c.fixed = []Broker{opts.Local.Broker}
 	}
@@ -95,36 +95,8 @@ func ParseNameServers(text string) (addrs []string, err error) {
 
 // Close closes all connections.
 func (c *Client) Close() error {
-	c.mu.Lock()
-	conns := c.conns
-	c.conns = make(map[string]*client.Conn)
-	c.mu.Unlock()
-	var errs []error
-	for _, conn := range conns {
-		errs = append(errs, conn.Close())
-	}
-	return errors.Join(errs...)
-}
-
-// conn returns the connection to a server, reconnecting if needed.
-func (c *Client) conn(ctx context.Context, addr string) (*client.Conn, error) {
-	c.mu.Lock()
-	conn := c.conns[addr]
-	c.mu.Unlock()
-	if conn != nil && conn.Err() == nil {
-		return conn, nil
-	}
-	conn, err := c.opts.Dialer.Dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if other := c.conns[addr]; other != nil && other.Err() == nil {
-		return other, conn.Close()
-	}
-	c.conns[addr] = conn
-	return conn, nil
+	c.pool.Retain(nil)
+	return nil
 }
 
 // exchange sends one request and returns the answer, whatever its code is.
@@ -148,7 +120,7 @@ func (c *Client) exchangeHeld(
 	}
 	dialing, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
-	conn, err := c.conn(dialing, addr)
+	conn, err := c.pool.Get(dialing, addr, c.opts.Dialer.Dial)
 	if err != nil {
 		return nil, c.unreachable(addr, err)
 	}

@@ -13,7 +13,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/conns"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -46,36 +49,25 @@ type Member interface {
 type Forwarder struct {
 	member      Member
 	differences *difference.Set
-	dialer      client.Dialer
+	link        conns.Link
+	tasks       *tasks.Group
 	inFlight    atomic.Int64 // bytes
-	wg          sync.WaitGroup
-	ctx         context.Context
-	cancel      context.CancelFunc
-
-	mu   sync.Mutex
-	turn chan struct{} // closed when the latest request has been written
-
-	// These belong to the request whose turn it is.
-	conn   *client.Conn
-	master string
+	mu          sync.Mutex   // orders take and Close
 }
 
 // New returns a Forwarder. It takes only the TLS settings from dialer.
 func New(member Member, dialer client.Dialer, differences *difference.Set) *Forwarder {
 	dialer.AccessKey, dialer.Key = "", nil
-	f := &Forwarder{member: member, differences: differences, dialer: dialer, turn: make(chan struct{})}
-	f.ctx, f.cancel = context.WithCancel(context.Background())
-	close(f.turn)
-	return f
+	return &Forwarder{member: member, differences: differences, link: conns.Link{Dialer: dialer}, tasks: tasks.New(clock.Real{})}
 }
 
 // Close fails the requests in flight.
 func (f *Forwarder) Close() error {
 	f.mu.Lock()
-	f.cancel()
+	f.tasks.Cancel()
 	f.mu.Unlock()
-	f.wg.Wait()
-	f.disconnect()
+	f.tasks.Stop()
+	f.link.Disconnect()
 	return nil
 }
 
@@ -108,15 +100,15 @@ func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
 	size := int64(max(len(frame), minBytes))
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.ctx.Err() != nil || f.inFlight.Load()+size > maxBytes || remoting.Decode(frame, request) != nil {
+	if f.tasks.Context().Err() != nil || f.inFlight.Load()+size > maxBytes || remoting.Decode(frame, request) != nil {
 		return false
 	}
 	f.inFlight.Add(size)
-	pending, previous, written := ex.Defer(), f.turn, make(chan struct{})
-	f.turn = written
-	f.wg.Go(func() {
+	pending := ex.Defer()
+	awaitTurn, passTurn := f.link.Queue()
+	f.tasks.Go(func(context.Context) {
 		defer f.inFlight.Add(-size)
-		if response, err := f.call(request, previous, written); err == nil {
+		if response, err := f.call(request, awaitTurn, passTurn); err == nil {
 			pending.Reply.CopyFrom(response)
 		} else {
 			pending.Reply.Fail(err)
@@ -126,26 +118,28 @@ func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
 	return true
 }
 
-func (f *Forwarder) call(request *remoting.Command, previous, written chan struct{}) (response *remoting.Command, err error) {
-	ctx, cancel := context.WithTimeout(f.ctx, timeout)
+func (f *Forwarder) call(request *remoting.Command, awaitTurn func(context.Context) error, passTurn func()) (*remoting.Command, error) {
+	ctx, cancel := context.WithTimeout(f.tasks.Context(), timeout)
 	defer cancel()
-	passTurn := sync.OnceFunc(func() { close(written) })
 	defer passTurn()
 	master, err := f.awaitMaster(Forwarded(request))
-	<-previous
+	if awaitTurn(f.tasks.Context()) != nil {
+		return nil, tasks.ErrStopping
+	}
 	if err != nil {
 		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)
 	}
-	if err := f.connect(ctx, master); err != nil {
+	var conn *client.Conn
+	if err = ctx.Err(); err == nil { // a write after the deadline would break the connection
+		conn, err = f.link.Connect(ctx, master)
+	}
+	if err != nil {
 		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "this slave cannot reach its master %s: %v", master, err)
 	}
 	request.Flag = flagForwarded // a oneway request gets an answer too, which frees its bytes
-	if response, err = f.conn.Forward(ctx, request, passTurn); err != nil {
-		code := remoting.SystemError // the outcome is unknown
-		if request.Code == remoting.ConsumerSendMsgBack {
-			code = remoting.ServiceNotAvailable // see Exchange.Refuse
-		}
-		return nil, remoting.Errorf(code, "this slave got no answer from its master %s: %v", master, err)
+	response, err := conn.Forward(ctx, request, passTurn)
+	if err != nil {
+		return nil, remoting.Errorf(conns.UnansweredCode(request), "this slave got no answer from its master %s: %v", master, err)
 	}
 	return response, nil
 }
@@ -153,7 +147,7 @@ func (f *Forwarder) call(request *remoting.Command, previous, written chan struc
 // awaitMaster holds a request while the master changes. Clients retry without a pause, so an immediate refusal would use
 // up their attempts.
 func (f *Forwarder) awaitMaster(forwarded bool) (string, error) {
-	ctx, cancel := context.WithTimeout(f.ctx, holdTime)
+	ctx, cancel := context.WithTimeout(f.tasks.Context(), holdTime)
 	defer cancel()
 	for {
 		changed, refusal := f.member.Changed(), f.member.Refusal()
@@ -168,21 +162,5 @@ func (f *Forwarder) awaitMaster(forwarded bool) (string, error) {
 		case <-ctx.Done():
 			return "", refusal
 		}
-	}
-}
-
-func (f *Forwarder) connect(ctx context.Context, master string) (err error) {
-	if ctx.Err() != nil || (f.conn != nil && f.conn.Err() == nil && f.master == master) {
-		return ctx.Err()
-	}
-	f.disconnect()
-	f.master = master
-	f.conn, err = f.dialer.Dial(ctx, master)
-	return err
-}
-
-func (f *Forwarder) disconnect() {
-	if f.conn != nil {
-		_ = f.conn.Close() // its requests report the loss
 	}
 }

@@ -111,7 +111,7 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	delete(known, own.Address)
 	addrs := slices.Sorted(maps.Keys(known))
 	nameServers, _ := p.m.opts.Host.NameServers()
-	p.m.peers.retain(slices.Concat(addrs, nameServers))
+	p.m.peers.pool.Retain(slices.Concat(addrs, nameServers))
 	var refusal error
 	for _, found := range askEach(addrs, func(addr string) peer { return p.m.peers.examine(ctx, addr) }) {
 		// A remembered address may belong to another installation by now.

@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store"
@@ -159,6 +160,7 @@ func Lone(c *config.Config) *Member {
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.now.Store(&view{mode: Alone, standing: standing{role: Master}, replaced: make(chan struct{})})
 	m.policy = &manual{m: m}
+	m.peers.pool.AtTimeout = conns.Redial
 	return m
 }
 
@@ -355,7 +357,7 @@ func (m *Member) Abort() {
 	m.tasks.Wait()
 	m.release()
 	m.policy.close()
-	m.peers.retain(nil)
+	m.peers.pool.Retain(nil)
 }
 
 var errReopening = errors.New("the broker is reopening its store")

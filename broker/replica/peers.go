@@ -7,12 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -27,45 +27,7 @@ const runtimeInfoTimeout = 20 * time.Second
 // peers calls the other brokers and the name servers, over one connection each.
 type peers struct {
 	dialer client.Dialer
-
-	mu    sync.Mutex // guards conns
-	conns map[string]*client.Conn
-}
-
-func (p *peers) connect(ctx context.Context, addr string) (*client.Conn, error) {
-	p.mu.Lock()
-	conn := p.conns[addr]
-	p.mu.Unlock()
-	if conn != nil && conn.Err() == nil {
-		return conn, nil
-	}
-	conn, err := p.dialer.Dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if other := p.conns[addr]; other != nil && other.Err() == nil {
-		_ = conn.Close() // unused
-		return other, nil
-	}
-	if p.conns == nil {
-		p.conns = make(map[string]*client.Conn)
-	}
-	p.conns[addr] = conn
-	return conn, nil
-}
-
-// retain closes the connections to all other addresses.
-func (p *peers) retain(addrs []string) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for addr, conn := range p.conns {
-		if !slices.Contains(addrs, addr) {
-			_ = conn.Close() // it has no unsent data
-			delete(p.conns, addr)
-		}
-	}
+	pool   conns.Pool
 }
 
 // call asks a question that needs no more than callTimeout.
@@ -76,15 +38,11 @@ func (p *peers) call(ctx context.Context, addr string, code int32, ext *remoting
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	conn, err := p.connect(ctx, addr)
+	conn, err := p.pool.Get(ctx, addr, p.dialer.Dial)
 	if err != nil {
 		return nil, err
 	}
-	reply, err := conn.Call(ctx, code, ext, nil)
-	if errors.Is(err, context.DeadlineExceeded) {
-		_ = conn.Close() // after a partition a new connection works long before TCP retransmits
-	}
-	return reply, err
+	return conn.Call(ctx, code, ext, nil)
 }
 
 // fetch decodes the answer to a request without a header.

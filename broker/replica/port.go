@@ -54,7 +54,7 @@ func (m *Member) lookForSlave() {
 			}
 			return
 		}
-		m.peers.retain(nil)
+		m.peers.pool.Retain(nil)
 	})
 }
 

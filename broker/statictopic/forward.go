@@ -22,15 +22,14 @@ func (s *Service) async(ex *remoting.Exchange, f func(*remoting.Reply) error) er
 	default:
 		return remoting.Errorf(remoting.SystemBusy, "too many requests are being forwarded to other brokers")
 	}
-	pending := ex.Defer()
-	go func() {
+	err := s.tasks.Answer(ex, "", func(_ context.Context, reply *remoting.Reply) error {
 		defer func() { <-s.slots }()
-		if err := f(&pending.Reply); err != nil {
-			pending.Reply.Fail(err)
-		}
-		pending.Send()
-	}()
-	return nil
+		return f(reply)
+	})
+	if err != nil {
+		<-s.slots
+	}
+	return err
 }
 
 // dispatch serves a request from one segment: with the handler next if it is local, else on its broker.
@@ -63,19 +62,20 @@ func (s *Service) call(q queue, to segment, code int32, fields *remoting.ExtWrit
 	ext.String("topic", q.topic)
 	ext.Int("queueId", int64(to.QueueID))
 	ext.Bool("lo", false)
-	ctx, cancel := context.WithTimeout(s.ctx, forwardTimeout)
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), forwardTimeout)
 	defer cancel()
 	if to.BrokerName == s.opts.BrokerName {
 		return s.opts.Local(ctx, code, &ext, nil)
 	}
-	conn, err := s.conn(ctx, q.topic, to.BrokerName)
+	conn, err := s.pool.Get(ctx, to.BrokerName, func(ctx context.Context, broker string) (*client.Conn, error) {
+		return s.dial(ctx, q.topic, broker)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("connect to broker %s: %w", to.BrokerName, err)
 	}
 	response, err := conn.Exchange(ctx, code, &ext, nil)
 	if err != nil {
-		// The broker may have moved; the next call resolves it again.
-		return nil, errors.Join(fmt.Errorf("forward to broker %s: %w", to.BrokerName, err), conn.Close())
+		return nil, fmt.Errorf("forward to broker %s: %w", to.BrokerName, err)
 	}
 	return response, nil
 }
@@ -97,27 +97,6 @@ func (s *Service) offset(q queue, of segment, code int32, fields *remoting.ExtWr
 // bound returns a segment's minimum or maximum logical offset.
 func (s *Service) bound(q queue, of segment, code int32) (int64, error) {
 	return s.offset(q, of, code, new(remoting.ExtWriter))
-}
-
-// conn returns a shared connection to a broker's master.
-func (s *Service) conn(ctx context.Context, topicName, broker string) (*client.Conn, error) {
-	s.mu.Lock()
-	old := s.conns[broker]
-	s.mu.Unlock()
-	if old != nil && old.Err() == nil {
-		return old, nil
-	}
-	conn, err := s.dial(ctx, topicName, broker)
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if other := s.conns[broker]; other != old {
-		return other, conn.Close()
-	}
-	s.conns[broker] = conn
-	return conn, nil
 }
 
 func (s *Service) dial(ctx context.Context, topicName, broker string) (*client.Conn, error) {

@@ -10,13 +10,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"sync"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/conns"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -42,52 +43,27 @@ type Options struct {
 
 // Service translates requests for logical queues.
 type Service struct {
-	opts   Options
-	ctx    context.Context
-	cancel context.CancelFunc
-	slots  chan struct{} // one element per running goroutine
-
-	mu    sync.Mutex              // guards conns
-	conns map[string]*client.Conn // by broker name
+	opts  Options
+	tasks *tasks.Group
+	slots chan struct{} // one element per forwarded request
+	pool  conns.Pool    // by broker name
 }
 
 // New returns a Service.
 func New(opts Options) *Service {
-	s := &Service{opts: opts, slots: make(chan struct{}, maxForwards), conns: make(map[string]*client.Conn)}
-	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s := &Service{opts: opts, slots: make(chan struct{}, maxForwards), tasks: tasks.New(opts.WireClock)}
+	s.pool.AtTimeout = conns.Redial // the broker may have moved, and a dial resolves its name again
 	opts.Topics.OnChange(s.warnOfDelayed)
 	return s
 }
 
 // Start begins to prune expired segments.
-func (s *Service) Start() {
-	s.slots <- struct{}{}
-	go func() {
-		defer func() { <-s.slots }()
-		timer := s.opts.WireClock.NewTimer()
-		defer timer.Disarm()
-		for {
-			timer.Arm(s.opts.WireClock.NowMillis() + pruneIntervalMs)
-			select {
-			case <-timer.C():
-				s.prune()
-			case <-s.ctx.Done():
-				return
-			}
-		}
-	}()
-}
+func (s *Service) Start() { s.tasks.Every(pruneIntervalMs, s.prune) }
 
 // Close cancels the forwarded requests, waits for them and closes the connections.
-func (s *Service) Close() (err error) {
-	s.cancel()
-	for range cap(s.slots) {
-		s.slots <- struct{}{}
-	}
-	for _, conn := range s.conns {
-		err = errors.Join(err, conn.Close())
-	}
-	return err
+func (s *Service) Close() error {
+	defer s.pool.Close()
+	return s.tasks.Close()
 }
 
 // warnOfDelayed reports delayed messages that a remapping leaves behind. They are delivered to the old segment, which

@@ -115,7 +115,7 @@ func (n *Node) Close() error {
 	n.cancel()
 	err := stopped.Error()
 	n.wg.Wait()
-	n.transport.disconnect()
+	n.transport.pool.Close()
 	return errors.Join(err, n.storage.log.Close())
 }
 

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 const (
@@ -39,16 +39,16 @@ type transport struct {
 	opts     Options
 	inbox    chan raft.RPC
 	persists func(p Peer, term uint64) bool // whether entries for a peer are still wanted
+	pool     conns.Pool
 
-	mu       sync.Mutex              // guards the fields below
-	conns    map[string]*client.Conn // by address
-	followed map[string]time.Time    // when the last request was sent whose term the peer accepted
+	mu       sync.Mutex           // guards followed
+	followed map[string]time.Time // when the last request was sent whose term the peer accepted
 }
 
 func newTransport(ctx context.Context, opts Options, persists func(Peer, uint64) bool) *transport {
 	return &transport{
 		ctx: ctx, opts: opts, inbox: make(chan raft.RPC), persists: persists,
-		conns: make(map[string]*client.Conn), followed: make(map[string]time.Time),
+		pool: conns.Pool{AtTimeout: conns.Redial}, followed: make(map[string]time.Time),
 	}
 }
 
@@ -68,47 +68,15 @@ func (t *transport) call(to Peer, timeout time.Duration, request envelope, respo
 	if err != nil {
 		return err
 	}
-	conn, err := t.connect(ctx, to.Addr)
+	conn, err := t.pool.Get(ctx, to.Addr, t.opts.Dialer.Dial)
 	if err != nil {
 		return err
 	}
 	reply, err := conn.Call(ctx, remoting.ControllerRaft, new(remoting.ExtWriter), body)
-	if ctx.Err() != nil {
-		_ = conn.Close() // after a partition, a new connection works sooner than TCP retransmits
-	}
 	if err != nil {
 		return err
 	}
 	return json.Unmarshal(reply.Body, response)
-}
-
-func (t *transport) connect(ctx context.Context, addr string) (*client.Conn, error) {
-	t.mu.Lock()
-	old := t.conns[addr]
-	t.mu.Unlock()
-	if old != nil && old.Err() == nil {
-		return old, nil
-	}
-	conn, err := t.opts.Dialer.Dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.conns[addr] != old || t.ctx.Err() != nil {
-		_ = conn.Close()
-		return t.conns[addr], t.ctx.Err()
-	}
-	t.conns[addr] = conn
-	return conn, nil
-}
-
-func (t *transport) disconnect() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for _, conn := range t.conns {
-		_ = conn.Close()
-	}
 }
 
 func (t *transport) followedAt(addr string) time.Time {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -40,7 +41,7 @@ var destinations = map[int32]destination{
 type session struct {
 	client   remoting.Conn
 	language remoting.Language
-	links    map[string]*link // by broker name
+	links    map[string]*conns.Link // by broker name
 }
 
 // forward passes a request on and answers with the first success, or else with the first failure.
@@ -57,7 +58,7 @@ func (p *Port) forward(ex *remoting.Exchange) error {
 	return p.answerLater(ex, func(request *remoting.Command) call {
 		calls := make([]call, len(brokers))
 		for i, b := range brokers {
-			calls[i] = p.link(ex, b.name).prepare(p.ctx, b.addr, request, callTimeout)
+			calls[i] = prepare(p.tasks.Context(), p.link(ex, b.name), b.addr, request, callTimeout)
 		}
 		if len(calls) == 1 {
 			return calls[0]
@@ -133,16 +134,16 @@ func brokerName(request *remoting.Command) string {
 }
 
 // link returns the link of a request's client to a broker.
-func (p *Port) link(ex *remoting.Exchange, brokerName string) *link {
+func (p *Port) link(ex *remoting.Exchange, brokerName string) *conns.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sessions[ex.Conn.ID()]
 	if s == nil {
-		s = &session{client: ex.Conn, language: ex.Req.Language, links: make(map[string]*link)}
+		s = &session{client: ex.Conn, language: ex.Req.Language, links: make(map[string]*conns.Link)}
 		p.sessions[ex.Conn.ID()] = s
 	}
 	if s.links[brokerName] == nil {
-		s.links[brokerName] = &link{dialer: p.opts.Dialer, opened: func(conn *client.Conn) {
+		s.links[brokerName] = &conns.Link{Dialer: p.opts.Dialer, Opened: func(conn *client.Conn) {
 			conn.Represent(s.language, func(request *remoting.Command) { p.passBack(conn, s.client, request) })
 		}}
 	}
@@ -154,15 +155,15 @@ func (p *Port) ConnClosed(conn remoting.Conn) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s := p.sessions[conn.ID()]
-	if s == nil || p.ctx.Err() != nil {
+	if s == nil {
 		return
 	}
-	p.wg.Go(func() {
+	p.tasks.Go(func(port context.Context) {
 		for _, l := range s.links {
-			if wait, _ := l.queue(); wait(p.ctx) != nil {
+			if wait, _ := l.Queue(); wait(port) != nil {
 				return // Close disconnects
 			}
-			l.disconnect()
+			l.Disconnect()
 		}
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -182,8 +183,8 @@ func (p *Port) passBack(from *client.Conn, to remoting.Conn, request *remoting.C
 		_ = to.Send(remoting.AppendCommand(nil, request))
 		return
 	}
-	p.run(func() {
-		ctx, cancel := context.WithTimeout(p.ctx, callTimeout)
+	p.tasks.Go(func(port context.Context) {
+		ctx, cancel := context.WithTimeout(port, callTimeout)
 		defer cancel()
 		var ext remoting.ExtWriter
 		ext.Copy(&request.Ext)

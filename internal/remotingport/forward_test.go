@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
@@ -79,10 +80,10 @@ func TestForward_FollowsItsBrokerUntilThePortCloses(t *testing.T) {
 		p.brokers.add([]remoting.BrokerData{{BrokerName: "a", BrokerAddrs: map[int64]string{0: answering(t, 0, name)}}})
 		c.Says(c.Ask(p.forward, send), name)
 	}
-	toBroker := p.link(rig.Exchange(send), "a")
-	c.Must(toBroker.conn.Close())
+	toBroker, addr := p.link(rig.Exchange(send), "a"), p.brokers.all()[0].addr
+	c.Must(rig.Made(toBroker.Connect(t.Context(), addr)).Close())
 	c.Says(c.Ask(p.forward, send), "second master")
-	conn := toBroker.conn
+	conn := rig.Made(toBroker.Connect(t.Context(), addr))
 	p.Close()
 	assert.Error(t, conn.Err(), "the connection after the close")
 	c.Says(c.Ask(p.forward, send), "the proxy is stopping")
@@ -90,8 +91,8 @@ func TestForward_FollowsItsBrokerUntilThePortCloses(t *testing.T) {
 
 func TestLink_SaysThatNoAnswerCame(t *testing.T) {
 	for code, want := range map[int32]int32{remoting.SendMessage: remoting.SystemError, remoting.ConsumerSendMsgBack: remoting.ServiceNotAvailable} {
-		l := link{opened: func(conn *client.Conn) { _ = conn.Close() }}
-		_, err := l.prepare(t.Context(), answering(t, 0, ""), &remoting.Command{Code: code}, callTimeout)()
+		l := conns.Link{Opened: func(conn *client.Conn) { _ = conn.Close() }}
+		_, err := prepare(t.Context(), &l, answering(t, 0, ""), &remoting.Command{Code: code}, callTimeout)()
 		assert.Equal(t, err.(*remoting.Error).Code, want, err)
 	}
 }

@@ -15,7 +15,9 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -57,43 +59,36 @@ type Port struct {
 	brokers   brokerTable
 	answering atomic.Int64 // index of the name server to ask first
 	unnamed   sync.Once    // logs errUnnamed
-	ctx       context.Context
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
+	tasks     *tasks.Group
 
-	mu          sync.Mutex // guards the fields below, and orders run and Close
-	nameServers map[string]*link
+	mu          sync.Mutex // guards the fields below
+	nameServers map[string]*conns.Link
 	sessions    map[uint64]*session // by connection
 }
 
 // New returns a Port, which the caller must close.
 func New(opts Options) *Port {
-	p := &Port{opts: opts, nameServers: make(map[string]*link), sessions: make(map[uint64]*session)}
-	p.ctx, p.cancel = context.WithCancel(context.Background())
-	return p
+	return &Port{opts: opts, tasks: tasks.New(opts.WireClock), nameServers: make(map[string]*conns.Link), sessions: make(map[uint64]*session)}
 }
 
 // Start starts following the brokers' addresses.
 func (p *Port) Start() {
 	if p.opts.LocalBroker == "" {
-		p.run(p.followBrokers)
+		p.tasks.NewLoop(p.followBrokers).Start()
 	}
 }
 
 // Close fails the requests in flight and closes the outgoing connections.
 func (p *Port) Close() {
-	p.mu.Lock()
-	p.cancel()
-	p.mu.Unlock()
-	p.wg.Wait()
+	p.tasks.Stop()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	for _, l := range p.nameServers {
-		l.disconnect()
+		l.Disconnect()
 	}
 	for _, s := range p.sessions {
 		for _, l := range s.links {
-			l.disconnect()
+			l.Disconnect()
 		}
 	}
 }
@@ -111,17 +106,6 @@ func (p *Port) Routes() []remoting.Route {
 		routes = append(routes, remoting.Route{Code: code, Does: remoting.PassesOn, Handler: p.forward})
 	}
 	return routes
-}
-
-// run starts a goroutine and reports whether the port is still open.
-func (p *Port) run(work func()) bool {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.ctx.Err() != nil {
-		return false
-	}
-	p.wg.Go(work)
-	return true
 }
 
 var (
@@ -152,7 +136,7 @@ func (p *Port) answerLater(ex *remoting.Exchange, prepare func(request *remoting
 		pending.Send()
 		holding.Close()
 	}
-	if !p.run(func() { answer(do()) }) {
+	if !p.tasks.Go(func(context.Context) { answer(do()) }) {
 		answer(nil, errStopping)
 	}
 	return nil

@@ -2,11 +2,13 @@ package remotingport
 
 import (
 	"bytes"
+	"context"
 	"maps"
 	"slices"
 	"strconv"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -45,7 +47,7 @@ func (p *Port) askNameServers(request *remoting.Command) (refusal *remoting.Comm
 	for i := range addrs {
 		at := (first + i) % len(addrs)
 		var response *remoting.Command
-		response, err = p.nameServer(addrs[at]).prepare(p.ctx, addrs[at], request, shortTimeout)()
+		response, err = prepare(p.tasks.Context(), p.nameServer(addrs[at]), addrs[at], request, shortTimeout)()
 		if response == nil {
 			continue
 		}
@@ -63,11 +65,11 @@ func (p *Port) askNameServers(request *remoting.Command) (refusal *remoting.Comm
 	return nil, err
 }
 
-func (p *Port) nameServer(addr string) *link {
+func (p *Port) nameServer(addr string) *conns.Link {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.nameServers[addr] == nil {
-		p.nameServers[addr] = &link{dialer: p.opts.Dialer}
+		p.nameServers[addr] = &conns.Link{Dialer: p.opts.Dialer}
 	}
 	return p.nameServers[addr]
 }
@@ -105,21 +107,12 @@ func (p *Port) isLocal(b remoting.BrokerData, id int64) bool {
 }
 
 // followBrokers keeps the table current, also for clients that got their routes from another proxy.
-func (p *Port) followBrokers() {
-	timer := p.opts.WireClock.NewTimer()
-	defer timer.Disarm()
-	for {
-		// While no name server answers the brokers stay as they are, and clients get the error with their routes.
-		if response, _ := p.askNameServers(&remoting.Command{Code: remoting.GetBrokerClusterInfo, Version: remoting.Version}); response != nil {
-			p.brokers.replace(brokersIn(response.Body))
-		}
-		timer.Arm(p.opts.WireClock.NowMillis() + refreshMs)
-		select {
-		case <-timer.C():
-		case <-p.ctx.Done():
-			return
-		}
+func (p *Port) followBrokers(context.Context) (pauseMs int64) {
+	// While no name server answers the brokers stay as they are, and clients get the error with their routes.
+	if response, _ := p.askNameServers(&remoting.Command{Code: remoting.GetBrokerClusterInfo, Version: remoting.Version}); response != nil {
+		p.brokers.replace(brokersIn(response.Body))
 	}
+	return refreshMs
 }
 
 // A broker is the member of a broker group that serves the proxy's clients: the master, else the first slave.

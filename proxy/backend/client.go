@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -30,7 +31,7 @@ type Client struct {
 	peer     Peer
 	cluster  *Cluster
 	connID   uint64
-	links    links
+	links    conns.Pool
 	closed   atomic.Bool
 }
 
@@ -42,17 +43,17 @@ func (c *Cluster) NewClient(id string, language remoting.Language, peer Peer) *C
 // Close removes the client from the tables of all brokers and ends its polls at remote ones.
 func (c *Client) Close() {
 	c.closed.Store(true)
-	c.links.close()
+	c.links.Close()
 	if local := c.cluster.local; local != nil {
 		local.ConnClosed(&localConn{client: c, id: c.connID})
 	}
 }
 
 // EndPolls ends the client's polls at remote brokers for good.
-func (c *Client) EndPolls() { c.links.close() }
+func (c *Client) EndPolls() { c.links.Close() }
 
 // DropPolls ends the client's current polls at remote brokers.
-func (c *Client) DropPolls() { c.links.drop() }
+func (c *Client) DropPolls() { c.links.Retain(nil) }
 
 // Link returns the client's connection to a broker, or nil for the broker in this process. After a restart or a
 // failover the connection is another one.

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -40,7 +41,7 @@ type Options struct {
 type Cluster struct {
 	opts       Options
 	local      *Local
-	links      links
+	links      conns.Pool
 	nameServer atomic.Int64 // index of the one that answered last
 	doubtedMs  atomic.Int64 // when a broker last failed as it does in a failover
 	orderMoves atomic.Int64 // see OrderMoves
@@ -81,7 +82,7 @@ func (c *Cluster) Go(work func(context.Context)) { c.tasks.Go(work) }
 // Close ends background work and closes the shared connections.
 func (c *Cluster) Close() {
 	c.tasks.Cancel()
-	c.links.close()
+	c.links.Close()
 	c.tasks.Stop()
 }
 
@@ -211,7 +212,7 @@ func (c *Cluster) askNameServers(ctx context.Context, code int32, header *remoti
 }
 
 func (c *Cluster) call(ctx context.Context, addr string, code int32, header *remoting.ExtWriter) ([]byte, error) {
-	conn, err := c.links.get(ctx, addr, c.opts.Dial)
+	conn, err := connectIn(ctx, &c.links, addr, c.opts.Dial)
 	if err != nil {
 		return nil, err
 	}

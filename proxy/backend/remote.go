@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -100,15 +101,24 @@ func (b *remote) link(ctx context.Context, addr string, from *Client) (*client.C
 		return nil, ErrNoMaster
 	}
 	if from == nil {
-		return b.cluster.links.get(ctx, addr, b.dial)
+		return connectIn(ctx, &b.cluster.links, addr, b.dial)
 	}
-	return from.links.get(ctx, addr, func(ctx context.Context, addr string) (*client.Conn, error) {
+	return connectIn(ctx, &from.links, addr, func(ctx context.Context, addr string) (*client.Conn, error) {
 		conn, err := b.dial(ctx, addr)
 		if err == nil {
 			conn.Represent(from.language, func(request *remoting.Command) { b.relay(conn, from, request) })
 		}
 		return conn, err
 	})
+}
+
+// connectIn returns a pool's connection to addr, which outlives timeouts.
+func connectIn(ctx context.Context, pool *conns.Pool, addr string, dial DialFunc) (*client.Conn, error) {
+	conn, err := pool.Get(ctx, addr, conns.Within(callTimeout, dial))
+	if err != nil {
+		return nil, err
+	}
+	return conn.Conn, nil
 }
 
 // relay passes a request of the broker on to a client.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/conns"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -36,9 +37,9 @@ type Options struct {
 // A Directory connects on first use. It is safe for concurrent use.
 type Directory struct {
 	Options
+	pool conns.Pool
 
-	mu     sync.Mutex // guards the fields below
-	conns  map[string]*connection
+	mu     sync.Mutex // guards groups
 	groups map[string]addresses
 }
 
@@ -56,17 +57,12 @@ func NewDirectory(opts Options) *Directory {
 	if opts.NameServers == nil {
 		opts.NameServers = func() []string { return nil }
 	}
-	return &Directory{Options: opts, conns: make(map[string]*connection), groups: make(map[string]addresses)}
+	return &Directory{Options: opts, pool: conns.Pool{AtTimeout: conns.RedialIfMute}, groups: make(map[string]addresses)}
 }
 
 // Close closes the connections. No call may be running.
 func (d *Directory) Close() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, conn := range d.conns {
-		_ = conn.Close() // the connection may have failed long ago
-	}
-	clear(d.conns)
+	d.pool.Retain(nil)
 	return nil
 }
 
@@ -142,7 +138,7 @@ func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoti
 	}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &remoting.GetRouteInfoRequest{Topic: topicName})
-	reply, err := conn.exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
 	if err != nil || (reply.Code != remoting.Success && reply.Code != remoting.TopicNotExist) {
 		return nil
 	}
@@ -232,7 +228,7 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 		conn, err := d.conn(ctx, addr)
 		if err == nil {
 			var reply *remoting.Command
-			reply, err = conn.exchange(ctx, code, nil, body)
+			reply, err = conn.Exchange(ctx, code, nil, body)
 			if err != nil || reply.Code != remoting.ServiceNotAvailable {
 				d.tried(group, addr, err == nil)
 				return reply, err
@@ -247,24 +243,6 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 	return nil, fmt.Errorf("%w: %w", ErrNoMaster, first)
 }
 
-func (d *Directory) conn(ctx context.Context, addr string) (*connection, error) {
-	d.mu.Lock()
-	old := d.conns[addr]
-	d.mu.Unlock()
-	if old != nil && old.Err() == nil {
-		return old, nil
-	}
-	ctx, cancel := calllimit.Context(ctx, dialTimeout)
-	defer cancel()
-	conn, err := d.Dialer.Dial(ctx, addr)
-	if err != nil {
-		return nil, err
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if other := d.conns[addr]; other != old {
-		return other, conn.Close()
-	}
-	d.conns[addr] = &connection{Conn: conn}
-	return d.conns[addr], nil
+func (d *Directory) conn(ctx context.Context, addr string) (*conns.Conn, error) {
+	return d.pool.Get(ctx, addr, conns.Within(dialTimeout, d.Dialer.Dial))
 }
