@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"github.com/wheelmq/wheelmq/broker/internal/logstate"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -46,3 +47,8 @@ func (b *Broker) ApplyChanges() { b.changes.CatchUp() }
 
 // CountHeld counts as a drain's status does.
 func (b *Broker) CountHeld(s *remoting.DrainStatus) { b.countHeld(s) }
+
+// OrderDrain makes the next start drain the broker, although there is no other group.
+func (b *Broker) OrderDrain() error {
+	return b.cluster.state.Put(logstate.Drain, map[string]bool{"draining": true})
+}

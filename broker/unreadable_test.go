@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/lightname"
@@ -183,6 +184,25 @@ func TestUnreadablePage_TheBrokerLivesAndHealthNamesTheFile(t *testing.T) {
 			})
 		}
 	}
+}
+
+func TestUnreadablePage_TheLoopsOfADrainingBrokerLeaveTheProcessAlive(t *testing.T) {
+	t.Parallel()
+	l := newBusyLab(t, t.TempDir())
+	l.open(startMs)
+	l.useEveryFeature()
+	l.check(l.broker.OrderDrain())
+	l.wireClock = clock.NewVirtual(clock.Real{}.NowMillis())
+	l.restart()
+	defer l.broker.Close() // would hang on a lock that a fault has left held
+	l.cut("commitlog/*", 0)
+	hours := 0
+	await.Until(t, "a loop that meets the cut", func() bool {
+		hours++
+		l.turnWireClock(time.Hour.Milliseconds()) // ends the pause of every loop
+		l.clock.Set(l.clock.NowMillis() + time.Hour.Milliseconds())
+		return hours > 24 && strings.Contains(l.said(), "commitlog/")
+	})
 }
 
 // The disk may come back, so no consumer passes the message.

@@ -2,10 +2,12 @@ package store_test
 
 import (
 	"errors"
+	"fmt"
 	"math"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
@@ -125,4 +127,25 @@ func TestReplicate_BeginsWhilePutsRun(t *testing.T) {
 	}
 	wg.Wait()
 	verify(t, l.Store, n)
+}
+
+func TestAwaitPublished_EndsWithItsCause(t *testing.T) {
+	t.Parallel()
+	for want, end := range map[string]func(*leader){
+		"<nil>":         func(l *leader) { l.acknowledge(l.LogEnd()) },
+		"time limit":    func(l *leader) { l.clock.Set(l.clock.NowMillis() + 10) },
+		"closed":        func(l *leader) { mustClose(l.t, l.Store) },
+		"not confirmed": (*leader).Abandon,
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			l, result := newLeader(t), make(chan error, 1)
+			l.Replicate(l, 3000)
+			l.put(0, true)
+			go func() { result <- l.AwaitPublishedWithin(t.Context(), l.LogEnd(), 10) }()
+			synctest.Wait()
+			assert.Equal(t, len(result), 0, "the wait has ended early")
+			end(l)
+			assert.Contains(t, fmt.Sprint(<-result), want)
+		})
+	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/testlog"
@@ -76,4 +77,21 @@ func TestSubscriptionsAreRemembered(t *testing.T) {
 	r = start()
 	assert.Equal(t, remembered(r, "g", "T"), "", "remembered of a deleted group")
 	require.NoError(t, r.Close())
+}
+
+func TestSubscriptions_AFailedSaveIsRepeatedAtTheStop(t *testing.T) {
+	t.Parallel()
+	r := rig.New(t)
+	opts := client.Options{WireClock: r.Clock, Log: r.Log, Config: r.Config}
+	clients := rig.Made(client.New(opts))
+	clients.Start()
+	r.Disk.Full.Store(true)
+	clients.Heartbeat(&conn{id: 1}, beat("a", sub("T", "x", 1)))
+	await.Until(t, "a failed save", func() bool {
+		r.Advance(1000)
+		return r.Logged("cannot save subscriptions") > 0
+	})
+	r.Disk.Full.Store(false)
+	r.Must(clients.Close())
+	r.Is(rig.Made(client.New(opts)).Remembered([]byte("g"), []byte("T")) != nil, true)
 }

@@ -308,6 +308,9 @@ func TestSets_ASlaveKeepsTheLastOfItsMaster(t *testing.T) {
 	s.opts.Standby = true
 	slave := rig.Made(New(s.opts))
 	r.Must(slave.ImportSets([]byte(`{"clients":[{"group":"deleted"},{"group":"L","topic":"P","clientId":"old","liteTopics":["a"]}]}`)))
+	r.Disk.Full.Store(true)
+	r.Says(slave.Save(), rig.Failed)
+	r.Disk.Full.Store(false)
 	r.Must(slave.Save())
 	restarted := rig.Made(New(s.opts))
 	r.Is(restarted.Counts(), Counts{})
