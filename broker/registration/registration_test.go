@@ -163,7 +163,7 @@ func startService(t *testing.T, opts Options) *Service {
 	s := New(opts)
 	s.Start()
 	t.Cleanup(func() {
-		if s.baseCtx.Err() == nil {
+		if s.tasks.Context().Err() == nil {
 			assert.NoError(t, s.Close(context.Background()))
 		}
 	})

@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/tasks"
 )
 
 func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
@@ -73,7 +74,9 @@ func TestPusher_TriesAtEachIntervalAndWarnsOnce(t *testing.T) {
 	log, lines := logtest.NewNullLogger()
 	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, fmt.Errorf("push %d", pushes.Add(1)) })
 	p := Pusher{opts: Options{Interval: time.Millisecond, Metrics: broken, WireClock: clock.Real{}, Log: log}}
-	go p.run(t.Context())
+	running := tasks.New(clock.Real{})
+	defer running.Stop()
+	running.NewLoop(p.step).Start()
 	await.Until(t, "the third push", func() bool { return pushes.Load() >= 3 })
 	assert.Len(t, lines.AllEntries(), 1)
 }

@@ -44,11 +44,11 @@ func TestRepair_LetsReadersPassUntilAReplicaHasTheRecord(t *testing.T) {
 	r.Is(fmt.Sprint(s.next()), "7 true")
 	r.Says(s.check(), "1 damaged record is withheld")
 	r.Store.OnDamage(func() bool { return true })
-	s.repair(s.Status().Damaged[0], []string{"slave"}, true)
+	s.repair(t.Context(), s.Status().Damaged[0], []string{"slave"}, true)
 	r.Is(r.Logged("cannot repair"), 1)
 	r.Is(store.MayReturn(rig.Err(r.Store.Record(0, v.Size))), false)
 	s.opts.Group = replica{record: intact}
-	s.repair(s.Status().Damaged[0], []string{"slave"}, true)
+	s.repair(t.Context(), s.Status().Damaged[0], []string{"slave"}, true)
 	r.Is(s.check().State, health.Up)
 }
 
@@ -57,7 +57,7 @@ func TestPass_ReportsWhatItCannotReadAndKeepsItsSchedule(t *testing.T) {
 	r.Must(r.Store.WriteFile(fileName, []byte("{")))
 	s := open(r)
 	r.Is(r.Logged("begins anew"), 1)
-	(&pass{Service: s}).run(0)
+	(&pass{Service: s, ctx: t.Context()}).run(0)
 	r.Says(s.check(), "2 entries.*cannot be read: "+rig.Failed)
 	for age, due := range map[int64]bool{-1: true, 0: false, pauseMs - 1: false, pauseMs: true} {
 		r.Clock.Begin(s.Status().LastEndedMs + age)
@@ -79,10 +79,10 @@ func TestNext_WithoutARateOnlyARequestBeginsAPass(t *testing.T) {
 	r.Is((&pass{Service: s}).step(), maxStep)
 	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, nil }
 	s.status.Error, s.status.DamagedTimers = "of the last pass", 1
-	(&pass{Service: s}).run(0)
+	(&pass{Service: s, ctx: t.Context()}).run(0)
 	r.Is(s.check().State, health.Up)
-	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, errWoken }
-	(&pass{Service: s}).run(0)
+	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, errReplaced }
+	(&pass{Service: s, ctx: t.Context()}).run(0)
 	r.Is(s.Status().Passes, 1) // an interrupted one does not count
 	s.at, s.again = 7, true
 	s.opts.BytesPerSecond = func() int64 { return 0 }
