@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -27,10 +28,14 @@ type Filter struct {
 	SQL  bool
 	Text string // tags as "a || b", or an SQL92 expression
 	Key  string // if set, one of the message's keys
+	Once bool   // leaves out the copies that a lane has handed over
 }
 
 // narrow compares the messages' keys, and the text of their tags. A broker compares only the hashes of tags.
 func (f Filter) narrow(list []Message) []Message {
+	if f.Once {
+		list = slices.DeleteFunc(list, func(m Message) bool { return provenance.HandedTo(m.Topic, m.Properties) != "" })
+	}
 	if f.Key != "" {
 		list = slices.DeleteFunc(list, func(m Message) bool { return !hasKey(m.Keys, f.Key) })
 	}

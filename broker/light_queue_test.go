@@ -119,6 +119,28 @@ func TestLightQueues_PopRetriesThroughAKill(t *testing.T) {
 	l.same(l.popAll("share", queue, false), "c")
 }
 
+func TestLightQueues_ResendReachesTheQueueThatWasPopped(t *testing.T) {
+	l := newLightLab(t)
+	at := l.broker.Store().LogEnd()
+	l.publish("a", "%LMQ%unread", "%LMQ%first", "%LMQ%second")
+	resend := func(logOffset int64) {
+		id := message.AppendOffsetID(nil, l.recordAt(logOffset).StoreHost, logOffset)
+		require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "G", "")))
+	}
+	l.same(l.popAll("G", "%LMQ%first", false), "a")
+	for range 17 {
+		l.must(remoting.PopMessage, &remoting.PopMessageRequest{
+			ConsumerGroup: []byte("G"), Topic: []byte("%LMQ%second"), MaxMsgNums: 1, InvisibleTime: 60_000,
+		})
+		l.advance(time.Minute)
+	}
+	_, letter := l.lastOf("%DLQ%G")
+	resend(letter)
+	l.same(l.popAll("G", "%LMQ%second", false), "a")
+	resend(at) // the original does not say where the group reads
+	l.same(l.popAll("G", "%LMQ%first", false), "a")
+}
+
 // Every device polls queues that never get a message.
 func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 	l := newLightLab(t)

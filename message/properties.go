@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
+	"slices"
 )
 
 // Separators of the properties encoding: name 0x01 value 0x02 …. The last 0x02 is optional.
@@ -156,6 +157,18 @@ func PropertyCopyWithout(dst, props []byte, drop func(name []byte) bool) []byte 
 		dst = append(dst, valueEnd)
 	}
 	return dst
+}
+
+// PropertyRemove appends props to dst without the named properties.
+func PropertyRemove(dst, props []byte, names ...string) []byte {
+	return PropertyCopyWithout(dst, props, func(name []byte) bool {
+		return slices.ContainsFunc(names, func(other string) bool { return other == string(name) })
+	})
+}
+
+// PropertySet appends props to dst with a new value for one property, which comes last.
+func PropertySet[V string | []byte](dst, props []byte, name string, value V) []byte {
+	return PropertyAppend(PropertyRemove(dst, props, name), name, value)
 }
 
 // timerPrefix begins every name that HasTimer looks for.

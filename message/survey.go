@@ -1,5 +1,7 @@
 package message
 
+import "github.com/wheelmq/wheelmq/internal/property"
+
 // Surveyor finds out in one pass what the properties of a send ask for. That replaces a search by every hook and
 // check. The zero value is ready. It is not safe for concurrent use.
 type Surveyor struct {
@@ -36,10 +38,8 @@ func (s *survey) walk(props []byte) {
 		case "WMQ_":
 			s.dedupKey.Take(props, from, to, PropertyDedupKey)
 			s.more = s.more || s.dedupKey.To != to
-		case "DELA", "TRAN", "__WM", "__ST", "INNE", "__LI", "ORIG", "1ST_":
-			s.more = true
 		default:
-			s.more = s.more || ResemblesOwnProperty(props[from:to])
+			s.more = s.more || property.MaySteer(props[from:from+4]) || ResemblesOwnProperty(props[from:to])
 		}
 	}
 }

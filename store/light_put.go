@@ -52,7 +52,7 @@ func (l *lightQueues) full() bool {
 func (s *Store) assignLight(properties []byte, at int64) []byte {
 	l := &s.light
 	from := len(l.properties)
-	b := message.PropertyCopyWithout(l.properties, properties, func(name []byte) bool { return string(name) == lightname.PropertyOffsets })
+	b := message.PropertyRemove(l.properties, properties, lightname.PropertyOffsets)
 	b = append(append(b, lightname.PropertyOffsets...), 1)
 	stored := clock.FromWall(s.opts.Clock, s.lastStamp)
 	l.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -131,7 +132,7 @@ func stripOwnProperties(rec *message.Record, origin Origin) error {
 		return nil
 	}
 	rec.Properties = message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {
-		return bytes.HasPrefix(name, ownPrefix)
+		return property.Of(name).SetBy == property.Scheduler
 	})
 	return nil
 }

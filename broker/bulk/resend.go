@@ -14,10 +14,9 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/internal/unverified"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/store"
 )
 
 // Resent locates the copy of a message that was sent again.
@@ -124,12 +123,11 @@ func (s *Service) locateAll(id, group string) map[string]int64 {
 
 // newest enters the log offsets of a topic's last records with a client's message ID, by origin.
 func (s *Service) newest(offsets map[string]int64, name, id string) {
-	result := s.opts.Store.Query(store.KeyQuery{Topic: name, Key: id, MaxNum: 32, End: clock.Never})
-	defer result.Release()
-	for _, record := range result.Records {
-		v, err := message.Parse(record.Bytes)
-		if own, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey); err == nil && string(own) == id {
-			offsets[string(Origin(&v))] = v.CommitLogOffset
+	for v := range copies.WithID(s.opts.Store, name, id) {
+		origin := string(Origin(v))
+		// The copy of a hand-over has lost the light queues of its original.
+		if _, found := offsets[origin]; !found || !message.IsAddressed(message.TagsCode(name, v.Properties)) {
+			offsets[origin] = v.CommitLogOffset
 		}
 	}
 }
@@ -152,15 +150,14 @@ func (s *Service) send(v *message.View, group string, tag []byte) (Resent, error
 			return Resent{}, refusal{fmt.Errorf("%w; send it to its group instead, or send the original with wheelmq resend ID", err)}
 		}
 	}
-	props := message.PropertyCopyWithout(nil, v.Properties, describesDelivery)
+	rec := copies.Into(s.opts.Store, target, v, property.Resend, nil)
+	rec.ReconsumeTimes = 0
 	if group != "" {
-		props = message.PropertyAppend(props, message.PropertyRetryTopic, Origin(v))
+		rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyRetryTopic, Origin(v))
 	}
 	if tag != nil {
-		props = message.PropertyAppend(props, message.PropertyJob, tag)
+		rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyJob, tag)
 	}
-	rec := v.RecordFor(target.TopicName, queueFor(v, target), props)
-	rec.ReconsumeTimes, rec.SysFlag = 0, rec.SysFlag&^message.SysFlagTransactionMask
 	res, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil)
 	if err != nil {
 		return Resent{}, err
@@ -180,6 +177,9 @@ func (s *Service) target(v *message.View, group string) (config *topic.Config, e
 	case internal(name):
 		return nil, fmt.Errorf("a record of %s cannot be sent again; fire a pending message, redrive a parked one", name)
 	case group != "":
+		if s.opts.ReadAs != nil {
+			name = s.opts.ReadAs(group, name, v)
+		}
 		popper, _ := message.PropertyGet(v.Properties, message.PropertyOriginGroup)
 		if name, err = s.opts.RetryTopic(group, name, string(popper) == group && !unverified.Is(v)); err != nil {
 			return nil, err
@@ -189,28 +189,4 @@ func (s *Service) target(v *message.View, group string) (config *topic.Config, e
 		return nil, fmt.Errorf("topic %q does not exist or is not writable", name)
 	}
 	return config, nil
-}
-
-// queueFor keeps a message in its queue. A dead letter has lost that, and is placed by its sharding key or in turn.
-func queueFor(v *message.View, target *topic.Config) int32 {
-	n := uint32(v.QueueOffset)
-	if string(v.Topic) == target.TopicName {
-		n = uint32(v.QueueID)
-	} else if key, ok := message.PropertyGet(v.Properties, message.PropertyShardingKey); ok {
-		n = uint32(message.JavaHash(0, key))
-	} else if strings.HasPrefix(target.TopicName, message.PrefixRetry) {
-		n = 0
-	}
-	return int32(n % uint32(max(1, min(target.ReadQueueNums, target.WriteQueueNums))))
-}
-
-// describesDelivery matches the properties of earlier delays, retries and transactions, and the start of a time to live.
-func describesDelivery(name []byte) bool {
-	switch string(name) {
-	case message.PropertyDelay, message.PropertyRetryTopic, message.PropertyOriginGroup, message.PropertyFirstPopTime,
-		message.PropertyPopCK, message.PropertyStartDeliverTime, message.PropertyTransactionPrepared,
-		"RECONSUME_TIME", "MAX_RECONSUME_TIMES":
-		return true
-	}
-	return message.IsPending(name) || ttl.IsState(name) || bytes.HasPrefix(name, []byte("__WMQ_"))
 }

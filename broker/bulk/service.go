@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -38,6 +39,8 @@ type Options struct {
 	// RetryTopic returns an existing topic through which only a group receives a message of origin again. popped
 	// means that the group is known to have popped the message.
 	RetryTopic func(group, origin string, popped bool) (string, error)
+	// ReadAs, if set, returns the name under which a group reads a message of origin, for RetryTopic.
+	ReadAs func(group, origin string, v *message.View) string
 	// Keep, if set, keeps dead letters and parked messages from moving to another broker group until release is called.
 	// It fails if they are moving, and never waits.
 	Keep func() (release func(), err error)

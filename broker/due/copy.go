@@ -167,7 +167,7 @@ func (p *places) appendKept(dst, props []byte) []byte {
 	return append(dst, props[kept:]...)
 }
 
-// isOwn reports whether an entry belongs to the pending record only.
+// isOwn reports whether an entry belongs to the pending record only. It is a faster form of property.Due.
 func isOwn(entry []byte) bool {
 	return message.PropertyNamed(entry, message.PropertyDueMs) || message.PropertyNamed(entry, message.PropertyJob) ||
 		message.PropertyNamed(entry, message.PropertyPlan) || message.PropertyNamed(entry, message.PropertySource) ||

@@ -22,7 +22,7 @@ func (c *Copier) startLife(target, pending []byte) {
 	if dueMs, ok := c.dueOnWall(pending); ok {
 		c.spare = ttl.Start(c.spare[:0], c.props, dueMs)
 	} else {
-		c.spare = message.PropertyCopyWithout(c.spare[:0], c.props, ttl.IsState) // it starts when it is stored
+		c.spare = message.PropertyRemove(c.spare[:0], c.props, ttl.PropertyFrom, ttl.PropertyExpired) // it starts when it is stored
 	}
 	c.props, c.spare = c.spare, c.props
 }

@@ -16,14 +16,10 @@ func OnWall(dst, props []byte, wallOffsetMs, precisionMs int64) []byte {
 	}
 	at += wallOffsetMs
 	var digits [20]byte
-	dst = message.PropertyCopyWithout(dst, props, isDeliveryTime)
+	dst = message.PropertyRemove(dst, props, message.PropertyTimerOutMs, message.PropertyTimerDeliverMs)
 	dst = message.PropertyAppend(dst, message.PropertyTimerOutMs, strconv.AppendInt(digits[:0], message.TimerOut(at, precisionMs), 10))
 	dst = message.PropertyAppend(dst, message.PropertyTimerDeliverMs, strconv.AppendInt(digits[:0], at, 10))
 	return message.AppendWallOffset(dst, wallOffsetMs)
-}
-
-func isDeliveryTime(name []byte) bool {
-	return string(name) == message.PropertyTimerDeliverMs || string(name) == message.PropertyTimerOutMs
 }
 
 // isRelative reports whether a pending record is due by the message clock.

@@ -138,7 +138,7 @@ func (s *Service) carry(q *store.ConsumeQueue, at int64, done store.Results) (pe
 }
 
 func (s *Service) putCarried(v *message.View, at int64, done store.Results) (pending bool, err error) {
-	props := message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool { return string(name) == PropertyCarried })
+	props := message.PropertyRemove(nil, v.Properties, PropertyCarried)
 	marked := message.PropertyAppend(slices.Clone(props), PropertyCarried, strconv.FormatInt(at, 10))
 	if len(marked) <= message.MaxPropertiesLength {
 		props = marked

@@ -12,7 +12,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -239,13 +240,7 @@ func (s *Service) forTarget(p Parked, v *message.View) (message.Record, error) {
 	if !exists {
 		return message.Record{}, fmt.Errorf("%w: topic %q does not exist", ErrRefused, p.Topic)
 	}
-	rec := v.RecordFor(p.Topic, queue, message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
-		switch string(name) {
-		case PropertyReason, PropertyService, PropertyTopic, PropertyQueueID, PropertyCarried, message.PropertyJob:
-			return true
-		}
-		return ttl.IsState(name)
-	}))
+	rec := v.RecordFor(p.Topic, queue, copies.Properties(nil, v.Properties, property.Redrive))
 	rec.Body = slices.Clone(v.Body)
 	return rec, nil
 }

@@ -165,8 +165,8 @@ func (s *Service) properties(rec *message.Record, service, reason string) []byte
 // withoutOtherTargets drops the properties by which a producer could choose the topic of a redrive.
 func withoutOtherTargets(rec *message.Record) []byte {
 	target, _ := message.PropertyGet(rec.Properties, message.PropertyRealTopic)
-	foreign := string(target) != rec.Topic && !provenance.Waits(rec.Topic)
-	return message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {
-		return string(name) == PropertyTopic || (foreign && string(name) == message.PropertyRealTopic)
-	})
+	if string(target) != rec.Topic && !provenance.Waits(rec.Topic) {
+		return message.PropertyRemove(nil, rec.Properties, PropertyTopic, message.PropertyRealTopic)
+	}
+	return message.PropertyRemove(nil, rec.Properties, PropertyTopic)
 }

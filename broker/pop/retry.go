@@ -9,8 +9,11 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -51,6 +54,9 @@ func (c *copier) make(r *revival, v *message.View) (*message.Record, error) {
 		c.rec.ReconsumeTimes++
 	}
 	c.rec.Topic = c.target(r.w.key, v.ReconsumeTimes, again)
+	if topicname.IsDeadLetter(c.rec.Topic) {
+		c.rec.Properties = copies.AppendReadFrom(c.props, r.w.key.Topic)
+	}
 	return &c.rec, c.prepareQueue(r.w)
 }
 
@@ -86,24 +92,14 @@ func (c *copier) prepareQueue(w *Window) error {
 
 // properties sets c.props to the message's properties plus those that describe its first pop.
 func (c *copier) properties(r *revival, v *message.View) {
-	first := v.ReconsumeTimes == 0
-	_, popped := message.PropertyGet(v.Properties, message.PropertyFirstPopTime)
-	first = first || !popped
-	c.props = message.PropertyCopyWithout(c.props[:0], v.Properties, func(name []byte) bool {
-		switch string(name) {
-		case message.PropertyFirstPopTime:
-			return first
-		case message.PropertyRetryTopic, message.PropertyOriginGroup, message.PropertySource, message.PropertyDueMs, message.PropertySupersedes,
-			message.PropertyWallOffset,
-			message.PropertyJob:
-			return true
-		}
-		return false
-	})
-	c.props = message.PropertyAppend(c.props, message.PropertyRetryTopic, provenance.RetryTopic(v))
-	if first {
-		c.props = message.PropertyAppend(c.props, message.PropertyFirstPopTime, strconv.FormatInt(r.popTime, 10))
+	firstPop, popped := message.PropertyGet(v.Properties, message.PropertyFirstPopTime)
+	var digits [20]byte
+	if v.ReconsumeTimes == 0 || !popped {
+		firstPop = strconv.AppendInt(digits[:0], r.popTime, 10)
 	}
+	c.props = copies.Properties(c.props[:0], v.Properties, property.PopRetry, message.PropertyFirstPopTime)
+	c.props = message.PropertyAppend(c.props, message.PropertyRetryTopic, provenance.RetryTopic(v))
+	c.props = message.PropertyAppend(c.props, message.PropertyFirstPopTime, firstPop)
 	if topicTTL := c.s.opts.MessageTTL; topicTTL != nil {
 		c.props = ttl.ForRetry(c.props, v, topicTTL(ttl.Origin(v.Topic, v.Properties)))
 	}

@@ -89,9 +89,8 @@ func (r *popRun) rewriteRetries(cursor int64, parts int) {
 // original encodes a retry with the topic and the handle that its consumer sees.
 func (r *popRun) original(v *message.View, cursor int64) []byte {
 	props := make([]byte, 0, len(v.Properties)+96)
-	props = message.PropertyCopyWithout(props, v.Properties, func(name []byte) bool { return string(name) == message.PropertyPopCK })
 	var handle [128]byte
-	props = message.PropertyAppend(props, message.PropertyPopCK, r.appendHandle(handle[:0], cursor, v.QueueID, v.QueueOffset))
+	props = message.PropertySet(props, v.Properties, message.PropertyPopCK, r.appendHandle(handle[:0], cursor, v.QueueID, v.QueueOffset))
 	rec := v.RecordFor(r.t.topic.TopicName, v.QueueID, props)
 	rec.PreparedTransactionOffset = v.PreparedTransactionOffset
 	b := make([]byte, message.EncodedLen(&rec))

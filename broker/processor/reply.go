@@ -89,9 +89,7 @@ func (r *Reply) push(ex *remoting.Exchange) error {
 
 // properties returns the consumer's properties with the broker's region and trace flag.
 func (r *Reply) properties(props []byte) []byte {
-	kept := message.PropertyCopyWithout(nil, props, func(name []byte) bool {
-		return string(name) == message.PropertyMsgRegion || string(name) == message.PropertyTraceOn
-	})
+	kept := message.PropertyRemove(nil, props, message.PropertyMsgRegion, message.PropertyTraceOn)
 	kept = message.PropertyAppend(kept, message.PropertyMsgRegion, r.Send.opts.Region)
 	return message.PropertyAppend(kept, message.PropertyTraceOn, strconv.FormatBool(r.Send.texts.Load().traced))
 }

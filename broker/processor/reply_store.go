@@ -8,9 +8,7 @@ import (
 // store serves a reply as a send, so that the reply meets the same checks, keys and homes. A reply begins no transaction.
 func (st *replyState) store(ex *remoting.Exchange, h remoting.SendMessageRequest) {
 	s := st.reply.Send
-	props := message.PropertyCopyWithout(nil, h.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyTransactionPrepared
-	})
+	props := message.PropertyRemove(nil, h.Properties, message.PropertyTransactionPrepared)
 	h.Properties = s.markUnverified(ex, st.topic, props)
 	h.SysFlag &^= message.SysFlagTransactionMask
 	var fields remoting.ExtWriter

@@ -16,6 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
@@ -137,9 +139,7 @@ func (s *SendBack) put(
 	if waits && req.DelayLevel == 0 && strings.HasPrefix(rec.Topic, message.PrefixRetry) && !policy.IsDefault() &&
 		s.Differences.Use(difference.RetryPolicyOnSendBack) {
 		timed := *rec
-		props := message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {
-			return string(name) == message.PropertyDelay || message.IsPending(name)
-		})
+		props := copies.Properties(nil, rec.Properties, property.Timer, message.PropertyDelay)
 		delay := policy.Delay(rec.ReconsumeTimes - 1).Milliseconds()
 		timed.Properties, timed.TimedRetry = message.PropertyAppend(props, message.PropertyTimerDelayMs, decimal(delay)), true
 		res, pending, err := s.Appender.Put(&timed, appender.FromBroker, done)
@@ -177,7 +177,7 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 		Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp, BornHost: v.BornHost, StoreHost: s.StoreHost,
 		ReconsumeTimes: v.ReconsumeTimes + 1, Body: v.Body,
 	}
-	props := message.PropertyCopyWithout(nil, v.Properties, changedBySendBack)
+	props := copies.Properties(nil, v.Properties, property.Retry, message.PropertyWait)
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, provenance.RetryTopic(v))
 	if _, ok := message.PropertyGet(v.Properties, message.PropertyOriginMessageID); !ok {
 		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset))
@@ -209,15 +209,4 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 	}
 	rec.Topic, rec.QueueID = config.TopicName, rand.Int32N(max(1, min(group.RetryQueueNums, config.WriteQueueNums)))
 	return rec, nil
-}
-
-// changedBySendBack matches the properties that a copy drops, so that the original delay does not apply again.
-// REAL_TOPIC and REAL_QID stay, as in RocketMQ.
-func changedBySendBack(name []byte) bool {
-	switch string(name) {
-	case message.PropertyDelay, message.PropertyWait, message.PropertyRetryTopic,
-		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
-		return true
-	}
-	return false
 }

@@ -24,12 +24,10 @@ func (s *Send) appendLight(dst, props []byte, config *topic.Config) ([]byte, err
 	}
 	names, _ := message.PropertyGet(props, lightname.PropertyNames)
 	lite, isLite := message.PropertyGet(props, lightname.PropertyLite)
-	dst = message.PropertyCopyWithout(dst, props, func(name []byte) bool {
-		return string(name) == lightname.PropertyOffsets || (isLite && string(name) == lightname.PropertyNames)
-	})
 	if !isLite {
-		return dst, s.checkLightNames(names)
+		return message.PropertyRemove(dst, props, lightname.PropertyOffsets), s.checkLightNames(names)
 	}
+	dst = message.PropertyRemove(dst, props, lightname.PropertyOffsets, lightname.PropertyNames)
 	if err := s.checkLite(lite, config); err != nil {
 		return dst, err
 	}

@@ -42,8 +42,7 @@ func (s *Send) markUnverified(ex *remoting.Exchange, topicName string, props []b
 	if named && sender.May(auth.OnTopic(origin, auth.Sub)) {
 		by = unverified.ByConsumer
 	}
-	props = message.PropertyCopyWithout(nil, props, func(name []byte) bool { return string(name) == unverified.Property })
-	return message.PropertyAppend(props, unverified.Property, by)
+	return message.PropertySet(nil, props, unverified.Property, by)
 }
 
 // mayPublish reports whether a client has Pub on a topic and on the light queues that properties name.
@@ -64,10 +63,7 @@ func toDeadLetters(rec *message.Record, topics *topic.Table, group string) error
 	if config == nil {
 		return remoting.Errorf(remoting.SystemError, "topic[%s] not exist", name)
 	}
-	props := message.PropertyCopyWithout(nil, rec.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyDelay
-	})
-	rec.Properties = message.PropertyAppend(props, message.PropertyDelay, "0")
+	rec.Properties = message.PropertySet(nil, rec.Properties, message.PropertyDelay, "0")
 	rec.Topic, rec.QueueID = config.TopicName, 0
 	return nil
 }

@@ -7,6 +7,8 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -106,7 +108,7 @@ func (h *hook) level(rec *message.Record) (int64, error) {
 func (h *hook) rewrite(rec *message.Record, level int64) error {
 	levels := h.opts.Levels.Get()
 	level = levels.Clamp(level)
-	props := message.PropertyCopyWithout(rec.Scratch[:0], rec.Properties, replaced)
+	props := copies.Properties(rec.Scratch[:0], rec.Properties, property.Level)
 	var digits [20]byte
 	spelt := digits[:0]
 	if strings.HasPrefix(rec.Topic, message.PrefixRetry) {
@@ -125,16 +127,6 @@ func (h *hook) rewrite(rec *message.Record, level int64) error {
 	rec.Scratch, rec.Properties = props, props
 	rec.Topic, rec.QueueID = message.TopicSchedule, int32(level-1)
 	return nil
-}
-
-// replaced reports whether rewrite drops or overwrites a property.
-func replaced(name []byte) bool {
-	switch string(name) {
-	case message.PropertyDelay, message.PropertyRealTopic, message.PropertyRealQueueID, message.PropertyDueMs,
-		message.PropertyWallOffset, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
-		return true
-	}
-	return false
 }
 
 // TagsCode is the store's TagsCoder: the due time for a delay-level record, otherwise the hash of TAGS.

@@ -13,7 +13,9 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	occasion "github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -273,15 +275,7 @@ func (c *changes) rewritten(v *message.View, id ID, due *message.Due) (*message.
 }
 
 func (c *changes) supersedingProperties(props []byte, sup *message.Supersedes, due message.Due) []byte {
-	out := message.PropertyCopyWithout(nil, props, func(name []byte) bool {
-		switch string(name) {
-		case message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs,
-			message.PropertyTimerOutMs, message.PropertyTimerRollTimes, message.PropertyTimerRollLabel,
-			message.PropertyDueMs, message.PropertyJob, message.PropertySupersedes:
-			return true
-		}
-		return false
-	})
+	out := copies.Properties(nil, props, occasion.Reschedule)
 	out = message.PropertyAppend(out, message.PropertyTimerDeliverMs, strconv.FormatInt(due.Ms, 10))
 	outMs := message.TimerOut(due.Ms, c.opts.PrecisionMs)
 	out = message.PropertyAppend(out, message.PropertyTimerOutMs, strconv.FormatInt(outMs, 10))

@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	occasion "github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -114,10 +116,9 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) e
 // admitAtOnce leaves a message without a delay in its topic, so that no later send overtakes or replaces it. A cancel ends
 // the pending message of its key. The cancel comes first, because a retry that is dropped as a duplicate would not repeat it.
 func (a *Admission) admitAtOnce(rec *message.Record, key string) error {
-	props := message.PropertyCopyWithout(make([]byte, 0, len(rec.Properties)+1), rec.Properties, func(name []byte) bool {
-		// A follow-up message would inherit a delay of 0, which beats its own delivery time.
-		return isAboutNames(name) || string(name) == message.PropertyTimerDelaySec || string(name) == message.PropertyTimerDelayMs
-	})
+	props := make([]byte, 0, len(rec.Properties)+1)
+	// A follow-up message would inherit a delay of 0, which beats its own delivery time.
+	props = copies.Properties(props, rec.Properties, occasion.Named, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs)
 	rec.Properties = message.PropertyAppend(props, message.PropertyTimerName, key)
 	rec.Before = &message.Record{
 		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, namedRoom),

@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	occasion "github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -90,11 +92,7 @@ func parsePlan(text []byte) (p plan, ok bool) {
 // properties returns the properties of a named timer's record: the plan first, and then those of props that are not
 // about named timers.
 func (p *plan) properties(key string, props []byte) []byte {
-	return message.PropertyCopyWithout(p.appendState(make([]byte, 0, len(props)+namedRoom), key), props, isAboutNames)
-}
-
-func isAboutNames(name []byte) bool {
-	return message.IsNamedState(name) || message.IsNamedRequest(name)
+	return copies.Properties(p.appendState(make([]byte, 0, len(props)+namedRoom), key), props, occasion.Named)
 }
 
 // appendState appends the properties that the broker sets on a named timer.
@@ -121,9 +119,7 @@ type destination struct {
 
 // appendPending is like properties, but also replaces the destination. dst must be empty.
 func (p *plan) appendPending(dst []byte, key string, props []byte, to destination) []byte {
-	dst = message.PropertyCopyWithout(p.appendState(dst, key), props, func(name []byte) bool {
-		return isAboutNames(name) || message.IsPending(name)
-	})
+	dst = copies.Properties(p.appendState(dst, key), props, occasion.Named|occasion.Timer)
 	var digits [20]byte
 	pending := message.PendingProperties{Due: to.due, DeliverMs: strconv.AppendInt(digits[:0], to.due.Ms, 10),
 		OutMs: message.TimerOut(to.due.Ms, to.precisionMs), Topic: to.topic, QueueID: to.queueID}

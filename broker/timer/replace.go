@@ -107,13 +107,7 @@ func (s *Service) ReplaceLevel(
 	v *message.View, dueMs int64, r Replacement, done store.Completion,
 ) (id ID, pending bool, err error) {
 	timed := *v
-	timed.Properties = message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
-		switch string(name) {
-		case message.PropertyDelay, message.PropertyTimerDelUniqKey, message.PropertyDueMs:
-			return true
-		}
-		return false
-	})
+	timed.Properties = message.PropertyRemove(nil, v.Properties, message.PropertyDelay, message.PropertyTimerDelUniqKey, message.PropertyDueMs)
 	timed.Properties = message.PropertyAppend(timed.Properties, message.PropertyDueMs, message.Due{Ms: dueMs}.AppendTo(nil))
 	rec, err := s.changes.replacing(&timed, ID{Wall: true, CommitLogOffset: v.CommitLogOffset}, r)
 	if err != nil {
@@ -147,9 +141,7 @@ func (s *Service) Restore(cancel *message.View, job []byte) error {
 			return fmt.Errorf("%w: a newer message has its key", ErrNotPending)
 		}
 	}
-	props := message.PropertyCopyWithout(nil, cancel.Properties, func(name []byte) bool {
-		return string(name) == message.PropertySupersedes || string(name) == message.PropertyJob
-	})
+	props := message.PropertyRemove(nil, cancel.Properties, message.PropertySupersedes, message.PropertyJob)
 	rec := cancel.RecordFor(message.TopicTimer, 0, message.PropertyAppend(props, message.PropertyJob, job))
 	if _, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil); err != nil {
 		return fmt.Errorf("timer: restore a message: %w", err)

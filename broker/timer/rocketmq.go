@@ -11,6 +11,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	occasion "github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
@@ -346,16 +348,7 @@ func (e *export) exportRecord(second int64, item *wheel.Item, v *message.View) e
 // rocketMQProperties appends the properties of a timer record as RocketMQ writes them.
 func rocketMQProperties(dst, props []byte, p *timerRecord, due, out int64) []byte {
 	var digits [20]byte
-	dst = message.PropertyCopyWithout(dst, props, func(name []byte) bool {
-		switch string(name) {
-		case message.PropertyRealTopic, message.PropertyRealQueueID:
-			return false
-		case message.PropertyTimerDelUniqKey, message.PropertySource, message.PropertySupersedes, message.PropertyJob,
-			message.PropertyPlan, message.PropertyWallOffset:
-			return true
-		}
-		return message.IsPending(name)
-	})
+	dst = copies.Properties(dst, props, occasion.ToRocketMQ)
 	dst = message.PropertyAppend(dst, message.PropertyTimerDeliverMs, strconv.AppendInt(digits[:0], due, 10))
 	dst = message.PropertyAppend(dst, message.PropertyTimerOutMs, strconv.AppendInt(digits[:0], out, 10))
 	if p.cancels != nil {

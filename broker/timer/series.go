@@ -180,9 +180,7 @@ func (s *series) missed(t *named, lateMs int64) bool {
 // runRecord builds the record of the run p. It has its own UNIQ_KEY, because consumers drop duplicates by that. The
 // key is derived, so a run that is written again after a power cut keeps it.
 func (s *series) runRecord(v *message.View, t *named, p *plan, target *message.Record) *message.Record {
-	props := message.PropertyCopyWithout(nil, target.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyUniqKey || string(name) == message.PropertySource
-	})
+	props := message.PropertyRemove(nil, target.Properties, message.PropertyUniqKey, message.PropertySource)
 	sum := sha256.Sum256(fmt.Appendf(nil, "%x %d %s", t.uniq, p.at, t.name))
 	clear(sum[10:14]) // tools read the time of the month here and search from it
 	props = message.PropertyAppend(props, message.PropertyUniqKey, fmt.Sprintf("%X", sum[:16]))

@@ -10,6 +10,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	occasion "github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -192,9 +194,9 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 			return err
 		}
 		p.move(shiftMs)
-		props = pending.AppendLast(message.PropertyCopyWithout(props, p.properties(key, v.Properties), describesStay))
+		props = pending.AppendLast(copies.Properties(props, p.properties(key, v.Properties), occasion.Transfer))
 	} else {
-		props = message.PropertyCopyWithout(pending.AppendFirst(props), v.Properties, describesStay)
+		props = copies.Properties(pending.AppendFirst(props), v.Properties, occasion.Transfer)
 	}
 	props = message.AppendWallOffset(props, clock.WallOffsetMillis(s.clock))
 	rec := v.RecordFor(message.TopicTimer, 0, message.PropertyAppend(props, message.PropertyJob, job))
@@ -202,15 +204,6 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 		return fmt.Errorf("timer: adopt a message: %w", err)
 	}
 	return nil
-}
-
-// describesStay matches the properties that are true only on the broker that has set them.
-func describesStay(name []byte) bool {
-	switch string(name) {
-	case message.PropertySupersedes, message.PropertyJob, message.PropertySource, message.PropertyWallOffset:
-		return true
-	}
-	return message.IsPending(name)
 }
 
 // move makes p the plan of another broker.

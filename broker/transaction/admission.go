@@ -6,6 +6,8 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -95,7 +97,7 @@ func (a *Admission) lowerTimeout(immunityMs int64) {
 }
 
 func (a *Admission) rewrite(rec *message.Record) error {
-	props := message.PropertyCopyWithout(rec.Scratch[:0], rec.Properties, replaced)
+	props := copies.Properties(rec.Scratch[:0], rec.Properties, property.Half)
 	if key, ok := message.PropertyGet(rec.Properties, message.PropertyUniqKey); ok {
 		props = message.PropertyAppend(props, message.PropertyTransactionID, key)
 	}
@@ -112,14 +114,4 @@ func (a *Admission) rewrite(rec *message.Record) error {
 	rec.Scratch, rec.Properties = props, props
 	rec.Topic, rec.QueueID = message.TopicTransHalf, 0
 	return nil
-}
-
-// replaced reports whether only the broker may set a property.
-func replaced(name []byte) bool {
-	switch string(name) {
-	case message.PropertyTransactionID, message.PropertyRealTopic, message.PropertyRealQueueID,
-		message.PropertyCheckTimes, message.PropertyPreparedQueueOffset:
-		return true
-	}
-	return false
 }

@@ -161,8 +161,7 @@ func (w *worker) congested(m *client.Member) bool {
 // send encodes and sends one check.
 func (w *worker) send(m *client.Member, h *half, times int) error {
 	a := &w.burst
-	a.props = message.PropertyCopyWithout(a.props[:0], h.v.Properties, isCheckTimes)
-	a.props = message.PropertyAppend(a.props, message.PropertyCheckTimes, strconv.Itoa(times))
+	a.props = message.PropertySet(a.props[:0], h.v.Properties, message.PropertyCheckTimes, strconv.Itoa(times))
 	rec := h.v.RecordFor(string(h.realTopic), h.realQueueID, a.props)
 	size := message.EncodedLen(&rec)
 	if cap(a.body) < size {

@@ -9,6 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -219,10 +221,10 @@ func (e *Ending) copy(h *half, orphaned bool) error {
 	default:
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist: the transaction stays open", h.realTopic)
 	}
-	e.props = message.PropertyCopyWithout(e.props[:0], h.v.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyRealTopic || string(name) == message.PropertyRealQueueID || (asked > 0 && isCheckTimes(name))
-	})
-	if asked > 0 {
+	if asked == 0 {
+		e.props = copies.Properties(e.props[:0], h.v.Properties, property.Commit)
+	} else {
+		e.props = copies.Properties(e.props[:0], h.v.Properties, property.Commit, message.PropertyCheckTimes)
 		e.props = message.PropertyAppend(e.props, message.PropertyCheckTimes, strconv.Itoa(asked+h.checked))
 	}
 	if s.opts.Virtual {
@@ -256,8 +258,7 @@ func (s *Service) rebaseDeliverTime(props []byte, h *half) []byte {
 		return props // the timer refuses it
 	}
 	at -= s.opts.Clock.NowMillis() - h.v.StoreTimestamp
-	props = message.PropertyCopyWithout(nil, props, func(name []byte) bool { return string(name) == message.PropertyTimerDeliverMs })
-	return message.PropertyAppend(props, message.PropertyTimerDeliverMs, strconv.FormatInt(at, 10))
+	return message.PropertySet(nil, props, message.PropertyTimerDeliverMs, strconv.FormatInt(at, 10))
 }
 
 // PutDone implements store.Completion.

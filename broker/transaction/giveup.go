@@ -19,8 +19,7 @@ const giveUpRetryMs = 10_000
 func (w *worker) giveUp(h *half, asked int, now int64) error {
 	s := w.s
 	s.opts.Topics.CreateRetry(message.TopicTransCheckMax, 1, topic.PermRead|topic.PermWrite)
-	props := message.PropertyCopyWithout(nil, h.v.Properties, isCheckTimes)
-	props = message.PropertyAppend(props, message.PropertyCheckTimes, strconv.Itoa(asked))
+	props := message.PropertySet(nil, h.v.Properties, message.PropertyCheckTimes, strconv.Itoa(asked))
 	rec := h.v.RecordFor(message.TopicTransCheckMax, 0, props)
 	rec.PreparedTransactionOffset = h.v.CommitLogOffset
 	g := &givenUp{w: w, offset: h.v.QueueOffset, counts: s.counts.of(h.realTopic), log: s.opts.Log.WithFields(logrus.Fields{
@@ -101,9 +100,7 @@ func (s *Service) Resume(commitLogOffset int64, done store.Completion) (pending 
 	if string(v.Topic) != message.TopicTransCheckMax {
 		return false, errNoGivenUp
 	}
-	props := message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
-		return isCheckTimes(name) || string(name) == message.PropertyPreparedQueueOffset
-	})
+	props := message.PropertyRemove(nil, v.Properties, message.PropertyCheckTimes, message.PropertyPreparedQueueOffset)
 	props = message.PropertyAppend(props, message.PropertyCheckTimes, "0")
 	rec := v.RecordFor(message.TopicTransHalf, 0, props)
 	rec.SysFlag &^= message.SysFlagTransactionMask

@@ -75,8 +75,6 @@ func immunity(value []byte) int64 {
 	return max(1, min(n, maxImmunity)) * 1000
 }
 
-func isCheckTimes(name []byte) bool { return string(name) == message.PropertyCheckTimes }
-
 // since returns when the transaction started: the store timestamp, or the born timestamp of a renewed record.
 func (h *half) since() int64 {
 	if h.renewed {

@@ -154,6 +154,7 @@ func (e *exporter) exportStored(ctx context.Context, cmd *cobra.Command, c *admi
 	e.hidden = stats.Hidden
 	bar := newProgress(cmd.ErrOrStderr(), "of the stored messages exported")
 	defer bar.end()
+	t.Filter.Once = true
 	return c.All(ctx, t, bar.show, e.writeStored)
 }
 
@@ -233,9 +234,6 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 }
 
 func (e *exporter) writeStored(m *admin.Message) error {
-	if m.Properties[message.PropertyFor] != "" && !message.IsDerived(m.Topic) {
-		return nil // a lane has handed over this copy of an earlier message
-	}
 	if due, delayed := m.Due(nil); delayed && e.early[m.MsgID] == due {
 		return nil
 	}

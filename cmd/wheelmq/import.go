@@ -149,7 +149,7 @@ func (f *importFlags) parse(text []byte) (messageline.Line, error) {
 	case err != nil:
 		return line, err
 	case f.topic != "":
-		line.Topic = f.topic
+		line.Redirect(f.topic)
 	case line.Topic == "":
 		return line, errors.New(`it has no "topic": name one with --topic`)
 	case message.IsDerived(line.Topic):

@@ -67,6 +67,13 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.await("why "+sent.MsgID, "got it from a closed lane")
 	l.await("why "+sent.MsgID, "handed it to billing")
 	l.expect(0, "handed-over-to=billing", "tail orders")
+	for _, listing := range []string{
+		l.expect(0, "", "tail orders --json --last 5"), l.expect(0, "", "export orders"),
+		l.visit(a, "GET /console/download?of=topic&topic=orders&format=jsonl", http.StatusOK),
+	} {
+		assert.Equal(t, strings.Count(listing, `"WMQ_LANE"`), 4, "%s", listing)
+		assert.True(t, !strings.Contains(listing, "__WMQ_FOR"), "%s", listing)
+	}
 	l.expect(1, "is a closed lane", "offsets reset billing_gray orders --to earliest --yes")
 
 	l.visit(b, "POST /console/lane-open?group=billing&base=billing&lane=a.b", http.StatusBadRequest, "1 to 64 letters")

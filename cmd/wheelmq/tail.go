@@ -13,7 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/instant"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 )
 
 type tailFlags struct {
@@ -81,6 +81,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		t.Filter = admin.Filter{SQL: true, Text: f.sql}
 	}
 	t.Filter.Key = string(f.key)
+	t.Filter.Once = f.json // the lines may be imported
 	if f.since != "" {
 		ms, err := readBrokerInstant(ctx, cmd, c, "since", instant.ParseSince)
 		if err != nil {
@@ -125,7 +126,7 @@ func (f *tailFlags) message(cmd *cobra.Command, m *admin.Message) error {
 	if m.Keys != "" {
 		words = append(words, "keys="+m.Keys)
 	}
-	if base := m.Properties[message.PropertyFor]; base != "" && !message.IsDerived(m.Topic) {
+	if base := provenance.HandedTo(m.Topic, m.Properties); base != "" {
 		words = append(words, "handed-over-to="+base)
 	}
 	return printBody(cmd.OutOrStdout(), plaintext.Line(strings.Join(words, " "))+"  ", m)

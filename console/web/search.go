@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/compression"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -130,6 +131,9 @@ func (s *search) skipToKey(r *request) error {
 }
 
 func (s *search) selects(m *admin.Message) bool {
+	if provenance.HandedTo(m.Topic, m.Properties) != "" && !message.MeansID(s.Key, m.OffsetMsgID) {
+		return false
+	}
 	holds := bytes.Contains
 	if m.Compressed != "" {
 		holds = compression.Contains

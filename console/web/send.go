@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/messageline"
 	"github.com/wheelmq/wheelmq/internal/operations"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -68,7 +69,7 @@ func describesDelivery(name string) bool {
 	case message.PropertyTags, message.PropertyKeys, message.PropertyUniqKey, message.PropertyWait:
 		return true
 	}
-	return messageline.DescribesDelivery(name) || strings.HasPrefix(name, "WMQ_")
+	return property.Import.Drops([]byte(name)) || strings.HasPrefix(name, "WMQ_")
 }
 
 // quote uses Go's string syntax for a text that a form field would alter.

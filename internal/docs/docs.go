@@ -1,5 +1,5 @@
 // Package docs generates compat.md from the router tables, differences.md from the register of
-// differences, and configuration.md from the keys.
+// differences, properties.md from the table of properties, and configuration.md from the keys.
 package docs
 
 import (

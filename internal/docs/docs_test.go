@@ -20,6 +20,7 @@ func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
 	for file, want := range map[string]string{
 		"../../docs/compat.md":        docs.Compat(tables),
 		"../../docs/differences.md":   docs.Differences(difference.All()),
+		"../../docs/properties.md":    docs.Properties(),
 		"../../docs/configuration.md": docs.Configuration(config.Keys()),
 	} {
 		got, err := os.ReadFile(file)

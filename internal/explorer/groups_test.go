@@ -160,7 +160,6 @@ func resendLetters(w *world) {
 		toTopic = toTopic && !slices.ContainsFunc(w.debts, awaited)
 		need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.group.family() == g.family() && awaited(b) }))
 	}
-	avoid(lightLetterIsLost, g.has("light") && !g.has("pull") && !toTopic)
 	w.tell("resend the dead letters of %s, to the topic: %t", g.name, toTopic)
 	w.runJob("/admin/jobs", fields{"action": "resend", "group": g.name, "all": true, "toTopic": toTopic})
 	for _, b := range letters {

@@ -87,9 +87,6 @@ func (w *world) compareStored() error {
 		list, err := s.Control().Messages(topic)
 		w.must(err)
 		for _, m := range list {
-			if m.Properties["__WMQ_FOR"] != "" {
-				continue // the copy of a hand-over
-			}
 			name, at := nameOf(m.Body, m.Properties), place{s.name, int(m.QueueID), m.CommitLogOffset}
 			got = append(got, fmt.Sprint(name, at))
 			i := slices.IndexFunc(stored, func(e *entry) bool { return e.name == name && (e.place == at || e.place == place{}) })
@@ -115,8 +112,10 @@ func (w *world) locate(e *entry, at place) {
 	case w.routes > 0 || e.orphaned:
 	case e.copyOf == nil && !e.has("http") && at.broker == e.broker:
 		check(at.queue == e.queue, "a message goes to the queue that its producer chose", "%s is at %v", e.name, at)
-	case e.copyOf != nil && e.has("priority") && copyLeavesItsQueue.met():
+	case e.copyOf != nil && e.has("priority"):
 		check(at.queue == e.queue, "a copy goes to the queue of its priority", "%s is at %v", e.name, at)
+	case e.copyOf != nil && at.broker == e.copyOf.place.broker && slices.Contains(w.stored(), e.copyOf):
+		check(at.sharesQueue(e.copyOf.place), "a copy goes to the queue of its original", "%s is at %v", e.name, at)
 	}
 }
 

@@ -80,7 +80,6 @@ func makeTopicAnew(w *world) {
 
 // resize takes the topic's second queue away, or gives it back.
 func resize(w *world) {
-	avoid(copyLeavesItsQueue, w.queues == 2 && slices.ContainsFunc(w.debts, func(b *debt) bool { return b.unfinished() && b.place == place{} }))
 	w.queues = 3 - w.queues
 	w.routes++
 	w.tell("give the topic %d queues", w.queues)
@@ -113,9 +112,6 @@ func expireLog(w *world) {
 func exportAndImport(w *world) {
 	need(w.queues == 2)
 	stored, waiting := w.stored(), where(w.running(), func(m *message) bool { return !m.orphaned && !m.has("series") })
-	avoid(importFeedsLightQueue, slices.ContainsFunc(stored, func(e *entry) bool { return e.has("light") }))
-	avoid(importFeedsLightQueue, slices.ContainsFunc(waiting, func(m *message) bool { return m.has("light") }))
-	avoid(handOverIsExportedTwice, slices.ContainsFunc(w.groups, func(g *group) bool { return g.closed }))
 	w.bringKeysHome()
 	target := fmt.Sprint("copy", w.step.number)
 	w.tell("export the topic, and import it as %s", target)
@@ -148,7 +144,7 @@ func exportAndImport(w *world) {
 
 // export leaves out series, and the timers that the commands skip.
 func (w *world) export() (lines []messageline.Line) {
-	w.must(w.admin.All(w.ctx, &admin.Tail{Topic: topic, QueueID: -1}, noProgress, func(m *admin.Message) error {
+	w.must(w.admin.All(w.ctx, &admin.Tail{Topic: topic, QueueID: -1, Filter: admin.Filter{Once: true}}, noProgress, func(m *admin.Message) error {
 		lines = append(lines, messageline.Of(m))
 		return nil
 	}))
@@ -167,6 +163,7 @@ func (w *world) importLine(line messageline.Line, target, id string) {
 	w.must(err)
 	line, err = messageline.Parse(text)
 	w.must(err)
+	line.Redirect(target)
 	m := line.ToSend()
 	properties := fields{"UNIQ_KEY": id, "TAGS": m.Tags}
 	for name, value := range m.Properties {

@@ -8,14 +8,14 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/spread"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -116,6 +116,14 @@ func hasSeparator(text string) bool { return strings.ContainsAny(text, "\x01\x02
 // wasStored reports whether a broker has had the message, and has added its own properties.
 func (l *Line) wasStored() bool { return l.StoreMs != 0 }
 
+// Redirect gives the line a topic. In another topic than its own, a stored message must not reach the original's consumers.
+func (l *Line) Redirect(topic string) {
+	if l.wasStored() && topic != l.Origin() {
+		maps.DeleteFunc(l.Properties, func(name, _ string) bool { return property.ImportElsewhere.Drops([]byte(name)) })
+	}
+	l.Topic = topic
+}
+
 // ToSend returns the message of a line that Parse has read. It waits only if the line has DueMs.
 func (l *Line) ToSend() *admin.ToSend {
 	m := &admin.ToSend{
@@ -123,7 +131,7 @@ func (l *Line) ToSend() *admin.ToSend {
 		Properties: make(map[string]string), DeliverMs: l.DueMs, QueueID: -1, Body: l.Body,
 	}
 	for name, value := range l.Properties {
-		if value != "" && !hasOwnField(name) && !(l.wasStored() && DescribesDelivery(name)) {
+		if value != "" && !hasOwnField(name) && !(l.wasStored() && property.Import.Drops([]byte(name))) {
 			m.Properties[name] = value
 		}
 	}
@@ -135,19 +143,4 @@ func (l *Line) ToSend() *admin.ToSend {
 
 func hasOwnField(name string) bool {
 	return name == message.PropertyTags || name == message.PropertyKeys || name == message.PropertyUniqKey || name == message.PropertyWait
-}
-
-// DescribesDelivery reports whether a property of a stored message would tie a copy to the original's delivery.
-func DescribesDelivery(name string) bool {
-	switch name {
-	case message.PropertyDelay, message.PropertyStartDeliverTime, message.PropertyRetryTopic, message.PropertyRealTopic,
-		message.PropertyRealQueueID, message.PropertyTransactionPrepared, message.PropertyProducerGroup,
-		message.PropertyTransactionID, message.PropertyCheckTimes, message.PropertyCheckImmunity,
-		message.PropertyPreparedQueueOffset, message.PropertyOriginMessageID, message.PropertyOriginGroup,
-		message.PropertyMsgRegion, message.PropertyTraceOn, message.PropertyCluster, message.PropertyPopCK,
-		message.PropertyFirstPopTime, message.PropertyTimerDelUniqKey, "RECONSUME_TIME", "MAX_RECONSUME_TIMES",
-		lightname.PropertyOffsets, spread.PropertyBy:
-		return true
-	}
-	return message.IsPending([]byte(name)) || ttl.IsState([]byte(name)) || strings.HasPrefix(name, "PARK_") || strings.HasPrefix(name, "__WMQ_")
 }

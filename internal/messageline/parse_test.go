@@ -3,7 +3,6 @@ package messageline
 import (
 	"bytes"
 	"encoding/json"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -76,10 +75,12 @@ func TestToSend_TakesTagsAndKeysFromTheProperties(t *testing.T) {
 	assert.DeepEqual(t, *line.ToSend(), want)
 }
 
-func TestDescribesDelivery_KnowsWhatBrokersAdd(t *testing.T) {
-	for name := range strings.FieldsSeq(`__STARTDELIVERTIME RETRY_TOPIC REAL_TOPIC REAL_QID TRAN_MSG PGROUP __transactionId__
-		TRANSACTION_CHECK_TIMES CHECK_IMMUNITY_TIME_IN_SECONDS TRAN_PREPARED_QUEUE_OFFSET ORIGIN_MESSAGE_ID ORIGIN_GROUP MSG_REGION TRACE_ON
-		CLUSTER POP_CK 1ST_POP_TIME TIMER_DEL_UNIQKEY RECONSUME_TIME MAX_RECONSUME_TIMES INNER_MULTI_QUEUE_OFFSET TIMER_OUT_MS __WMQ_X`) {
-		assert.True(t, DescribesDelivery(name), name)
+func TestRedirect_KeepsLightQueuesOnlyInTheOriginalTopic(t *testing.T) {
+	for members, kept := range map[string]bool{
+		`"topic":"T","storeMs":1`: true, `"topic":"%DLQ%G","storeMs":1`: true, `"topic":"other","storeMs":1`: false, `"topic":"other"`: true,
+	} {
+		line := rig.Made(Parse([]byte(`{"text":"a","properties":{"INNER_MULTI_DISPATCH":"%LMQ%a","RETRY_TOPIC":"T"},` + members + "}")))
+		line.Redirect("T")
+		assert.Equal(t, line.ToSend().Properties["INNER_MULTI_DISPATCH"] != "", kept, "%s", members)
 	}
 }

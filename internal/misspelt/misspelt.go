@@ -7,17 +7,20 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 // effective are the properties of that kind that a sender may set.
-var effective = []string{
-	message.PropertyTimerKey, message.PropertyTimerCancel, message.PropertyRepeat, message.PropertyRepeatUntil,
-	message.PropertyRepeatTimes, message.PropertyRepeatMissed, message.PropertyDedupKey, message.PropertyLane,
-	spread.Property, ttl.Property, message.PropertyTimerKeep,
-}
+var effective = func() (names []string) {
+	for _, row := range property.Table {
+		if row.IsExtension() {
+			names = append(names, row.Name)
+		}
+	}
+	return names
+}()
 
 // guesses are the names that people try for a property, although they are far from its spelling.
 var guesses = map[string]string{
@@ -49,13 +52,12 @@ func Meant(name string) string {
 
 // begunLike returns the property with whose stem an unknown name begins, or "". Such a name may well be an application's own.
 func begunLike(name string) string {
-	switch name {
-	case ttl.PropertyFrom, ttl.PropertyExpired, spread.PropertyBy, message.PropertyDedupName:
+	if property.Of([]byte(name)).Name != "" {
 		return ""
 	}
-	for _, property := range [...]string{ttl.Property, spread.Property, message.PropertyDedupKey, message.PropertyLane} {
-		if name != property && strings.HasPrefix(name, strings.TrimSuffix(property, "_KEY")) {
-			return property
+	for _, known := range effective {
+		if strings.HasPrefix(name, strings.TrimSuffix(known, "_KEY")) {
+			return known
 		}
 	}
 	return ""

@@ -3,7 +3,7 @@
 package plainsend
 
 import (
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -16,12 +16,5 @@ func Is(sysFlag int32, props []byte) bool {
 
 // allows reports whether a plain send may have a property.
 func allows(name, value []byte) bool {
-	switch string(name) {
-	case message.PropertyDelay:
-		return string(value) == "0"
-	case message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs, message.PropertyStartDeliverTime,
-		message.PropertyTimerDelUniqKey, message.PropertyTransactionPrepared, spread.Property:
-		return false
-	}
-	return !message.IsNamedRequest(name)
+	return !property.Of(name).Has(property.Defers) || (string(name) == message.PropertyDelay && string(value) == "0")
 }

@@ -54,6 +54,15 @@ func Origin(v *message.View) []byte {
 	return retried(Target(v), v.Properties)
 }
 
+// HandedTo returns the group for which a lane's hand-over has repeated a message, or "" for any other record. A list of a
+// topic's messages leaves such a record out.
+func HandedTo(topic string, properties map[string]string) string {
+	if message.IsDerived(topic) {
+		return "" // a retry has only inherited the address
+	}
+	return properties[message.PropertyFor]
+}
+
 // RetryTopic returns the RETRY_TOPIC for a retry of a record. A record that still waits keeps the topic in which it
 // waits, so that no resend delivers the message early.
 func RetryTopic(v *message.View) []byte { return retried(v.Topic, v.Properties) }

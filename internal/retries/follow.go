@@ -149,7 +149,7 @@ func (s *Service) holdsPop(group, name string) (holds bool) {
 			// The move reports an unreadable record.
 			_ = s.opts.Store.With(u.CommitLogOffset, u.Size, &v, func() {
 				origin, _ := message.PropertyGet(v.Properties, message.PropertyRetryTopic)
-				holds = holds || s.opts.HoldsPop(group, string(origin))
+				holds = holds || s.opts.HoldsPop(group, s.ReadAs(group, string(origin), &v))
 			})
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -16,7 +18,7 @@ import (
 // move copies the waiting retries of a group out of one retry topic.
 type move struct {
 	group, from string
-	// to returns the retry topic for a message of an original topic.
+	// to returns the retry topic for a message that the group reads in a topic or light queue.
 	to func(origin string) string
 	// origin is the original topic of the records that name none; it may be "".
 	origin string
@@ -83,14 +85,14 @@ func (s *Service) copy(m *move, v *message.View) error {
 	if named, ok := message.PropertyGet(v.Properties, message.PropertyRetryTopic); ok && origin == "" {
 		origin = string(named)
 	}
-	props := message.PropertyCopyWithout(nil, v.Properties, describesPlace)
+	props := copies.Properties(nil, v.Properties, property.MoveRetry)
 	if origin == "" {
 		rec := v.RecordFor(m.from, v.QueueID, props)
 		return s.opts.Park.Park(&rec, "retries", "the group pops, and the retry names no original topic")
 	}
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, origin)
 	props = message.PropertyAppend(props, message.PropertyOriginGroup, m.group)
-	rec := v.RecordFor(m.to(origin), 0, props)
+	rec := v.RecordFor(m.to(s.ReadAs(m.group, origin, v)), 0, props)
 	if reason := due.WhyOrphaned(s.opts.Topics, []byte(origin), nil, v.CommitLogOffset); reason != "" {
 		return s.opts.Park.Park(&rec, "retries", reason)
 	}
@@ -114,14 +116,4 @@ func (s *Service) prepare(group, name string) {
 	if s.opts.Offsets.Query([]byte(group), []byte(name), 0) == offset.None {
 		s.opts.Offsets.Commit([]byte(group), []byte(name), 0, 0)
 	}
-}
-
-// describesPlace matches the properties that say whose a retry is or which record it was copied from. Recovery would
-// take a second copy with the same source for a second delivery.
-func describesPlace(name []byte) bool {
-	switch string(name) {
-	case message.PropertyRetryTopic, message.PropertyOriginGroup, message.PropertyDelay, message.PropertySource, message.PropertyJob:
-		return true
-	}
-	return message.IsPending(name)
 }

@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -53,6 +55,23 @@ func (s *Service) hasRead(group, name string) bool {
 		}
 	}
 	return false
+}
+
+// ReadAs returns the name under which a group reads a message of the topic origin: that topic, or one of the message's
+// light queues. A pop finds only the retries of the name that it asks for.
+func (s *Service) ReadAs(group, origin string, v *message.View) string {
+	list, _ := message.PropertyGet(v.Properties, lightname.PropertyNames)
+	names := strings.Split(string(list), ",")
+	noted, _ := message.PropertyGet(v.Properties, copies.PropertyReadFrom)
+	if lightname.Is(noted) && string(v.Topic) == message.PrefixDLQ+group && slices.Contains(names, string(noted)) {
+		return string(noted)
+	}
+	for _, name := range names {
+		if lightname.Is(name) && s.hasRead(group, name) && !s.hasRead(group, origin) {
+			return name
+		}
+	}
+	return origin
 }
 
 // uses reports whether an owner exists and may have waiting retries in the topic name. The broker gives a group an

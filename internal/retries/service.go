@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -81,7 +82,7 @@ func (s *Service) Close() error {
 
 // PopTopic returns the topic for new retries of a group that pops a topic.
 func (s *Service) PopTopic(group, topicName string) string {
-	name := pop.RetryTopic(group, topicName, s.opts.RetryV2())
+	name := pop.RetryTopic(group, topicName, s.opts.RetryV2() || lightname.Is(topicName))
 	if s.Shared(group, name) {
 		return pop.RetryTopic(group, topicName, true)
 	}

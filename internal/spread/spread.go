@@ -72,11 +72,9 @@ func Asked(props []byte) bool {
 	return ok
 }
 
-func isOwn(name []byte) bool { return string(name) == Property || string(name) == PropertyBy }
-
 // AppendApplied appends props to dst, with how far the message was moved in place of the span.
 func AppendApplied(dst, props []byte, offsetMs int64) []byte {
-	dst = message.PropertyCopyWithout(dst, props, isOwn)
+	dst = message.PropertyRemove(dst, props, Property, PropertyBy)
 	if offsetMs == 0 {
 		return dst
 	}

@@ -221,16 +221,11 @@ func withAbsoluteTime(dst []byte, v *message.View) []byte {
 		unitMs = 1
 		text, relative = message.PropertyGet(v.Properties, message.PropertyTimerDelayMs)
 	}
-	dst = message.PropertyCopyWithout(dst, v.Properties, func(name []byte) bool {
-		switch string(name) {
-		case message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
-			return relative
-		}
-		return string(name) == message.PropertyTimerRollLabel
-	})
 	if !relative {
-		return dst
+		return message.PropertyRemove(dst, v.Properties, message.PropertyTimerRollLabel)
 	}
+	dst = message.PropertyRemove(dst, v.Properties, message.PropertyTimerRollLabel,
+		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs)
 	// The timer service replaces a time outside of the record's slot by the slot's end.
 	delay, _ := strconv.ParseInt(string(text), 10, 64)
 	return message.PropertyAppend(dst, message.PropertyTimerDeliverMs, strconv.FormatInt(v.StoreTimestamp+delay*unitMs, 10))

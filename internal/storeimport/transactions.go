@@ -85,9 +85,7 @@ func (open openHalves) follow(v *message.View, at, lastKnown int64) {
 }
 
 func (j *job) appendHalf(v *message.View, checks int32) error {
-	properties := message.PropertyCopyWithout(nil, v.Properties, func(name []byte) bool {
-		return string(name) == message.PropertyCheckTimes
-	})
+	properties := message.PropertyRemove(nil, v.Properties, message.PropertyCheckTimes)
 	if checks > 0 {
 		properties = message.PropertyAppend(properties, message.PropertyCheckTimes, strconv.Itoa(int(checks)))
 	}

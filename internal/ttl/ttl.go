@@ -73,11 +73,6 @@ func Empty(props []byte) bool {
 	return false
 }
 
-// IsState matches the properties that the broker sets. A message that starts anew drops them.
-func IsState(name []byte) bool {
-	return string(name) == PropertyFrom || string(name) == PropertyExpired
-}
-
 // Started reports whether props name the start of their life.
 func Started(props []byte) bool {
 	_, ok := message.PropertyGet(props, PropertyFrom)
@@ -87,7 +82,7 @@ func Started(props []byte) bool {
 // Start appends props to dst with a life that starts at fromMs. It spells WMQ_TTL so that Millis reads it quickly.
 // Properties that are nearly too long only lose their earlier start.
 func Start(dst, props []byte, fromMs int64) []byte {
-	dst = message.PropertyCopyWithout(dst, props, IsState)
+	dst = message.PropertyRemove(dst, props, PropertyFrom, PropertyExpired)
 	if len(dst)+startRoom > message.MaxPropertiesLength {
 		return dst
 	}
@@ -95,8 +90,7 @@ func Start(dst, props []byte, fromMs int64) []byte {
 	if value, ok := message.PropertyGet(props, Property); ok {
 		if _, quick := duration.Plain(value); !quick {
 			if ms, err := Parse(string(value)); err == nil {
-				dst = message.PropertyCopyWithout(nil, dst, func(name []byte) bool { return string(name) == Property })
-				dst = message.PropertyAppend(dst, Property, append(strconv.AppendInt(digits[:0], ms, 10), "ms"...))
+				dst = message.PropertySet(nil, dst, Property, append(strconv.AppendInt(digits[:0], ms, 10), "ms"...))
 			}
 		}
 	}
@@ -151,8 +145,7 @@ func ForRetry(props []byte, v *message.View, topicMs int64) []byte {
 	case topicMs == 0 && !Mentioned(props):
 		return props
 	case hasPrefix(v.Topic, message.PrefixDLQ):
-		props = message.PropertyCopyWithout(nil, props, func(name []byte) bool { return string(name) == PropertyFrom })
-		return message.PropertyAppend(props, PropertyFrom, exempt)
+		return message.PropertySet(nil, props, PropertyFrom, exempt)
 	case Started(props):
 		return props
 	}

@@ -53,6 +53,5 @@ func TestEnd_OfARecordAndOfItsRetry(t *testing.T) {
 		assert.Equal(t, End(v, topicMs), c.end, c)
 		assert.Equal(t, End(&message.View{Topic: []byte("%RETRY%G"), Properties: ForRetry(v.Properties, v, topicMs)}, topicMs), c.ofRetry, c)
 	}
-	assert.True(t, IsState([]byte(PropertyExpired)))
 	assert.Equal(t, fmt.Sprint(Parse("87601h")), fmt.Sprint(0, errRange))
 }

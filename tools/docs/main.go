@@ -1,4 +1,4 @@
-// Command docs writes docs/differences.md, docs/compat.md and docs/configuration.md from the code.
+// Command docs writes docs/differences.md, docs/compat.md, docs/properties.md and docs/configuration.md from the code.
 package main
 
 import (
@@ -20,6 +20,9 @@ func main() {
 	}
 	if err == nil {
 		err = os.WriteFile("docs/configuration.md", []byte(docs.Configuration(config.Keys())), 0o644)
+	}
+	if err == nil {
+		err = os.WriteFile("docs/properties.md", []byte(docs.Properties()), 0o644)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -9,8 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/spread"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -21,10 +20,6 @@ const (
 )
 
 var ownPrefix = []byte("WMQ_DEDUP")
-
-func isKeyOrName(name []byte) bool {
-	return string(name) == message.PropertyDedupKey || string(name) == message.PropertyDedupName
-}
 
 // Exempt reports whether the sends to a topic are never duplicates: retries, dead letters and traces.
 func Exempt(name string) bool {
@@ -78,18 +73,11 @@ func (r *Request) digestOfRetry(m *Message, position int) digest {
 
 // tellsApart matches the properties that say what a message is, when it is due or where it goes.
 func tellsApart(name, props []byte) bool {
-	switch string(name) {
-	case message.PropertyTags, message.PropertyKeys, message.PropertyCluster, message.PropertyOriginMessageID, message.PropertyDedupMark,
-		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs, message.PropertyStartDeliverTime,
-		message.PropertyTimerDelUniqKey, spread.Property, ttl.Property,
-		message.PropertyLane, message.PropertyShardingKey, message.PropertyPriority, lightname.PropertyLite, lightname.PropertyNames,
-		message.PropertyReplyToClient, message.PropertyCorrelationID:
-		return true
-	case message.PropertyDelay:
+	if string(name) == message.PropertyDelay {
 		_, derived := message.PropertyGet(props, message.PropertyTimerDeliverMs) // a proxy derives the level from the time that is left
 		return !derived
 	}
-	return message.IsNamedRequest(name)
+	return property.Of(name).Has(property.Identifies)
 }
 
 func (r *Request) sum() digest {
@@ -104,5 +92,6 @@ func appendNamed(dst, props, key []byte) []byte {
 		dst = append(append(dst, props[:at]...), message.PropertyDedupName...)
 		return append(dst, props[at+len(message.PropertyDedupKey):]...)
 	}
-	return message.PropertyAppend(message.PropertyCopyWithout(dst, props, isKeyOrName), message.PropertyDedupName, key)
+	dst = message.PropertyRemove(dst, props, message.PropertyDedupKey, message.PropertyDedupName)
+	return message.PropertyAppend(dst, message.PropertyDedupName, key)
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/copies"
+	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -58,7 +60,8 @@ func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 		return fmt.Errorf("cannot create the topic %s%s", message.PrefixDLQ, r.Group)
 	}
 	origin := ttl.Origin(r.Topic, r.Properties)
-	props := message.PropertyCopyWithout(make([]byte, 0, len(r.Properties)+propertyRoom), r.Properties, replacedInDeadLetter)
+	props := copies.Properties(make([]byte, 0, len(r.Properties)+propertyRoom), r.Properties, property.Retry, ttl.PropertyExpired)
+	props = copies.AppendReadFrom(props, r.Stored)
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, origin)
 	if _, ok := message.PropertyGet(props, message.PropertyOriginMessageID); !ok {
 		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, r.StoreHost, r.CommitLogOffset))
@@ -76,15 +79,6 @@ func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 	s.opts.Stats.GroupCounters([]byte(r.Group), origin).DeadLetter()
 	s.opts.Stats.TopicCounters([]byte(rec.Topic)).Copied(int64(res.Size))
 	return nil
-}
-
-func replacedInDeadLetter(name []byte) bool {
-	switch string(name) {
-	case message.PropertyRetryTopic, ttl.PropertyExpired, message.PropertyDelay,
-		message.PropertyTimerDelaySec, message.PropertyTimerDelayMs, message.PropertyTimerDeliverMs:
-		return true
-	}
-	return false
 }
 
 // noteRefusal records the outcome of storing a dead letter for the health check, and returns err.

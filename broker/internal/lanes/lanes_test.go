@@ -10,7 +10,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/offset"
-	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/await"
@@ -143,16 +142,12 @@ func TestClose_AMemberMayFinishWhatItHoldsUntilItsTimeEnds(t *testing.T) {
 	}
 }
 
-func TestRetries_BelongToTheirGroupAndGoToAQueueInUse(t *testing.T) {
+func TestRetries_BelongToTheirGroup(t *testing.T) {
 	c := rig.Check(t)
 	for name, want := range map[string]bool{
 		"%RETRY%L": true, "%RETRY%L_T": true, "%RETRY%L+T": true, "%RETRY%L2": false, "%RETRY%_T": false, "L": false,
 	} {
 		c.Is(isRetryOf(name, "L"), want)
-	}
-	for _, config := range []*topic.Config{{ReadQueueNums: 4, WriteQueueNums: 7}, {ReadQueueNums: 7, WriteQueueNums: 4}} {
-		c.Is(queueOfRetry(&message.View{QueueOffset: 6}, config), 2)
-		c.Is(queueOfRetry(&message.View{Properties: rig.Props("__SHARDINGKEY=a")}, config), 'a'%4)
 	}
 }
 

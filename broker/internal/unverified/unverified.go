@@ -10,8 +10,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -26,11 +26,8 @@ const (
 	ByStranger = "stranger"
 )
 
-// The search for the original ends after this many records with the same ID, or this many bytes.
-const (
-	maxNamesakes = 32
-	maxBytes     = 16 << 20
-)
+// maxBytes bounds a decompressed body.
+const maxBytes = 16 << 20
 
 // Is reports whether a record is a marked retry or dead letter.
 func Is(v *message.View) bool {
@@ -49,10 +46,8 @@ func Resolve(s *store.Store, v *message.View) (*message.View, error) {
 		return nil, fmt.Errorf("a client without a right on the topic %.255q wrote the message", origin)
 	}
 	id, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey)
-	found := s.Query(store.KeyQuery{Topic: origin, Key: string(id), MaxNum: maxNamesakes, MaxBytes: maxBytes, End: clock.Never})
-	defer found.Release()
-	for _, record := range found.Records {
-		if stored, err := message.Parse(record.Bytes); err == nil && !message.IsDerived(origin) && sameBody(&stored, v) {
+	for stored := range copies.WithID(s, origin, string(id)) {
+		if !message.IsDerived(origin) && sameBody(stored, v) {
 			resolved := *v
 			resolved.Flag, resolved.SysFlag = stored.Flag, stored.SysFlag
 			resolved.BornTimestamp, resolved.BornHost = stored.BornTimestamp, stored.BornHost

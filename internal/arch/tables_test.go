@@ -1,0 +1,29 @@
+package arch
+
+import (
+	"go/ast"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/property"
+)
+
+// notProperties are a prefix and the names of two indexes.
+var notProperties = []string{"WMQ_DEDUP", "WMQ_HIDDEN", "WMQ_ORPHANED"}
+
+func TestProperties_HaveARow(t *testing.T) {
+	list, _ := files(t)
+	ours := regexp.MustCompile(`^"_*WMQ_[A-Z0-9_]+"$`)
+	for _, f := range list {
+		for n := range ast.Preorder(f.ast) {
+			if text, ok := n.(*ast.BasicLit); ok && ours.MatchString(text.Value) && f.pkg != "internal/misspelt" {
+				name := strings.Trim(text.Value, `"`)
+				known := property.Of([]byte(name)).Name != "" || slices.Contains(notProperties, name)
+				assert.True(t, known, "%s: %s needs a row in internal/property/table.go", f.path, name)
+			}
+		}
+	}
+}

@@ -1,0 +1,103 @@
+package property
+
+const (
+	asksToWait = Steers | Defers | Identifies
+
+	// anew are the copies that begin a new delivery.
+	anew = Resend | HandOver | Import
+	// afterWait are the copies that forget where the message has waited. The copies for consumers are not among them,
+	// because RocketMQ's consumers read REAL_TOPIC and the timer's properties.
+	afterWait = anew | Timer | MoveRetry | Transfer
+	// retimed are the copies that forget the due time.
+	retimed = afterWait | Reschedule | ToRocketMQ
+	// unmarked are the copies that keep none of a scheduler's marks.
+	unmarked = anew | Retry
+	// nextRecord are the copies that forget the marks which describe one record of this store.
+	nextRecord = unmarked | Due | PopRetry | Transfer | ToRocketMQ
+)
+
+// Table has the rows in the order of docs/properties.md. Nothing may change it.
+var Table = []Row{
+	{"WMQ_TIMER_KEY", Client, asksToWait, Named, "[replaces](recurring.md) the pending message with this key"},
+	{"WMQ_TIMER_CANCEL", Client, asksToWait, Named, "only removes the pending message with the key"},
+	{"WMQ_TIMER_KEEP", Client, asksToWait, Named, "a pending series with the same rule keeps its schedule"},
+	{"WMQ_REPEAT", Client, asksToWait, Named, "the interval or cron line of a [series](recurring.md)"},
+	{"WMQ_REPEAT_UNTIL", Client, asksToWait, Named, "no run is due after this time"},
+	{"WMQ_REPEAT_TIMES", Client, asksToWait, Named, "the number of runs"},
+	{"WMQ_REPEAT_MISSED", Client, asksToWait, Named, "what becomes of missed runs"},
+	{"WMQ_DEDUP_KEY", Client, 0, 0, "a topic stores [one message](once.md) with this key"},
+	{"WMQ_LANE", Client, Steers | Identifies, 0, "the message's [lane](lanes.md)"},
+	{"WMQ_SPREAD", Client, asksToWait, 0, "the span over which due times are [spread](pace.md#spread-a-peak)"},
+	{"WMQ_TTL", Client, Steers | Identifies, 0, "the [time to live](expiry.md)"},
+
+	{"WMQ_TIMER_NAME", Broker, 0, Named, "the timer key of a stored message"},
+	{"WMQ_TIMER_RUN", Broker, 0, Named, "the number of a run in its series"},
+	{"WMQ_TIMER_PAUSED", Broker, 0, Named, "the timer is paused"},
+	{"WMQ_DEDUP_NAME", Broker, 0, 0, "the dedup key of a stored message"},
+	{"WMQ_SPREAD_BY", Broker, 0, Import, "how far the due time was moved"},
+	{"WMQ_TTL_FROM", Broker, Steers, Resend | Redrive | Import, "when the time to live started"},
+	{"WMQ_TTL_EXPIRED", Broker, Steers, Resend | Redrive | Import, "when a dead letter's message expired"},
+	{"WMQ_READ_FROM", Broker, 0, anew | Retry | PopRetry, "the light queue to which a dead letter returns"},
+	{"WMQ_UNVERIFIED", Broker, 0, 0, "a client wrote the retry without the right to publish it"},
+	{"WMQ_BODY_COMPRESSION", Broker, 0, 0, "the format of a body that reaches a gRPC client compressed"},
+	{"WMQ_TIMER_*", Client, asksToWait, Named, "any other such name is refused"},
+	{"WMQ_REPEAT*", Client, asksToWait, Named, "any other such name is refused"},
+
+	{"TAGS", Client, Identifies, 0, "the tag for [filters](filters.md)"},
+	{"KEYS", Client, Identifies, 0, "the keys for searches"},
+	{"__SHARDINGKEY", Client, Identifies, 0, "the message group"},
+	{"_SYS_MSG_PRIORITY_", Client, Identifies, 0, "the priority"},
+	{"REPLY_TO_CLIENT", Client, Identifies, 0, "the client that waits for a reply"},
+	{"CORRELATION_ID", Client, Identifies, 0, "ties a reply to its request"},
+	{"__LITE_TOPIC", Client, Steers | Identifies, 0, "the [lite topic](lite.md)"},
+	{"INNER_MULTI_DISPATCH", Client, Steers | Identifies, HandOver | ImportElsewhere, "the light queues that the message enters"},
+	{"INNER_MULTI_QUEUE_OFFSET", Broker, Steers, HandOver | Import, "the offset in each light queue"},
+	{"CLUSTER", Broker, Identifies, Import, "the broker's cluster"},
+	{"MSG_REGION", Broker, 0, Import, "the broker's region"},
+	{"TRACE_ON", Broker, 0, Import, "whether clients send traces"},
+
+	{"DELAY", Client, asksToWait, anew | Level | Retry | MoveRetry, "the delay level"},
+	{"TIMER_DELAY_SEC", Client, asksToWait, retimed | Level | Retry, "a [delay](timers.md) in seconds"},
+	{"TIMER_DELAY_MS", Client, asksToWait, retimed | Level | Retry, "a delay in ms"},
+	{"TIMER_DELIVER_MS", Client, asksToWait, retimed | Level | Retry, "the due time in Unix ms"},
+	{"__STARTDELIVERTIME", Client, asksToWait, Resend | Import, "another name for the due time"},
+	{"TIMER_DEL_UNIQKEY", Client, asksToWait, ToRocketMQ | Import, "cancels the pending message with this ID"},
+	{"TIMER_OUT_MS", Broker, 0, retimed, "the due time, rounded down"},
+	{"TIMER_ROLL_TIMES", Broker, 0, retimed, "state of RocketMQ's timer"},
+	{"TIMER_ROLL_LABEL", Broker, 0, retimed, "state of RocketMQ's timer"},
+	{"TIMER_ENQUEUE_MS", Broker, 0, afterWait | ToRocketMQ, "state of RocketMQ's timer"},
+	{"TIMER_DEQUEUE_MS", Broker, 0, afterWait | ToRocketMQ, "state of RocketMQ's timer"},
+	{"REAL_TOPIC", Broker, 0, afterWait | Level | Half | Commit, "the topic for which the message waits"},
+	{"REAL_QID", Broker, 0, afterWait | Level | Half | Commit, "the queue for which the message waits"},
+
+	{"TRAN_MSG", Client, Steers | Defers, anew, "begins a [transaction](transactions.md)"},
+	{"PGROUP", Client, 0, Import, "the producer group that answers checks"},
+	{"CHECK_IMMUNITY_TIME_IN_SECONDS", Client, 0, Import, "the time before the first check"},
+	{"__transactionId__", Broker, 0, Half | Import, "the transaction's ID"},
+	{"TRANSACTION_CHECK_TIMES", Broker, Steers, Half | Import, "the number of checks"},
+	{"TRAN_PREPARED_QUEUE_OFFSET", Broker, 0, Half | Import, "the first record of a half message that RocketMQ has renewed"},
+
+	{"RECONSUME_TIME", Client, 0, Resend | Import, "a client's count of retries"},
+	{"MAX_RECONSUME_TIMES", Client, 0, Resend | Import, "a client's limit of retries"},
+	{"RETRY_TOPIC", Broker, 0, anew | Retry | PopRetry | MoveRetry, "the original topic of a retry or dead letter"},
+	{"ORIGIN_MESSAGE_ID", Broker, Steers | Identifies, Import, "the ID of a retry's original"},
+	{"ORIGIN_GROUP", Broker, Steers, anew | PopRetry | MoveRetry, "the group whose pop is retried"},
+	{"1ST_POP_TIME", Broker, Steers, Resend | Import, "the time of the first pop"},
+	{"POP_CK", Broker, 0, anew, "the handle of a pop"},
+
+	{"PARK_TOPIC", Broker, 0, Redrive | Import, "the topic that has refused a [parked message](timers.md#parked-messages)"},
+	{"PARK_QID", Broker, 0, Redrive | Import, "the queue of a parked message"},
+	{"PARK_REASON", Broker, 0, Redrive | Import, "why the message is parked"},
+	{"PARK_SERVICE", Broker, 0, Redrive | Import, "the service that has parked the message"},
+	{"PARK_CARRIED", Broker, 0, Redrive | Import | TransferLetter, "the parked record that this one replaces"},
+
+	{"__WMQ_DUE", Scheduler, Steers, nextRecord | retimed | Level, "the due time and its clock"},
+	{"__WMQ_WALL", Scheduler, Steers, nextRecord | Level, "how far the wall clock was stepped"},
+	{"__WMQ_SUP", Scheduler, Steers, nextRecord | Reschedule, "the pending record that this one removes"},
+	// Recovery would take a second copy with the same source or job for a second delivery.
+	{"__WMQ_SRC", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter, "the source of a delivered copy"},
+	{"__WMQ_JOB", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter | Reschedule | Redrive, "the job that wrote the record"},
+	{"__WMQ_PLAN", Scheduler, Steers, unmarked | Named | Due | ToRocketMQ, "the schedule of a named timer"},
+	{"__WMQ_DEDUP", Scheduler, Steers | Identifies, unmarked, "the record has taken a dedup key"},
+	{"__WMQ_*", Scheduler, Steers, unmarked, "the other [marks on records](formats.md)"},
+}
