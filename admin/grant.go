@@ -7,8 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/typedlist"
-	"github.com/wheelmq/wheelmq/message"
 )
 
 // A Grant names permissions by roles, by actions on resources, or by both. A text may list several, separated by commas.
@@ -40,7 +40,7 @@ func (g Grant) rules(strict bool) ([]Rule, error) {
 	for _, text := range items(g.Resources) {
 		resource, _ := auth.ParseResource(text) // namedRules refuses an invalid one
 		// A denial that denies nothing would give a false sense of safety.
-		if group, retries := strings.CutPrefix(resource.Name, message.PrefixRetry); g.Deny && retries && resource.Type == auth.Topic {
+		if group, retries := topicname.CutRetry(resource.Name); g.Deny && retries && resource.Type == auth.Topic {
 			return nil, userErrorf(control.ErrInvalid, "a retry topic counts as its group: deny Group:%s", group)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -132,9 +133,9 @@ func (c *Client) topicConfigs(ctx context.Context, b Broker) (list []remoting.To
 // KindOf returns the kind of a topic, given the names of the broker's system topics.
 func KindOf(name string, system map[string]bool) string {
 	switch {
-	case strings.HasPrefix(name, message.PrefixRetry):
+	case topicname.IsRetry(name):
 		return KindRetry
-	case strings.HasPrefix(name, message.PrefixDLQ):
+	case topicname.IsDeadLetter(name):
 		return KindDead
 	case system[name] || strings.HasPrefix(name, message.PrefixSystem):
 		return KindSystem

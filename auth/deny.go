@@ -2,10 +2,9 @@ package auth
 
 import (
 	"net/netip"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/provenance"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 )
 
 // denier is implemented by Permissions that can deny a topic by its name or prefix. A catch-all Deny does not count: it
@@ -59,7 +58,7 @@ func (c *Caller) HasHiddenTopics() bool {
 // Hides reports whether a Deny keeps the messages of a topic from the caller, wherever they are stored. A record of the
 // broker that names no other topic may concern any, so every such Deny hides that record.
 func (c *Caller) Hides(topic []byte) bool {
-	if name := string(topic); provenance.Waits(name) || strings.HasPrefix(name, message.PrefixOwn) {
+	if name := string(topic); provenance.Waits(name) || topicname.IsOwn(name) {
 		return c.HasHiddenTopics()
 	}
 	return c.Denied(OnTopic(topic, reading)) && !c.May(OnTopic(topic, Sub))

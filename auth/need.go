@@ -1,9 +1,8 @@
 package auth
 
 import (
-	"bytes"
-
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -25,7 +24,7 @@ func OnTopic(name []byte, actions Actions) Need {
 	if parent, lite := lightname.Parent(name); lite {
 		return Need{Type: Topic, Name: parent, Actions: actions}
 	}
-	group, retry := bytes.CutPrefix(name, []byte(message.PrefixRetry))
+	group, retry := topicname.CutRetry(name)
 	if !retry {
 		return Need{Type: Topic, Name: name, Actions: actions}
 	}

@@ -59,6 +59,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/notice"
 	"github.com/wheelmq/wheelmq/internal/pagefault"
 	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	remotingclient "github.com/wheelmq/wheelmq/remoting/client"
@@ -293,7 +294,7 @@ func (b *Broker) ConnClosed(conn remoting.Conn) {
 // RetryShare returns the queues that a group's retry topic will have after the group's first heartbeat. It creates
 // nothing.
 func (b *Broker) RetryShare(name string) (queues remoting.QueueData, ok bool) {
-	group, retry := strings.CutPrefix(name, message.PrefixRetry)
+	group, retry := topicname.CutRetry(name)
 	if !retry || b.Standby() || !b.live.Get().AutoCreateSubscriptionGroup || topic.ValidateName(name) != nil {
 		return queues, false
 	}

@@ -2,11 +2,11 @@ package broker
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/lag"
 	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -69,11 +69,11 @@ func (s *sampler) sample(spanMs int64) {
 }
 
 func isUserTopic(name string, system []string) bool {
-	return !isSystemTopic(name, system) && !strings.HasPrefix(name, message.PrefixRetry) && !strings.HasPrefix(name, message.PrefixDLQ)
+	return !isSystemTopic(name, system) && !topicname.Is(name, topicname.Derived)
 }
 
 func isSystemTopic(name string, system []string) bool {
-	return strings.HasPrefix(name, message.PrefixSystem) || slices.Contains(system, name)
+	return topicname.Is(name, topicname.System) || slices.Contains(system, name)
 }
 
 // countedTopics returns the topics whose messages count as taken in. As in the broker's rate, a delayed message counts

@@ -3,12 +3,11 @@ package broker
 import (
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/lag"
 	"github.com/wheelmq/wheelmq/internal/plaintext"
 	"github.com/wheelmq/wheelmq/internal/scrape"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -26,7 +25,7 @@ func (b *Broker) lagTable() *scrape.Table {
 		},
 		Read: func(rows *scrape.Rows) {
 			b.eachLag(func(group, topic string, t lagTotals) {
-				retry := strings.HasPrefix(topic, message.PrefixRetry)
+				retry := topicname.IsRetry(topic)
 				rows.Add([]string{topic, plaintext.Label(group), strconv.FormatBool(retry), "false"},
 					float64(t.messages), float64(t.latency), float64(t.inFlight), float64(t.messages-t.inFlight), float64(t.queueing),
 					float64(t.committed))

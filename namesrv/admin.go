@@ -8,8 +8,6 @@ import (
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
-const retryPrefix = "%RETRY%"
-
 func unit(flag int32) bool        { return flag&remoting.TopicFlagUnit != 0 }
 func unitSub(flag int32) bool     { return flag&remoting.TopicFlagUnitSub != 0 }
 func unitSubOnly(flag int32) bool { return unitSub(flag) && !unit(flag) }

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -78,7 +79,8 @@ func filterZone(route *remoting.TopicRouteData, zone string) {
 // futureRetryRoute returns the route that a retry topic will have on the broker of this process. A consumer asks for it
 // just before the heartbeat that creates the topic, and would not ask again for 30 s.
 func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remoting.TopicRouteData, ok bool) {
-	if s.retry == nil || len(topic) <= len(retryPrefix) || !strings.HasPrefix(topic, retryPrefix) ||
+	group, isRetry := topicname.CutRetry(topic)
+	if s.retry == nil || !isRetry || group == "" ||
 		!s.opts.Differences.On(difference.RetryRouteAtFirstQuery) {
 		return route, false
 	}

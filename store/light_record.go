@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -15,16 +16,7 @@ var lightPropertyPrefix = []byte("INNER_MULTI_")
 // entersLight reports whether the records of a stored topic enter the light queues that they name. The copies that the
 // broker keeps for itself do not, although they have the properties.
 func entersLight[T lightname.Text](topic T, sysFlag int32) bool {
-	switch string(topic) {
-	case message.TopicSchedule, message.TopicTransHalf, message.TopicTransOpHalf, message.TopicTransCheckMax:
-		return false
-	}
-	for _, prefix := range [...]string{message.PrefixSystem, message.PrefixRetry, message.PrefixDLQ} {
-		if len(topic) >= len(prefix) && string(topic[:len(prefix)]) == prefix {
-			return false
-		}
-	}
-	return InQueue(sysFlag)
+	return !topicname.Is(topic, topicname.Internal|topicname.Derived) && InQueue(sysFlag)
 }
 
 // changesLight reports whether a stored record enters or deletes light queues.

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -127,7 +128,7 @@ func (s *Store) adoptLight(bounds map[string]LightBounds, clean bool) error {
 
 // noteDeadLetter counts a record that RocketMQ's file queues have taken without giving it an offset.
 func (f *lightFindings) noteDeadLetter(v *message.View) {
-	if f.surplus == nil || !bytes.HasPrefix(v.Topic, []byte(message.PrefixDLQ)) {
+	if f.surplus == nil || !topicname.IsDeadLetter(v.Topic) {
 		return
 	}
 	for _, p := range appendLightPlaces(nil, v.Properties) {

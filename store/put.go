@@ -5,7 +5,6 @@ import (
 	"errors"
 	"math"
 	"runtime/debug"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,7 +19,7 @@ func (s *Store) check(rec *message.Record) Status {
 }
 
 func validQueue(rec *message.Record) bool {
-	fits := len(rec.Topic) <= message.MaxTopicLength || (len(rec.Topic) <= math.MaxUint8 && derivedTopic(rec.Topic))
+	fits := len(rec.Topic) <= message.MaxTopicLength || (len(rec.Topic) <= math.MaxUint8 && message.IsDerived(rec.Topic))
 	return fits && rec.QueueID >= 0 && validName(rec.Topic)
 }
 
@@ -50,11 +49,6 @@ func (s *Store) maxRecordSize(rec *message.Record) int {
 // illegal returns the result for an invalid record.
 func (s *Store) illegal(status Status) PutResult {
 	return PutResult{Status: status, MaxBody: int(s.maxBody.Load())}
-}
-
-// derivedTopic reports whether a topic is a retry or dead-letter topic, whose name may be longer.
-func derivedTopic(topic string) bool {
-	return strings.HasPrefix(topic, message.PrefixRetry) || strings.HasPrefix(topic, message.PrefixDLQ)
 }
 
 // validName reports whether a topic is safe as a directory name.

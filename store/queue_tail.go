@@ -3,12 +3,11 @@ package store
 import (
 	"errors"
 	"math"
-	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/internal/pagefault"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -107,7 +106,7 @@ func (q *ConsumeQueue) chooseWay() {
 	}
 	tails := &q.table.tails
 	least := int64(0)
-	if isOwnTopic(q.topic) {
+	if topicname.Is(q.topic, topicname.Internal) {
 		least = -ownDirectQueues
 	}
 	if tails.direct.Add(-1) >= least {
@@ -116,14 +115,6 @@ func (q *ConsumeQueue) chooseWay() {
 	}
 	tails.direct.Add(1)
 	q.tailStart.Store(q.Max())
-}
-
-func isOwnTopic(topic string) bool {
-	switch topic {
-	case message.TopicSchedule, message.TopicTransHalf, message.TopicTransOpHalf:
-		return true
-	}
-	return strings.HasPrefix(topic, message.PrefixSystem)
 }
 
 // appendTail adds the unit that follows the tail. Caller holds mu.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -71,12 +72,12 @@ func (h *history) take(m *admin.Message) {
 	case topic == message.TopicParked:
 		h.parked = m
 		h.setTopic(m.Properties[park.PropertyTopic])
-	case strings.HasPrefix(topic, message.PrefixRetry):
+	case topicname.IsRetry(topic):
 		h.retries[h.groupOf(m, message.PrefixRetry)] = m
 		delete(h.dead, h.groupOf(m, message.PrefixRetry)) // it was sent back
-	case strings.HasPrefix(topic, message.PrefixDLQ):
+	case topicname.IsDeadLetter(topic):
 		h.dead[h.groupOf(m, message.PrefixDLQ)] = m
-	case strings.HasPrefix(topic, message.PrefixSystem), topic == message.TopicTransOpHalf:
+	case topicname.Is(topic, topicname.Internal):
 	case m.Properties[message.PropertyFor] != "":
 		h.handed[m.Properties[message.PropertyFor]] = m
 		h.visible = cmp.Or(h.visible, m) // the original may have expired
@@ -109,7 +110,7 @@ func (h *history) takeWaiting(m *admin.Message) {
 
 // setTopic records the message's real topic.
 func (h *history) setTopic(topic string) {
-	if topic != "" && !strings.HasPrefix(topic, message.PrefixRetry) {
+	if topic != "" && !topicname.IsRetry(topic) {
 		h.topic = topic
 	}
 }
@@ -136,7 +137,7 @@ func (h *history) failedGroup() string {
 	if h.waiting == nil {
 		return ""
 	}
-	name, retry := strings.CutPrefix(target(h.waiting), message.PrefixRetry)
+	name, retry := topicname.CutRetry(target(h.waiting))
 	if !retry {
 		return ""
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/internal/lane"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -33,7 +33,7 @@ func heartbeat(b *remoting.HeartbeatData) (list []auth.Need) {
 	for _, consumer := range b.ConsumerDataSet {
 		list = append(list, auth.OnGroup([]byte(consumer.GroupName), sub))
 		for _, s := range consumer.SubscriptionDataSet {
-			if !strings.HasPrefix(s.Topic, message.PrefixRetry) {
+			if !topicname.IsRetry(s.Topic) {
 				list = append(list, auth.OnTopic([]byte(s.Topic), sub))
 			}
 		}

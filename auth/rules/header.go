@@ -6,7 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/plainsend"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -116,7 +116,7 @@ func queueOffsets(r *request) error { return r.requireRead(auth.OnTopic(r.field(
 // allowance, because %RETRY%G_T may also be the retry topic of a group G_T.
 func poppedTopic(r *request) error {
 	name := r.field("topic")
-	rest, retry := bytes.CutPrefix(name, []byte(message.PrefixRetry))
+	rest, retry := topicname.CutRetry(name)
 	rest, own := bytes.CutPrefix(rest, r.field("consumerGroup"))
 	if retry && own && len(rest) > 1 && (rest[0] == '_' || rest[0] == '+') {
 		return r.requireOr(auth.OnTopic(name, sub), difference.PopRetriesPermitted, auth.OnTopic(rest[1:], sub))

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -12,7 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/internal/change"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -95,7 +94,7 @@ func (m *Modes) Get(topic, group string) remoting.MessageRequestMode {
 	}
 	defaults := m.defaults.Load()
 	mode := remoting.MessageRequestMode{ConsumerGroup: group, Topic: topic, Mode: defaults.mode}
-	if mode.Mode == "" || strings.HasPrefix(topic, message.PrefixRetry) {
+	if mode.Mode == "" || topicname.IsRetry(topic) {
 		mode.Mode = ModePull
 	}
 	if mode.Mode == ModePop {

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/bitset"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -59,7 +59,7 @@ func (s *Service) markResent(v *message.View) {
 func (s *Service) DeadLetterGroups() []DeadLetterGroup {
 	list := []DeadLetterGroup{}
 	for _, topic := range s.opts.Store.QueueTopics() {
-		group, ok := strings.CutPrefix(topic, message.PrefixDLQ)
+		group, ok := topicname.CutDeadLetter(topic)
 		if !ok {
 			continue
 		}

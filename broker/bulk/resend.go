@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -16,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/property"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -49,7 +49,7 @@ func (s *Service) SendAgainFrom(id, origin, group, user string) (Resent, error) 
 	var v message.View
 	var sent Resent
 	unread := s.opts.Store.With(offset, 0, &v, func() {
-		if owner, dead := strings.CutPrefix(string(v.Topic), message.PrefixDLQ); dead {
+		if owner, dead := topicname.CutDeadLetter(string(v.Topic)); dead {
 			group = cmp.Or(group, owner)
 			var release func()
 			if release, err = s.keep(Resend); err != nil {
@@ -132,10 +132,9 @@ func (s *Service) newest(offsets map[string]int64, name, id string) {
 	}
 }
 
-// internal reports whether a topic holds messages that wait inside the broker.
+// internal reports whether the records of a topic were never delivered to a consumer.
 func internal(name string) bool {
-	return name == message.TopicSchedule || name == message.TopicTransCheckMax ||
-		strings.HasPrefix(strings.ToLower(name), message.PrefixSystem)
+	return topicname.Is(name, topicname.Internal) || name == message.TopicTrace
 }
 
 // send appends a copy of v with all its retries left, for one group or, if that is "", for all. It marks a dead
@@ -163,7 +162,7 @@ func (s *Service) send(v *message.View, group string, tag []byte) (Resent, error
 		return Resent{}, err
 	}
 	s.opts.Counted(rec.Topic, int64(res.Size))
-	if owner, dead := bytes.CutPrefix(v.Topic, []byte(message.PrefixDLQ)); dead && (group == "" || group == string(owner)) {
+	if owner, dead := topicname.CutDeadLetter(v.Topic); dead && (group == "" || group == string(owner)) {
 		s.markResent(v)
 	}
 	return Resent{rec.Topic, string(message.AppendOffsetID(nil, rec.StoreHost, res.CommitLogOffset))}, nil

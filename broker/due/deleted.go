@@ -1,9 +1,9 @@
 package due
 
 import (
-	"bytes"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -24,7 +24,7 @@ func WhyOrphaned(topics Topics, target, props []byte, since int64) string {
 
 func whyOrphaned(known deletions, target, props []byte, since int64) string {
 	deleted := known.DeletedSince(target, since)
-	if !deleted && bytes.HasPrefix(target, []byte(message.PrefixRetry)) {
+	if !deleted && topicname.IsRetry(target) {
 		target, _ = message.PropertyGet(props, message.PropertyRetryTopic)
 		deleted = known.DeletedSince(target, since)
 	}

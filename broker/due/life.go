@@ -1,9 +1,9 @@
 package due
 
 import (
-	"bytes"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -16,7 +16,7 @@ type lives interface {
 // startLife lets the time to live of a copy count from its due time, however late it is delivered. A retry keeps the start
 // that it has.
 func (c *Copier) startLife(target, pending []byte) {
-	if bytes.HasPrefix(target, []byte(message.PrefixRetry)) {
+	if topicname.IsRetry(target) {
 		return
 	}
 	if dueMs, ok := c.dueOnWall(pending); ok {

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -63,7 +62,7 @@ func (c *copier) make(r *revival, v *message.View) (*message.Record, error) {
 // prepareQueue picks the copy's queue, creates it if needed, and starts the group at its beginning.
 func (c *copier) prepareQueue(w *Window) error {
 	topics, offsets := c.s.opts.Topics, c.s.opts.Offsets
-	retry := strings.HasPrefix(c.rec.Topic, message.PrefixRetry)
+	retry := topicname.IsRetry(c.rec.Topic)
 	queues := int32(1)
 	if retry && c.s.settings.Load().SeparateRetryQueues {
 		c.rec.QueueID, queues = w.key.QueueID, w.key.QueueID+1
@@ -123,7 +122,7 @@ func (c *copier) target(k Key, reconsumed int32, again bool) string {
 	if reconsumed >= most && !again && c.s.opts.Differences.Use(difference.PopDeadLetters) {
 		return message.PrefixDLQ + k.Group
 	}
-	if strings.HasPrefix(k.Topic, message.PrefixRetry) {
+	if topicname.IsRetry(k.Topic) {
 		return k.Topic
 	}
 	// Clients take a plus sign in the name for the second format, and MQTT's wildcard is one.
@@ -161,7 +160,7 @@ func IsRetryTopic(name, group, topic string) bool {
 
 // sourceOf parses the identity of a retry copy: the log offset and the pop time of its original.
 func (s *Service) sourceOf(v *message.View) (commitLogOffset, popTime int64, ok bool) {
-	if !bytes.HasPrefix(v.Topic, []byte(message.PrefixRetry)) && !bytes.HasPrefix(v.Topic, []byte(message.PrefixDLQ)) {
+	if !topicname.Is(v.Topic, topicname.Derived) {
 		return 0, 0, false
 	}
 	id, ok := message.PropertyGet(v.Properties, message.PropertySource)

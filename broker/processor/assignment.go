@@ -2,13 +2,12 @@ package processor
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -118,7 +117,7 @@ func (a *Assignment) set(ex *remoting.Exchange) error {
 		return err
 	}
 	switch {
-	case strings.HasPrefix(mode.Topic, message.PrefixRetry):
+	case topicname.IsRetry(mode.Topic):
 		return &remoting.Error{Code: remoting.NoPermission, Remark: "retry topic is not allowed to set mode"}
 	case a.Topics.Get([]byte(mode.Topic)) == nil:
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist", mode.Topic)

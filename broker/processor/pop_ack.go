@@ -1,7 +1,6 @@
 package processor
 
 import (
-	"bytes"
 	"errors"
 	mathbits "math/bits"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -200,7 +200,7 @@ func (a *PopAck) expireForeign(h *handle, topicName []byte, queueID int32, offse
 // topicOfHandle returns the topic in which the message of a handle lies. Clients that are older than the second form
 // of retry topics name the original topic for it.
 func (a *PopAck) topicOfHandle(group, topicName, text []byte) []byte {
-	if bytes.HasPrefix(topicName, []byte(message.PrefixRetry)) {
+	if topicname.IsRetry(topicName) {
 		return a.storedTopic(group, topicName)
 	}
 	if h, err := parseHandle(text); err == nil && h.retryV2 {
@@ -211,9 +211,8 @@ func (a *PopAck) topicOfHandle(group, topicName, text []byte) []byte {
 
 // storedTopic undoes the second retry prefix that a client adds when it has popped a retry topic directly.
 func (a *PopAck) storedTopic(group, topicName []byte) []byte {
-	prefix := []byte(message.PrefixRetry)
-	inner := topicName[min(len(prefix)+len(group)+1, len(topicName)):]
-	if bytes.HasPrefix(topicName, prefix) && bytes.HasPrefix(inner, prefix) && a.Topics.Get(topicName) == nil &&
+	inner := topicName[min(len(message.PrefixRetry)+len(group)+1, len(topicName)):]
+	if topicname.IsRetry(topicName) && topicname.IsRetry(inner) && a.Topics.Get(topicName) == nil &&
 		a.Differences.Use(difference.AckOfPoppedRetryTopic) {
 		return inner
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -59,7 +60,7 @@ func (r *popRun) readRetries(shift int) {
 // when they pop a retry topic directly.
 func retryFlag(topicName string) byte {
 	switch {
-	case !strings.HasPrefix(topicName, message.PrefixRetry):
+	case !topicname.IsRetry(topicName):
 		return '0'
 	case strings.Contains(topicName, "+"):
 		return '2'

@@ -3,14 +3,13 @@ package processor
 import (
 	"errors"
 	"math/bits"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/pace"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/retries"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -155,7 +154,7 @@ func (p *Pull) reportDeniedRetry(t *pullTarget) {
 
 // ownRetries reports whether a group pulls the retry topic that is named after it.
 func (t *pullTarget) ownRetries() bool {
-	group, retry := strings.CutPrefix(t.topic.TopicName, message.PrefixRetry)
+	group, retry := topicname.CutRetry(t.topic.TopicName)
 	return retry && group == t.group.GroupName
 }
 

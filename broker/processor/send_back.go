@@ -4,7 +4,6 @@ import (
 	"math/rand/v2"
 	"net/netip"
 	"strconv"
-	"strings"
 
 	"github.com/sirupsen/logrus"
 
@@ -19,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -136,7 +136,7 @@ func (s *SendBack) put(
 ) (store.PutResult, bool, error) {
 	policy := group.GroupRetryPolicy
 	_, waits := message.PropertyGet(rec.Properties, message.PropertyDelay)
-	if waits && req.DelayLevel == 0 && strings.HasPrefix(rec.Topic, message.PrefixRetry) && !policy.IsDefault() &&
+	if waits && req.DelayLevel == 0 && topicname.IsRetry(rec.Topic) && !policy.IsDefault() &&
 		s.Differences.Use(difference.RetryPolicyOnSendBack) {
 		timed := *rec
 		props := copies.Properties(nil, rec.Properties, property.Timer, message.PropertyDelay)
@@ -166,7 +166,7 @@ func (s *SendBack) count(v *message.View, group string, rec *message.Record, siz
 	switch {
 	case rec.Topic == message.TopicSchedule:
 		copies.QueuePut(rec.QueueID, size)
-	case strings.HasPrefix(rec.Topic, message.PrefixDLQ):
+	case topicname.IsDeadLetter(rec.Topic):
 		counters.DeadLetter()
 	}
 }

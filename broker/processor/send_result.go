@@ -1,9 +1,8 @@
 package processor
 
 import (
-	"strings"
-
 	"github.com/wheelmq/wheelmq/broker/stats"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -62,7 +61,7 @@ func (st *sendState) recallHandle(reply *remoting.Reply) {
 
 // countDeadLetter counts a record that was stored in its group's dead letters.
 func countDeadLetter(s *stats.Service, rec *message.Record) {
-	group, ok := strings.CutPrefix(rec.Topic, message.PrefixDLQ)
+	group, ok := topicname.CutDeadLetter(rec.Topic)
 	if !ok {
 		return
 	}

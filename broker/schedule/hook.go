@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"strconv"
-	"strings"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
@@ -10,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/property"
 	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -73,15 +73,15 @@ func (h *hook) apply(rec *message.Record, origin appender.Origin) error {
 		}
 		return h.opts.AnyTime.Admit(rec)
 	}
-	if origin == appender.FromClient && !strings.HasPrefix(rec.Topic, message.PrefixRetry) {
+	if origin == appender.FromClient && !topicname.IsRetry(rec.Topic) {
 		if !h.opts.Enabled {
 			return errNotEnabled
 		}
-		if message.NamedRequest(rec.Properties) != nil && !strings.HasPrefix(rec.Topic, message.PrefixDLQ) &&
+		if message.NamedRequest(rec.Properties) != nil && !topicname.IsDeadLetter(rec.Topic) &&
 			h.opts.Differences.Use(difference.TimerKey) {
 			return errNamed
 		}
-		if spread.Asked(rec.Properties) && !strings.HasPrefix(rec.Topic, message.PrefixDLQ) {
+		if spread.Asked(rec.Properties) && !topicname.IsDeadLetter(rec.Topic) {
 			return errSpread
 		}
 	}
@@ -111,7 +111,7 @@ func (h *hook) rewrite(rec *message.Record, level int64) error {
 	props := copies.Properties(rec.Scratch[:0], rec.Properties, property.Level)
 	var digits [20]byte
 	spelt := digits[:0]
-	if strings.HasPrefix(rec.Topic, message.PrefixRetry) {
+	if topicname.IsRetry(rec.Topic) {
 		spelt = append(spelt, message.RetryLevelPrefix...)
 	}
 	props = message.PropertyAppend(props, message.PropertyDelay, strconv.AppendInt(spelt, level, 10))

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 )
 
 // These are the counters under the names of RocketMQ's BrokerStatsManager. The open-source broker never updates its
@@ -101,12 +101,4 @@ func (s *Service) queue(name, key string) *queue {
 }
 
 // systemTopic reports whether the broker's totals exclude a topic.
-func systemTopic(topic string) bool {
-	switch topic {
-	case message.TopicAutoCreate, message.TopicSchedule, message.TopicBenchmark, message.TopicTransHalf,
-		message.TopicTransOpHalf, message.TopicTransCheckMax, message.TopicTrace, message.TopicSelfTest,
-		message.TopicOffsetMoved:
-		return true
-	}
-	return strings.HasPrefix(topic, message.PrefixSystem)
-}
+func systemTopic(topic string) bool { return topicname.Is(topic, topicname.System) }

@@ -3,7 +3,7 @@ package topic
 import (
 	"strings"
 
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,7 +23,7 @@ func ValidateName(name string) error {
 			"The specified topic: %s, contains illegal characters, allowing only ^[%%|a-zA-Z0-9_-]+$", name)
 	}
 	limit := maxNameLength
-	if strings.HasPrefix(name, message.PrefixRetry) || strings.HasPrefix(name, message.PrefixDLQ) {
+	if topicname.Is(name, topicname.Derived) {
 		limit = maxDerivedNameLength
 	}
 	if len(name) > limit {

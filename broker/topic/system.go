@@ -1,11 +1,11 @@
 package topic
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -19,46 +19,41 @@ type SystemRule struct {
 	NoPull bool
 }
 
-// Topics that exist only because tools expect them.
-const (
-	topicRocksTransHalf   = "RMQ_SYS_ROCKSDB_TRANS_HALF_TOPIC"
-	topicRocksTransOpHalf = "RMQ_SYS_ROCKSDB_TRANS_OP_HALF_TOPIC"
-	topicCheckpoint       = "CHECKPOINT_TOPIC"
-)
-
 // systemRules lists the system topics. Unlike RocketMQ, it forbids sends to rmq_sys_wheel_timer, where a foreign
 // record would stop every timer.
 var systemRules = map[string]SystemRule{
-	message.TopicAutoCreate:    {System: true},
-	message.TopicBenchmark:     {System: true},
-	message.TopicTrace:         {System: true},
-	message.TopicSchedule:      {System: true, NoSend: true, NoPull: true},
-	message.TopicTimer:         {System: true, NoSend: true, NoPull: true},
-	message.TopicParked:        {System: true, NoSend: true},
-	message.TopicChanges:       {System: true, NoSend: true, NoPull: true},
-	message.TopicCluster:       {System: true, NoSend: true, NoPull: true},
-	message.TopicLightOffsets:  {System: true, NoSend: true, NoPull: true},
-	message.TopicLanes:         {System: true, NoSend: true, NoPull: true},
-	message.TopicDedup:         {System: true, NoSend: true, NoPull: true},
-	message.TopicTransHalf:     {System: true, NoSend: true, NoPull: true},
-	message.TopicTransOpHalf:   {System: true, NoSend: true, NoPull: true},
-	message.TopicTransCheckMax: {System: true, NoSend: true},
-	message.TopicSelfTest:      {System: true, NoSend: true},
-	message.TopicOffsetMoved:   {System: true, NoSend: true},
-	topicRocksTransHalf:        {System: true, NoPull: true},
-	topicRocksTransOpHalf:      {System: true, NoPull: true},
-	topicCheckpoint:            {System: true},
+	message.TopicAutoCreate:    {},
+	message.TopicBenchmark:     {},
+	message.TopicTrace:         {},
+	message.TopicSchedule:      {NoSend: true, NoPull: true},
+	message.TopicTimer:         {NoSend: true, NoPull: true},
+	message.TopicParked:        {NoSend: true},
+	message.TopicChanges:       {NoSend: true, NoPull: true},
+	message.TopicCluster:       {NoSend: true, NoPull: true},
+	message.TopicLightOffsets:  {NoSend: true, NoPull: true},
+	message.TopicLanes:         {NoSend: true, NoPull: true},
+	message.TopicDedup:         {NoSend: true, NoPull: true},
+	message.TopicTransHalf:     {NoSend: true, NoPull: true},
+	message.TopicTransOpHalf:   {NoSend: true, NoPull: true},
+	message.TopicTransCheckMax: {NoSend: true},
+	message.TopicSelfTest:      {NoSend: true},
+	message.TopicOffsetMoved:   {NoSend: true},
+	topicname.RocksTransHalf:   {NoPull: true},
+	topicname.RocksTransOpHalf: {NoPull: true},
+	topicname.Checkpoint:       {},
 }
-
-var prefixSystem, prefixOwn = []byte(message.PrefixSystem), []byte(message.PrefixOwn)
 
 // Rule returns the rule of a topic by its name alone. WheelMQ's own topics are closed unless systemRules opens them.
 func Rule(name []byte) SystemRule {
-	if rule, ok := systemRules[string(name)]; ok {
-		return rule
+	if !topicname.Is(name, topicname.System) {
+		return SystemRule{}
 	}
-	own := bytes.HasPrefix(name, prefixOwn)
-	return SystemRule{System: bytes.HasPrefix(name, prefixSystem), NoSend: own, NoPull: own}
+	rule, listed := systemRules[string(name)]
+	if !listed && topicname.IsOwn(name) {
+		rule = SystemRule{NoSend: true, NoPull: true}
+	}
+	rule.System = true
+	return rule
 }
 
 // CheckChange refuses to create, change or delete a system topic (code 29).
@@ -119,8 +114,8 @@ func systemTopics(o *Options, own ownNames) []*Config {
 		newConfig(own.members(), 1, 1, PermInherit),
 		newConfig(message.TopicTransHalf, 1, 1, rw),
 		newConfig(message.TopicTransOpHalf, 1, 1, rw),
-		newConfig(topicRocksTransHalf, 1, 1, rw),
-		newConfig(topicRocksTransOpHalf, 1, 1, rw),
+		newConfig(topicname.RocksTransHalf, 1, 1, rw),
+		newConfig(topicname.RocksTransOpHalf, 1, 1, rw),
 		newConfig(message.TopicTimer, 1, 1, rw),
 		newConfig(message.TopicParked, 1, 1, PermRead),
 	}

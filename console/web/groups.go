@@ -13,7 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/history"
 	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 )
 
 type groupRow struct {
@@ -127,7 +127,7 @@ func loadGroup(r *request) (any, error) {
 		return nil, err
 	}
 	d.Topics = slices.DeleteFunc(operations.Sum(topics, strings.Compare, func(*string, string) {}), func(topic string) bool {
-		return strings.HasPrefix(topic, message.PrefixRetry)
+		return topicname.IsRetry(topic)
 	})
 	dead, err := r.operator.DeadLetterGroups()
 	for _, g := range dead {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -167,9 +168,9 @@ func describe(r *request, m *admin.Message) string {
 		return r.T("The transaction was given up")
 	case m.Topic == message.TopicParked:
 		return r.T("Parked: %s", r.Server(m.Properties[park.PropertyReason]))
-	case strings.HasPrefix(m.Topic, message.PrefixDLQ):
+	case topicname.IsDeadLetter(m.Topic):
 		return r.T("Became a dead letter of %s", strings.TrimPrefix(m.Topic, message.PrefixDLQ))
-	case strings.HasPrefix(m.Topic, message.PrefixRetry):
+	case topicname.IsRetry(m.Topic):
 		return r.T("Offered again to %s", retryGroup(m))
 	}
 	return r.T("Stored in %s, queue %s, offset %s", m.Topic, int(m.QueueID), m.QueueOffset)

@@ -4,9 +4,9 @@ package provenance
 
 import (
 	"encoding/json"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -14,17 +14,11 @@ import (
 const PropertyParkedFor = "PARK_TOPIC"
 
 // Waits reports whether the records of a topic are bound for other topics.
-func Waits(topic string) bool {
-	switch topic {
-	case message.TopicSchedule, message.TopicTimer, message.TopicParked, message.TopicTransHalf, message.TopicTransCheckMax:
-		return true
-	}
-	return false
-}
+func Waits(topic string) bool { return topicname.Is(topic, topicname.Waiting) }
 
 // Mixed reports whether a topic or light queue shows the messages or the keys of other topics.
 func Mixed(topic string) bool {
-	return message.IsDerived(topic) || Waits(topic) || strings.HasPrefix(topic, message.PrefixOwn) ||
+	return message.IsDerived(topic) || Waits(topic) || topicname.IsOwn(topic) ||
 		(lightname.Is(topic) && !lightname.IsLite(topic))
 }
 

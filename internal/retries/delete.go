@@ -3,11 +3,11 @@ package retries
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -68,7 +68,7 @@ func (s *Service) DeleteGroup(group string, remove func(name string) error) erro
 // DeleteTopic deletes a topic with remove. If that is the retry topic of a group that pulls, as tools delete it with
 // the group, the pop retries of other groups in it are kept.
 func (s *Service) DeleteTopic(name string, remove func(name string) error) error {
-	group, retry := strings.CutPrefix(name, message.PrefixRetry)
+	group, retry := topicname.CutRetry(name)
 	if !retry || s.opts.Groups.Get(group) == nil {
 		return remove(name)
 	}

@@ -1,12 +1,12 @@
 package retries
 
 import (
-	"strings"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -25,7 +25,7 @@ type requests struct {
 
 // Arrived notes a new record of a topic. It does not block.
 func (s *Service) Arrived(name string) {
-	if !strings.HasPrefix(name, message.PrefixRetry) || !s.opts.Differences.On(difference.RetriesFollowTheGroup) {
+	if !topicname.IsRetry(name) || !s.opts.Differences.On(difference.RetriesFollowTheGroup) {
 		return
 	}
 	s.mu.Lock()

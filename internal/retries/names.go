@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/copies"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,7 +21,7 @@ type owner struct {
 // readings yields every owner that the name of a retry topic can mean.
 func readings(name string) iter.Seq[owner] {
 	return func(yield func(owner) bool) {
-		rest, ok := strings.CutPrefix(name, message.PrefixRetry)
+		rest, ok := topicname.CutRetry(name)
 		if !ok {
 			return
 		}
@@ -102,7 +103,7 @@ func (s *Service) namedAfter(group string) []string {
 
 // Ambiguous reports whether a topic is a retry topic whose name can mean several groups.
 func Ambiguous(name string) bool {
-	return strings.HasPrefix(name, message.PrefixRetry) && strings.Contains(name, "_") && !strings.Contains(name, "+")
+	return topicname.IsRetry(name) && strings.Contains(name, "_") && !strings.Contains(name, "+")
 }
 
 // IsForeign reports whether a record of a retry topic is the retry of another group. It is false if the record does

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -99,26 +100,22 @@ func Start(dst, props []byte, fromMs int64) []byte {
 
 // Origin returns the topic whose message.ttl applies to a record.
 func Origin(storedTopic, props []byte) []byte {
-	if !hasPrefix(storedTopic, message.PrefixRetry) && !hasPrefix(storedTopic, message.PrefixDLQ) {
+	if !topicname.Is(storedTopic, topicname.Derived) {
 		return storedTopic
 	}
 	origin, _ := message.PropertyGet(props, message.PropertyRetryTopic)
 	return origin
 }
 
-func hasPrefix(name []byte, prefix string) bool {
-	return len(name) >= len(prefix) && string(name[:len(prefix)]) == prefix
-}
-
 // End returns the first ms at which a record is expired, or Never. topicMs is the message.ttl of its Origin, or 0. Of
 // two times to live the shorter counts.
 func End(v *message.View, topicMs int64) int64 {
-	if hasPrefix(v.Topic, message.PrefixDLQ) {
+	if topicname.IsDeadLetter(v.Topic) {
 		return Never
 	}
 	from, started := message.PropertyGet(v.Properties, PropertyFrom)
 	if !started {
-		if topicMs == 0 || hasPrefix(v.Topic, message.PrefixRetry) {
+		if topicMs == 0 || topicname.IsRetry(v.Topic) {
 			return Never
 		}
 		return v.StoreTimestamp + topicMs
@@ -144,7 +141,7 @@ func ForRetry(props []byte, v *message.View, topicMs int64) []byte {
 	switch {
 	case topicMs == 0 && !Mentioned(props):
 		return props
-	case hasPrefix(v.Topic, message.PrefixDLQ):
+	case topicname.IsDeadLetter(v.Topic):
 		return message.PropertySet(nil, props, PropertyFrom, exempt)
 	case Started(props):
 		return props

@@ -1,10 +1,9 @@
 package expiry
 
 import (
-	"strings"
-
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -41,7 +40,7 @@ func Check(rec *message.Record, origin appender.Origin) error {
 // Admit is the hook that starts a record's time to live on entering a topic of consumers, and marks that topic. Admit
 // must run after the hooks that make a record wait. It accepts a nil Service.
 func (s *Service) Admit(rec *message.Record, origin appender.Origin) error {
-	if strings.HasPrefix(rec.Topic, message.PrefixRetry) {
+	if topicname.IsRetry(rec.Topic) {
 		return s.admitRetry(rec)
 	}
 	if rec.Ordinary || rec.OnlyTimer || !ttl.Mentioned(rec.Properties) || s == nil || !isForConsumers(rec.Topic) {
@@ -75,9 +74,5 @@ func (s *Service) start(rec *message.Record) {
 
 // isForConsumers is false for the topics in which records wait, and for dead letters.
 func isForConsumers(name string) bool {
-	switch name {
-	case message.TopicSchedule, message.TopicTransHalf, message.TopicTransCheckMax:
-		return false
-	}
-	return !strings.HasPrefix(name, message.PrefixSystem) && !strings.HasPrefix(name, message.PrefixDLQ)
+	return !topicname.Is(name, topicname.Internal|topicname.DeadLetter)
 }

@@ -3,7 +3,6 @@ package lag
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
@@ -11,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -42,7 +42,7 @@ func (m Meter) Topics(group string, withOffsets []string) []string {
 	names := slices.Clone(withOffsets)
 	// A group without subscriptions assigns its queues by hand.
 	if online := m.Clients.Group([]byte(group)); online != nil && online.Subscribes() {
-		names = slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, message.PrefixRetry+group) })
+		names = slices.DeleteFunc(names, func(name string) bool { return !topicname.MayBeRetryOf(name, group) })
 		names = append(names, online.Topics()...)
 	}
 	return m.complete(group, names, withOffsets)
@@ -61,7 +61,7 @@ func (m Meter) complete(group string, names, withOffsets []string) []string {
 	names = append(names, message.PrefixRetry+group)
 	names = slices.DeleteFunc(names, func(name string) bool {
 		_, hasOffsets := slices.BinarySearch(withOffsets, name)
-		unused := strings.HasPrefix(name, message.PrefixRetry) && !m.hadMessages(name) && !hasOffsets
+		unused := topicname.IsRetry(name) && !m.hadMessages(name) && !hasOffsets
 		return unused || m.readQueues(name) == 0
 	})
 	slices.Sort(names)

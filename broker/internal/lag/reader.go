@@ -3,12 +3,12 @@ package lag
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/internal/expiry"
 	"github.com/wheelmq/wheelmq/internal/retries"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -41,7 +41,7 @@ func (l *Left) readerOf(group string, q *store.ConsumeQueue) *reader {
 	r := &reader{
 		Queue: l.Meter.queue(group, online, q), place: place{pair{group, name}, q.QueueID()}, store: l.Store,
 		withheld: l.Meter.Lanes.Withheld(group, name),
-		shared:   retries.Ambiguous(name) && strings.HasPrefix(name, message.PrefixRetry+group),
+		shared:   retries.Ambiguous(name) && topicname.MayBeRetryOf(name, group),
 	}
 	r.taste = taste{l.filters(r.place, online), l.Groups.KeepsExpired(group), l.Topics.MessageTTLChanges()}
 	if l.Expiry.MayExpire(name) {
