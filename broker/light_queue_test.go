@@ -138,7 +138,7 @@ func TestLightQueues_ResendReachesTheQueueThatWasPopped(t *testing.T) {
 	resend(letter)
 	l.same(l.popAll("G", "%LMQ%second", false), "a")
 	resend(at) // the original does not say where the group reads
-	l.same(l.popAll("G", "%LMQ%first", false), "a")
+	l.want(pop.RetryTopic("G", "%LMQ%first", true), "a", "a")
 }
 
 // Every device polls queues that never get a message.

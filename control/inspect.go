@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/compression"
-	"github.com/wheelmq/wheelmq/internal/provenance"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -33,8 +32,7 @@ func (c *Control) Groups() []string {
 	return b.Groups()
 }
 
-// Messages returns the messages of all queues of a topic, or of a light queue, in store order. A message that a lane
-// has handed over is listed once.
+// Messages returns the messages of all queues of a topic, or of a light queue, in store order.
 func (c *Control) Messages(topic string) ([]Message, error) {
 	b, err := c.live()
 	if err != nil {
@@ -45,9 +43,7 @@ func (c *Control) Messages(topic string) ([]Message, error) {
 	}
 	list := []Message{}
 	err = b.EachMessage(topic, func(v *message.View) error {
-		if m := messageOf(v); provenance.HandedTo(m.Topic, m.Properties) == "" {
-			list = append(list, m)
-		}
+		list = append(list, messageOf(v))
 		return nil
 	})
 	slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })

@@ -68,7 +68,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.await("why "+sent.MsgID, "handed it to billing")
 	l.expect(0, "handed-over-to=billing", "tail orders")
 	for _, listing := range []string{
-		l.expect(0, "", "tail orders --json --last 5"), l.expect(0, "", "export orders"),
+		output(t, "tail orders --json --last 5"+l.at), output(t, "export orders"+l.at),
 		l.visit(a, "GET /console/download?of=topic&topic=orders&format=jsonl", http.StatusOK),
 	} {
 		assert.Equal(t, strings.Count(listing, `"WMQ_LANE"`), 4, "%s", listing)

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/provenance"
 )
 
 // settle waits until the servers hold what the model holds. The model learns only what the manual leaves to the servers:
@@ -87,6 +88,9 @@ func (w *world) compareStored() error {
 		list, err := s.Control().Messages(topic)
 		w.must(err)
 		for _, m := range list {
+			if provenance.HandedTo(m.Topic, m.Properties) != "" {
+				continue
+			}
 			name, at := nameOf(m.Body, m.Properties), place{s.name, int(m.QueueID), m.CommitLogOffset}
 			got = append(got, fmt.Sprint(name, at))
 			i := slices.IndexFunc(stored, func(e *entry) bool { return e.name == name && (e.place == at || e.place == place{}) })
