@@ -29,6 +29,7 @@ func TestFastPaths_EqualTheTable(t *testing.T) {
 
 func TestInto_ChoosesTheProducersQueue(t *testing.T) {
 	r := rig.New(t)
+	r.Must(r.Store.Start()) // for the index
 	for id, queueID := range map[string]int32{"low": 1, "high": 9} {
 		original := rig.Record("T", "m", "UNIQ_KEY="+id)
 		original.QueueID = queueID

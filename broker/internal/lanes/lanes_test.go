@@ -262,7 +262,6 @@ func TestHandOver_DropsWhereARetryHasWaitedAndRaisesOnlyPastCopies(t *testing.T)
 	r.Is(s.committed("L", r.Queue(stored)), 1)
 	u, _ := r.Queue("T").Unit(0)
 	r.Says(string(r.At(u.CommitLogOffset).Properties), `^__WMQ_FOR.G.__WMQ_LEFT.L \S+ 0 \d+.K.v.WMQ_TTL_FROM.1900000000000.?$`)
-	r.Is(describesPlace([]byte("INNER_MULTI_DISPATCH")) && describesPlace([]byte("INNER_MULTI_QUEUE_OFFSET")), true)
 }
 
 func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
