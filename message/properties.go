@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
-	"slices"
 )
 
 // Separators of the properties encoding: name 0x01 value 0x02 …. The last 0x02 is optional.
@@ -162,7 +161,13 @@ func PropertyCopyWithout(dst, props []byte, drop func(name []byte) bool) []byte 
 // PropertyRemove appends props to dst without the named properties.
 func PropertyRemove(dst, props []byte, names ...string) []byte {
 	return PropertyCopyWithout(dst, props, func(name []byte) bool {
-		return slices.ContainsFunc(names, func(other string) bool { return other == string(name) })
+		// slices.ContainsFunc would allocate where this function is inlined.
+		for _, other := range names {
+			if other == string(name) {
+				return true
+			}
+		}
+		return false
 	})
 }
 

@@ -4,7 +4,6 @@ package copies
 import (
 	"cmp"
 	"iter"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -30,7 +29,12 @@ const (
 // Properties appends to dst the properties that a copy keeps, except those that the caller replaces.
 func Properties(dst, props []byte, kind property.Copy, replaced ...string) []byte {
 	return message.PropertyCopyWithout(dst, props, func(name []byte) bool {
-		return kind.Drops(name) || slices.ContainsFunc(replaced, func(other string) bool { return other == string(name) })
+		for _, other := range replaced {
+			if other == string(name) {
+				return true
+			}
+		}
+		return kind.Drops(name)
 	})
 }
 
