@@ -2,13 +2,13 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -56,13 +56,8 @@ func (c *Client) PutGroupWith(ctx context.Context, name string, values attribute
 		if !exists {
 			group = model
 		}
-		group.Attributes = values.Edits(group.Attributes, exists)
-		change(&group)
-		body, err := json.Marshal(&group)
-		if err == nil {
-			_, err = c.ask(ctx, b.Addr, remoting.UpdateAndCreateSubscriptionGroup, nil, body)
-		}
-		if err != nil {
+		body := amend.Group(group, exists, values, change)
+		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateSubscriptionGroup, nil, body); err != nil {
 			return fmt.Errorf("admin: group %q on %s: %w", name, b.Name, err)
 		}
 	}

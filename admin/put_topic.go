@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -72,11 +73,11 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 	}
 	for i, b := range brokers {
 		config, exists := cmp.Or(current[i], model), current[i] != nil
-		request := config.ChangeRequest(change.Queues, "")
-		request.Perm = withPerm(request.Perm, change.Perm)
-		if request.Attributes, err = attribute.Format(change.Attributes.Edits(config.Attributes, exists)); err != nil {
+		request, body, err := amend.Topic(config, exists, change.Attributes, change.Queues)
+		if err != nil {
 			return hidden, fmt.Errorf("admin: topic %q: %w", name, err)
 		}
+		request.Perm = withPerm(request.Perm, change.Perm)
 		if exists && request.ReadQueueNums < config.ReadQueueNums {
 			n, err := c.messagesIn(ctx, b, name, request.ReadQueueNums, current[i].ReadQueueNums)
 			if err != nil && !hasCode(err, remoting.NoPermission) { // the broker logs the count too
@@ -84,7 +85,7 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 			}
 			hidden += n
 		}
-		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, &request, nil); err != nil {
+		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, &request, body); err != nil {
 			return hidden, fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
 		}
 		if exists && isOrdered(config) && request.WriteQueueNums != config.WriteQueueNums && change.Reordered != nil {

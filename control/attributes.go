@@ -7,7 +7,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // An Owner is a topic or else a group, as the owner of attributes.
@@ -55,18 +54,13 @@ func (c *Control) SetAttributes(ctx context.Context, of Owner, values attribute.
 	if err := of.kinds().CheckRemovals(values); err != nil {
 		return fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	if config := b.TopicConfig(of.Topic); config != nil {
-		req := config.ChangeRequest(0, "")
-		if req.Attributes, err = attribute.Format(values.Edits(config.Attributes, true)); err != nil {
-			return fmt.Errorf("%w: %w", ErrInvalid, err)
-		}
-		var ext remoting.ExtWriter
-		remoting.EncodeHeader(&ext, &req)
-		return c.call(ctx, "change "+of.String(), remoting.UpdateAndCreateTopic, &ext, nil)
+	switch {
+	case b.TopicConfig(of.Topic) != nil:
+		_, err = c.putTopic(ctx, of.Topic, 0, values)
+	case b.GroupConfig(of.Group) != nil:
+		_, err = c.putGroup(ctx, of.Group, nil, nil, values)
+	default:
+		err = fmt.Errorf("%s: %w", of, ErrNotFound)
 	}
-	if config := b.GroupConfig(of.Group); config != nil {
-		_, err := c.putGroup(ctx, of.Group, nil, nil, values.Edits(config.Attributes, true))
-		return err
-	}
-	return fmt.Errorf("%s: %w", of, ErrNotFound)
+	return err
 }

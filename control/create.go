@@ -4,15 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 // newTopicQueues is the number of queues that RocketMQ's producers ask for.
 const newTopicQueues = 4
+
+var verbIfExists = map[bool]string{false: "create", true: "change"}
 
 // CreateTopic creates a topic with the given number of read and write queues, or changes that number.
 func (c *Control) CreateTopic(ctx context.Context, name string, queues int) error {
@@ -35,19 +37,27 @@ type ChangedTopic struct {
 // PutTopic creates or changes a topic. 0 queues and an empty type keep what it has, like all its other settings. A new
 // topic has 4 queues by default.
 func (c *Control) PutTopic(ctx context.Context, name string, queues int, messageType string) (ChangedTopic, error) {
+	if messageType == "" {
+		return c.putTopic(ctx, name, queues, nil)
+	}
+	return c.putTopic(ctx, name, queues, attribute.Values{"message.type": messageType})
+}
+
+func (c *Control) putTopic(ctx context.Context, name string, queues int, values attribute.Values) (ChangedTopic, error) {
 	b, err := c.live()
 	if err != nil {
 		return ChangedTopic{}, err
 	}
-	if strings.ContainsAny(messageType, ",=") {
-		return ChangedTopic{}, fmt.Errorf("%w: message type %q", ErrInvalid, messageType)
+	current := b.TopicConfig(name)
+	config := cmp.Or(current, new(remoting.NewTopicConfig(name, newTopicQueues)))
+	req, body, err := amend.Topic(config, current != nil, values, int32(queues))
+	if err != nil {
+		return ChangedTopic{}, fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
-	config := cmp.Or(b.TopicConfig(name), new(remoting.NewTopicConfig(name, newTopicQueues)))
-	req := config.ChangeRequest(int32(queues), messageType)
 	changed := ChangedTopic{Topic: name, Queues: req.ReadQueueNums, Hidden: b.StoredIn(name, req.ReadQueueNums, config.ReadQueueNums)}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, &req)
-	return changed, c.call(ctx, fmt.Sprintf("create topic %q", name), remoting.UpdateAndCreateTopic, &ext, nil)
+	return changed, c.call(ctx, fmt.Sprintf("%s topic %q", verbIfExists[current != nil], name), remoting.UpdateAndCreateTopic, &ext, body)
 }
 
 // CreateGroup creates a subscription group that retries a message maxRetry times, or changes that number.
@@ -64,33 +74,33 @@ func (c *Control) CreateOrderedGroup(ctx context.Context, name string, maxRetry 
 
 // CreateLiteGroup is CreateOrderedGroup for a group that consumes the lite topics of a parent.
 func (c *Control) CreateLiteGroup(ctx context.Context, name, parent string, maxRetry int) error {
-	_, err := c.putGroup(ctx, name, new(int32(maxRetry)), new(true), map[string]string{"+" + subscription.LiteParentAttribute: parent})
+	if parent == "" {
+		return fmt.Errorf("%w: the lite group %q names no parent topic", ErrInvalid, name)
+	}
+	_, err := c.putGroup(ctx, name, new(int32(maxRetry)), new(true), attribute.Values{subscription.LiteParentAttribute: parent})
 	return err
 }
 
 // PutGroup creates or changes a group and returns its number of retries. A nil argument keeps what the group has, like
 // all its other settings.
 func (c *Control) PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error) {
-	return c.putGroup(ctx, name, maxRetry, ordered, map[string]string{})
+	return c.putGroup(ctx, name, maxRetry, ordered, nil)
 }
 
-func (c *Control) putGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool, edits map[string]string) (int32, error) {
+func (c *Control) putGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool, values attribute.Values) (int32, error) {
 	b, err := c.live()
 	if err != nil {
 		return 0, err
 	}
-	verb, config := "create", remoting.DefaultSubscriptionGroupConfig(name)
-	if current := b.GroupConfig(name); current != nil {
-		verb, config = "change", *current
-	}
-	config.Attributes = edits // a request lists only changes
-	config.RetryMaxTimes = *cmp.Or(maxRetry, &config.RetryMaxTimes)
-	config.ConsumeMessageOrderly = *cmp.Or(ordered, &config.ConsumeMessageOrderly)
-	body, err := fastjson.Marshal(config)
-	if err != nil {
-		return 0, fmt.Errorf("control: %w", err)
-	}
-	return config.RetryMaxTimes, c.call(ctx, fmt.Sprintf("%s group %q", verb, name), remoting.UpdateAndCreateSubscriptionGroup, nil, body)
+	current := b.GroupConfig(name)
+	config := cmp.Or(current, new(remoting.DefaultSubscriptionGroupConfig(name)))
+	retries := *cmp.Or(maxRetry, &config.RetryMaxTimes)
+	body := amend.Group(*config, current != nil, values, func(g *remoting.SubscriptionGroupConfig) {
+		g.RetryMaxTimes = retries
+		g.ConsumeMessageOrderly = *cmp.Or(ordered, &g.ConsumeMessageOrderly)
+	})
+	what := fmt.Sprintf("%s group %q", verbIfExists[current != nil], name)
+	return retries, c.call(ctx, what, remoting.UpdateAndCreateSubscriptionGroup, nil, body)
 }
 
 // call sends a request to the broker and returns a refusal as an error.

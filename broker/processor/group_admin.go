@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/lanes"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -63,10 +65,11 @@ func (a *GroupAdmin) Routes() []remoting.Route {
 
 func (a *GroupAdmin) update(ex *remoting.Exchange) error {
 	config := remoting.DefaultSubscriptionGroupConfig("")
-	if err := decodeBody(ex, &config); err != nil {
+	var seen amend.Seen[subscription.Config]
+	if err := cmp.Or(decodeBody(ex, &config), decodeBody(ex, &seen)); err != nil {
 		return err
 	}
-	return a.change(ex, []subscription.Config{config})
+	return a.change(ex, seen.Config, config)
 }
 
 // groupConfigs is the body of 225.
@@ -83,11 +86,11 @@ func (a *GroupAdmin) updateAll(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
-	return a.change(ex, configs)
+	return a.change(ex, nil, configs...)
 }
 
 // change updates groups, and returns when their lanes have followed.
-func (a *GroupAdmin) change(ex *remoting.Exchange, configs []subscription.Config) error {
+func (a *GroupAdmin) change(ex *remoting.Exchange, seen *subscription.Config, configs ...subscription.Config) error {
 	for i := range configs {
 		if err := a.mayReopen(ex, &configs[i]); err != nil {
 			return err
@@ -96,7 +99,7 @@ func (a *GroupAdmin) change(ex *remoting.Exchange, configs []subscription.Config
 			return err
 		}
 	}
-	if err := a.Groups.UpdateAll(configs); err != nil {
+	if err := a.Groups.Amend(seen, configs...); err != nil {
 		return err
 	}
 	names := make([]string, len(configs))

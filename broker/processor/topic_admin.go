@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -111,15 +112,19 @@ func (a *TopicAdmin) update(ex *remoting.Exchange) error {
 		}
 		return a.reserve(config)
 	}
-	return a.put(config)
+	var seen amend.Seen[topic.Config]
+	if decodeBody(ex, &seen) != nil {
+		seen.Config = nil // RocketMQ ignores the body
+	}
+	return a.put(seen.Config, config)
 }
 
-func (a *TopicAdmin) put(configs ...topic.Config) error {
+func (a *TopicAdmin) put(seen *topic.Config, configs ...topic.Config) error {
 	before := make(map[string]*topic.Config)
 	for _, config := range configs {
 		before[config.TopicName] = a.Topics.GetString(config.TopicName)
 	}
-	changed, err := a.Topics.UpdateAll(configs)
+	changed, err := a.Topics.Amend(seen, configs...)
 	if err != nil {
 		return err
 	}
@@ -192,7 +197,7 @@ func (a *TopicAdmin) updateList(ex *remoting.Exchange) error {
 			return err
 		}
 	}
-	return a.put(configs...)
+	return a.put(nil, configs...)
 }
 
 func (a *TopicAdmin) delete(ex *remoting.Exchange) error {

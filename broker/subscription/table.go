@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/bounded"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/lane"
@@ -178,7 +179,10 @@ func (t *Table) Update(config Config) error {
 
 // UpdateAll updates all groups or none (request 225). Attributes hold edits such as "+priority.factor"; see package
 // attribute.
-func (t *Table) UpdateAll(configs []Config) error {
+func (t *Table) UpdateAll(configs []Config) error { return t.Amend(nil, configs...) }
+
+// Amend is UpdateAll for only those settings that differ from seen. A nil seen stands for all settings.
+func (t *Table) Amend(seen *Config, configs ...Config) error {
 	for i := range configs {
 		name := configs[i].GroupName
 		// An older store may hold groups with longer names.
@@ -199,6 +203,7 @@ func (t *Table) UpdateAll(configs []Config) error {
 	rows := make(map[string]*Config)
 	for i := range configs {
 		name := configs[i].GroupName
+		amend.Merge(&configs[i], seen, t.Get(name))
 		config, err := edited(cmp.Or(rows[name], t.Get(name)), configs[i])
 		if err != nil {
 			return err

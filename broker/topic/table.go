@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
 	"github.com/wheelmq/wheelmq/message"
@@ -255,19 +256,36 @@ func (t *Table) CreateOnSend(name, defaultTopic string, queueNums int32, sysFlag
 
 // CreateRetry returns a topic named after a group, creating it when needed.
 func (t *Table) CreateRetry(name string, queueNums, perm int32) *Config {
-	if config := t.GetString(name); config != nil {
-		return config
-	}
-	_, err := t.change(func() *Config {
-		if t.GetString(name) != nil {
-			return nil
-		}
-		return newConfig(name, queueNums, queueNums, perm)
-	})
-	if err != nil {
-		t.opts.Log.WithError(err).WithField("topic", name).Error("cannot save topics.json")
+	if save := t.AddRetry(name, queueNums, perm); save != nil {
+		save()
 	}
 	return t.GetString(name)
+}
+
+// AddRetry is CreateRetry without the wait for the disk. The caller must run save, unless that is nil.
+func (t *Table) AddRetry(name string, queueNums, perm int32) (save func()) {
+	if t.GetString(name) != nil {
+		return nil
+	}
+	t.mu.Lock()
+	if t.GetString(name) != nil {
+		t.mu.Unlock()
+		return nil
+	}
+	config := newConfig(name, queueNums, queueNums, perm)
+	t.store(config)
+	t.advance()
+	if t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: name, Row: config}) {
+		edits, content := t.edits, t.content()
+		save = func() {
+			if err := t.file.Save(t.opts.Config, fileName, edits, content); err != nil {
+				t.opts.Log.WithError(err).WithField("topic", name).Error("cannot save topics.json")
+			}
+		}
+	}
+	t.mu.Unlock()
+	t.notify([]*Config{config}, nil)
+	return save
 }
 
 // MarkUnitSub flags the retry topic of a group in unit mode. The topic may exist before the group's first heartbeat.
@@ -310,19 +328,25 @@ func (t *Table) Update(config Config) (changed bool, err error) {
 
 // UpdateAll is Update for many topics, and returns those that have changed. If one is refused, none changes.
 func (t *Table) UpdateAll(configs []Config) (changed []*Config, err error) {
-	changed, err = t.updateAll(configs)
+	return t.Amend(nil, configs...)
+}
+
+// Amend is UpdateAll for only those settings that differ from seen. A nil seen stands for all settings.
+func (t *Table) Amend(seen *Config, configs ...Config) (changed []*Config, err error) {
+	changed, err = t.amend(seen, configs)
 	if len(changed) > 0 {
 		t.notify(changed, nil)
 	}
 	return changed, err
 }
 
-func (t *Table) updateAll(configs []Config) (changed []*Config, err error) {
+func (t *Table) amend(seen *Config, configs []Config) (changed []*Config, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	rows := make(map[string]*Config)
 	for _, config := range configs {
 		old := cmp.Or(rows[config.TopicName], t.GetString(config.TopicName))
+		amend.Merge(&config, seen, old)
 		if config.Attributes, err = t.alterAttributes(old, config.Attributes); err != nil {
 			return nil, err
 		}

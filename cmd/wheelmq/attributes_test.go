@@ -12,12 +12,15 @@ func TestAttributes_AreSetAndShownOnAllGroups(t *testing.T) {
 	l, a := newLabOfOne(t)
 	l.expect(0, "", "topics create orders --set Reserve.Time=100 --set queue.type=SimpleCQ")
 	l.expect(0, "", "groups create billing --set priority.factor=5")
+	l.expect(0, "", "groups create audit --set priority.factor=3")
 	l.await("topics orders", "attribute: reserve.time=100")
 
 	// A group that joins later inherits them.
 	b := l.join("broker-b")
 	l.expect(0, "", "topics create orders --set queue.type=SimpleCQ --unset dedup.window")
 	l.expect(0, "", "groups create billing")
+	l.visit(b, "POST /console/pause-group?group=audit", http.StatusOK)
+	l.visit(b, "GET /admin/attributes?group=audit&broker=broker-b", http.StatusOK, "paused", "priority.factor")
 	l.await("topics orders", "broker-b")
 	l.expect(0, "broker-a broker-b queue.type=SimpleCQ reserve.time=100", "topics")
 	l.expect(exitRefused, "unsupported key: reserve; WheelMQ knows dedup.retries,", "topics create orders --set reserve=1")

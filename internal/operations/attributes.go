@@ -2,6 +2,7 @@ package operations
 
 import (
 	"context"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/control"
@@ -34,8 +35,20 @@ func (v *View) Attributes(ctx context.Context, of control.Owner) ([]attribute.Se
 	return all.Settings(), err
 }
 
-// SetAttributes changes attributes on the members that have the topic or the group.
+// SetAttributes changes attributes on the members that have the topic or the group. The other members get a copy of a
+// group, because a consumer's first poll would create the group there without the attributes.
 func (v *View) SetAttributes(ctx context.Context, of control.Owner, values attribute.Values) error {
-	_, err := setAttributes.All(ctx, v, attributeChange{of, values})
-	return err
+	changed, err := setAttributes.All(ctx, v, attributeChange{of, values})
+	if err != nil || of.Group == "" {
+		return err
+	}
+	for _, m := range v.members {
+		if v.isLeftOut(m.Name) || slices.ContainsFunc(changed, func(a Answer[None]) bool { return a.Member == m }) {
+			continue
+		}
+		if err := v.adminOf([]*Member{m, changed[0].Member}).SetGroupAttributes(ctx, of.Group, values); err != nil {
+			v.leaveOut(m.Name, err)
+		}
+	}
+	return nil
 }

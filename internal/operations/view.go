@@ -145,8 +145,12 @@ func (v *View) find(name string) *Member {
 	return nil
 }
 
+func (v *View) isLeftOut(name string) bool {
+	return slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == name })
+}
+
 func (v *View) leaveOut(name string, cause error) {
-	if !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == name }) {
+	if !v.isLeftOut(name) {
 		v.LeftOut = append(v.LeftOut, LeftOut{Broker: name, Reason: cause.Error()})
 	}
 }
