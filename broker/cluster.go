@@ -58,7 +58,7 @@ func (b *Broker) assembleCluster() (err error) {
 	c.left = sync.OnceValue(b.newLeft)
 	c.drain = drain.New(drain.Options{
 		Cluster: o.Config.BrokerClusterName, Pending: b.pending, Topics: b.topics, Queues: b.queuesToDrain, Count: b.countHeld,
-		Holds: b.jobs.Holds, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Needed: b.dedup.Needed, Announce: b.topics.Announce,
+		Holds: b.holdsPending, MoveKeys: c.homes.ReviewAll, KeysProblem: c.homes.Problem, Needed: b.dedup.Needed, Announce: b.topics.Announce,
 		Archives: func() error { return b.reserve.Archives() },
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log,
 	})

@@ -180,3 +180,8 @@ func (b *Broker) deadLetterQueue(group string, queueID int32) transfer.Queue {
 		Handled: b.jobs.MarkMoved,
 	}
 }
+
+// holdsPending says why a drain must not move the messages that wait for a topic.
+func (b *Broker) holdsPending(topic string) error {
+	return cmp.Or(b.jobs.Holds(topic), b.lanes.Holds(topic))
+}

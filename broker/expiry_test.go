@@ -216,6 +216,26 @@ func TestExpiry_ADeadLetterIsMadeOnceAndLivesAnewWhenSentBack(t *testing.T) {
 	l.same(l.pullRetries("G"), "")
 }
 
+func TestExpiry_ACleanRestartRepeatsNoDeadLetter(t *testing.T) {
+	l := labWithT(t)
+	l.keepExpired("G")
+	l.sendTimer("T", "m", "WMQ_TTL", "1s")
+	l.advance(time.Second)
+	for range 3 {
+		l.wantPulled("G", "T", "")
+		l.restart()
+	}
+	l.want("%DLQ%G", "m")
+}
+
+func TestExpiry_AStartAddsTheTopicOfDeadLettersThatAKillHasLost(t *testing.T) {
+	l := labWithT(t)
+	l.keepExpired("G")
+	l.broker.Store().Put(rig.Record("%DLQ%G", "m", ""), nil)
+	l.kill()
+	l.wantPulled("undertaker", "%DLQ%G", "m")
+}
+
 func TestExpiry_ATopicThatIsMadeAnewHasItsOwnDeadLetters(t *testing.T) {
 	l := labWithT(t)
 	l.keepExpired("G")

@@ -111,9 +111,10 @@ func TestLanes_HandOverKeepsOrderAndFiltersAndSparesOtherGroups(t *testing.T) {
 func TestLanes_MembersFinishWhatTheyHold(t *testing.T) {
 	l := grayLab(t)
 	l.gray("a", "b", "c")
+	l.pullAt("B_gray", "T", 0, 0, 2, "*")
+	l.restart()
 	member := l.passively("B_gray", "unrelated")
 	defer member.leave()
-	l.pullAt("B_gray", "T", 0, 0, 2, "*")
 	l.setLane("B", "gray", lane.Closed)
 	l.commit("B_gray", "T", 1)
 	l.advance(29 * time.Second)
@@ -159,10 +160,30 @@ func TestLanes_FlightsStayWithTheirMember(t *testing.T) {
 	l.wantLane(lane.Closed, 0, 0)
 }
 
+func TestLanes_AFormerLaneHandsOverTheLanesRetriesAndKeepsItsOwn(t *testing.T) {
+	l := grayLab(t)
+	at := l.broker.Store().LogEnd()
+	l.gray("retry", "flight")
+	l.commit("B_gray", "T", 1)
+	l.wantReceived("B_gray", false, "flight")
+	l.mustEditGroup("B_gray", "-lane.of", "-lane.name")
+	l.sendBack("B_gray", at)
+	at = l.broker.Store().LogEnd()
+	l.gray("own")
+	l.sendBack("B_gray", at)
+	l.kill()
+	l.advance(10 * time.Second)
+	l.same(l.pullRetries("B_gray"), "own")
+	l.advance(time.Minute)
+	l.same(l.consumeAll("B", "T", "*"), "own retry flight")
+	l.same(fmt.Sprint(l.lanes("")), "[]")
+}
+
 func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
 	l := grayLab(t)
 	l.gray("first", "second")
 	l.receive("B_gray", 1, true)
+	l.kill()
 	l.advance(55 * time.Second)
 	l.setLane("B", "gray", lane.Closed)
 	l.same(l.consumeAll("B", "T", "*"), "")

@@ -6,6 +6,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -18,6 +19,10 @@ func (b *Broker) adoptTopics() {
 	for _, name := range b.store.QueueTopics() {
 		queues := b.store.Queues(name)
 		if b.topics.GetString(name) != nil || b.topics.CheckChange(name) != nil || !slices.ContainsFunc(queues, hasMessages) {
+			continue
+		}
+		if group, letters := topicname.CutDeadLetter(name); intact && letters && b.groups.KeepsExpired(group) {
+			b.topics.CreateRetry(name, 1, topic.PermRead|topic.PermWrite) // expiry does not wait for topics.json
 			continue
 		}
 		config := topic.Adopted(name, queues[len(queues)-1].QueueID()+1)

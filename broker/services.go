@@ -44,6 +44,7 @@ type delays interface {
 // and forget deleted topics and groups, in the reverse.
 func (b *Broker) assembleServices() error {
 	for _, assemble := range []func() error{
+		b.assembleReads,
 		b.assembleStats, b.openChanges, b.assembleTopics, b.assembleLightOffsets, b.assembleOffsets, b.assembleClients, b.recoverChanges,
 		b.assembleDeletions, b.assemblePolls,
 		b.assembleAppender, b.assembleDedup, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
@@ -64,7 +65,7 @@ func (b *Broker) assembleServices() error {
 // promotionOrder names every row that has a promote. The master's last changes and its deletions come before anything
 // is appended, due messages need the topics that sync adopts, and jobs and cluster need all other services.
 var promotionOrder = []string{
-	"lightOffsets", "changes", "deletions", "sync", "offsets", "dedup", "expiry", "park", "schedule", "pop", "lite", "transactions",
+	"reads", "lightOffsets", "changes", "deletions", "sync", "offsets", "dedup", "expiry", "park", "schedule", "pop", "lite", "transactions",
 	"seed", "reserve", "timers", "jobs", "lanes", "cluster", "pace",
 }
 

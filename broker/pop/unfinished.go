@@ -9,6 +9,7 @@ type Unfinished struct {
 	First    int64   // the lowest offset among them
 	InOrder  int64   // messages of an ordered pop that are still invisible
 	Expired  bool    // an ordered pop has messages that are not acknowledged, and all are visible again
+	End      int64   // the offset after the messages of an ordered pop, or 0
 	Acked    []int64 // acknowledged offsets after the cursor
 }
 
@@ -32,6 +33,7 @@ func (s *Service) Unfinished(k Key) (u Unfinished) {
 	u.InOrder = w.block.inFlight(s.opts.Clock.NowMillis())
 	u.Expired = u.InOrder == 0 && !w.block.done()
 	for _, m := range w.block.msgs {
+		u.End = m.offset + 1
 		if m.acked && m.offset >= w.cursor {
 			u.Acked = append(u.Acked, m.offset)
 		}

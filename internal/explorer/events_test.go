@@ -3,7 +3,6 @@ package explorer
 import (
 	"bytes"
 	"errors"
-	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
@@ -92,7 +91,6 @@ func (w *world) goOn(s *server, crashed bool) {
 
 func grow(w *world) {
 	need(len(w.masters) == 1)
-	avoid(growStrandsClosedLane, slices.ContainsFunc(w.debts, func(b *debt) bool { return !b.group.reads() && b.state != done }))
 	w.tell("grow by broker-b")
 	w.addMaster("broker-b")
 	growth, err := w.admin.PlanGrowth(w.ctx, admin.GrowOptions{Broker: "broker-b", Ordered: true})

@@ -133,16 +133,12 @@ func openLane(w *world) {
 
 func closeLane(w *world) {
 	lane := pick(w, where(w.groups, func(g *group) bool { return g.open })...)
-	avoid(restartFreesOrderedLane, lane.has("ordered") && slices.ContainsFunc(w.debtsOf(lane, held), func(b *debt) bool { return b.survived }))
 	if w.rand.IntN(4) > 0 {
 		w.tell("close the lane %s", lane.name)
 		_, err := w.admin.CloseLane(w.ctx, lane.base.name, "gray")
 		w.must(err)
 	} else {
 		need(len(w.debtsOf(lane, dead)) == 0) // an ordinary group keeps its dead letters
-		avoid(removedLaneKeepsRetries, slices.ContainsFunc(w.debts, func(b *debt) bool {
-			return b.group == lane && b.unfinished() && (b.retry || b.state == held)
-		}))
 		w.tell("unset lane.of and lane.name for %s", lane.name)
 		w.must(w.admin.SetGroupAttributes(w.ctx, lane.name, map[string]string{"lane.of": "", "lane.name": ""}))
 		w.strangers = true

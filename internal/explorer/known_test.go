@@ -9,15 +9,12 @@ const (
 	markerMissesOtherGroup   knownFault = "TIMER_DEL_UNIQKEY is accepted and has no effect at another broker group than its message's"
 	pausedTimerStopsShift    knownFault = "one paused timer makes timers reschedule --by refuse all the others"
 	undoRevivesMovedKey      knownFault = "an undo revives a message whose key was cancelled or sent again at a new home"
-	removedLaneKeepsRetries  knownFault = "removing lane.of and lane.name does not hand over what is in flight or waits for a retry"
 	whyMissesCancelByKey     knownFault = "why calls a message pending or overdue that was replaced or cancelled by its timer key"
 	undoneMessageExpires     knownFault = "the time to live of a message that an undo delivers late starts at its former due time, not at the undo"
 	whyMissesMarker          knownFault = "why calls a message pending or overdue that TIMER_DEL_UNIQKEY has cancelled"
 	whyMisjudgesMixedGroup   knownFault = "why calls a message unread that a group has consumed over HTTP, while a member subscribes to another topic"
 	pausedTimerRefusesRecall knownFault = "on a virtual clock, the recall of a paused timer is refused with code 13"
 	commitMissesDeletedTopic knownFault = "once its topic is made anew, a half message that went to its dedup key's home can be neither committed nor rolled back"
-	restartFreesOrderedLane  knownFault = "after a restart, a closed ordered lane hands over a message that it still holds"
-	growStrandsClosedLane    knownFault = "the retries and dead letters of a closed lane reach nobody once grow and a drain have moved them"
 )
 
 // met reports whether the explorer goes where the fault shows.

@@ -34,16 +34,15 @@ func (g *group) wants(e *entry) bool {
 // A debt is an entry that the server owes to a group.
 type debt struct {
 	*entry
-	group    *group
-	state    state
-	returns  int64 // when a held or waiting one is ready again
-	tries    int
-	livesAt  int64 // the start of its time to live
-	retry    bool  // it is a copy outside the topic
-	handed   bool  // a lane has left it to its base
-	repeats  bool  // a crash may have lost its acknowledgement
-	survived bool  // it has been held through a restart
-	receipt  receipt
+	group   *group
+	state   state
+	returns int64 // when a held or waiting one is ready again
+	tries   int
+	livesAt int64 // the start of its time to live
+	retry   bool  // it is a copy outside the topic
+	handed  bool  // a lane has left it to its base
+	repeats bool  // a crash may have lost its acknowledgement
+	receipt receipt
 }
 
 type state string
@@ -182,7 +181,6 @@ func (d *model) restarted(broker string, crashed bool) {
 		g.allowance++
 	}
 	for _, b := range where(d.debts, func(b *debt) bool { return b.place.broker == broker }) {
-		b.survived = b.state == held
 		if b.group.has("lite") && b.state == held {
 			b.state = ready
 		}

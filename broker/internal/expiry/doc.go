@@ -9,7 +9,8 @@
 // Invariants:
 //   - In the log, a mark precedes the first record that needs the mark. So a broker that has the record has the mark.
 //   - If a group keeps expired messages, a read passes such a message only after appending the dead letter.
-//   - A record counts once for each group, as long as the ledger, which is bounded and in memory, remembers the record.
+//   - A record counts once for each group, as long as the ledger remembers the record. The ledger is bounded, and
+//     outlives only a clean stop.
 //
 // Example: a message with 60 s to live enters a topic at 12:00:00. Group g reads at 12:00:59 and gets the message. From
 // 12:01:00 on, the lag of group h excludes the message, and the next read of h leaves it out.

@@ -9,7 +9,9 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/internal/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/logstate"
+	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/stats"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/tasks"
@@ -76,12 +78,12 @@ func TestAccount_JoinsRunsAndForgetsTheOldest(t *testing.T) {
 	for _, at := range []int64{1, 0, 3, 4, 2, 6} {
 		a.add(at, at)
 	}
-	c.Is(a.runs, "[{0 5} {6 7}]")
+	c.Is(a.Runs, "[{0 5} {6 7}]")
 	for n := range int64(maxRuns - 1) {
 		a.add(8+2*n, 0)
 	}
-	c.Is(len(a.runs), maxRuns/2+1)
-	c.Is(a.forgotBelow, a.runs[0].from)
+	c.Is(len(a.Runs), maxRuns/2+1)
+	c.Is(a.ForgotBelow, a.Runs[0].From)
 }
 
 func TestHooks_SpareRetriesDeadLettersAndTheBrokersOwnRecords(t *testing.T) {
@@ -140,7 +142,7 @@ func TestDeadLetter_NamesItsOriginAndIsMadeOncePerMessage(t *testing.T) {
 	}
 	r.Is(r.Bodies("%DLQ%G"), "[m m]")
 	r.Is(s.ledger.knownFrom, s.now()-1000)
-	s.ledger.newer[place{"G", "T", 0}] = &account{forgotBelow: 1}
+	s.ledger.newer[place{"G", "T", 0}] = &account{ForgotBelow: 1}
 	r.Says(s.Describe("G", r.Queue("T"), 0), "Forgotten:true")
 }
 
@@ -175,4 +177,30 @@ func TestBacklog_CountsOnlyItsRangeAndFollowsTheTopic(t *testing.T) {
 	r.Is(backlog(1, 3), "2 3")
 	s.DeleteTopic("T")
 	r.Is(len(s.index.queues), 0)
+}
+
+// slowDir saves a file for each value in turns.
+type slowDir struct {
+	persist.Dir
+	turns chan bool
+}
+
+func (d slowDir) Save(name string, v any) error {
+	<-d.turns
+	return d.Dir.Save(name, v)
+}
+
+func TestDecide_DoesNotWaitForTheFileOfTopics(t *testing.T) {
+	r := rig.New(t)
+	dir := slowDir{r.Config, make(chan bool, 1)}
+	dir.turns <- true
+	r.Topics = rig.Made(topic.New(topic.Options{Clock: r.Clock, Log: r.Log, Config: dir}))
+	r.Group("G", "+expired.to.dlq=true")
+	s := open(r)
+	r.Is(s.Decide(&decide.Record{View: *r.Put("T", "m", "WMQ_TTL=1s WMQ_TTL_FROM=1"), Group: "G", Stored: "T"}), decide.LeaveOut)
+	close(dir.turns)
+	r.Must(s.Close())
+	var saved any
+	r.Must(dir.Load("topics.json", &saved))
+	r.Says(saved, "%DLQ%G")
 }

@@ -26,58 +26,58 @@ const (
 
 // place is a queue as one group reads it.
 type place struct {
-	group, stored string
-	queueID       int32
+	Group, Stored string
+	QueueID       int32
 }
 
-// run is the queue offsets [from, to).
-type run struct{ from, to int64 }
+// run is the queue offsets [From, To).
+type run struct{ From, To int64 }
 
 // account holds the offsets that have expired for a group in a queue.
 type account struct {
-	runs        []run // ascending, not adjacent
-	forgotBelow int64 // runs before this offset were dropped
-	// last and lastInLog are the queue offset and log offset of the highest record; see isOfEarlierQueue.
-	last, lastInLog int64
+	Runs        []run // ascending, not adjacent
+	ForgotBelow int64 // runs before this offset were dropped
+	// Last and LastInLog are the queue offset and log offset of the highest record; see isOfEarlierQueue.
+	Last, LastInLog int64
 }
 
 // find returns the index of the first run that ends after an offset, and whether the run holds the offset.
 func (a *account) find(offset int64) (i int, holds bool) {
-	i = sort.Search(len(a.runs), func(i int) bool { return a.runs[i].to > offset })
-	return i, i < len(a.runs) && a.runs[i].from <= offset
+	i = sort.Search(len(a.Runs), func(i int) bool { return a.Runs[i].To > offset })
+	return i, i < len(a.Runs) && a.Runs[i].From <= offset
 }
 
 // isOfEarlierQueue reports whether the queue was recreated: a record has an old queue offset but a new log offset.
 func (a *account) isOfEarlierQueue(offset, inLog int64) bool {
-	return offset <= a.last && inLog > a.lastInLog
+	return offset <= a.Last && inLog > a.LastInLog
 }
 
 func (a *account) add(offset, inLog int64) {
 	i, _ := a.find(offset)
-	joinsEarlier := i > 0 && a.runs[i-1].to == offset
-	joinsLater := i < len(a.runs) && a.runs[i].from == offset+1
+	joinsEarlier := i > 0 && a.Runs[i-1].To == offset
+	joinsLater := i < len(a.Runs) && a.Runs[i].From == offset+1
 	switch {
 	case joinsEarlier && joinsLater:
-		a.runs[i-1].to = a.runs[i].to
-		a.runs = slices.Delete(a.runs, i, i+1)
+		a.Runs[i-1].To = a.Runs[i].To
+		a.Runs = slices.Delete(a.Runs, i, i+1)
 	case joinsEarlier:
-		a.runs[i-1].to++
+		a.Runs[i-1].To++
 	case joinsLater:
-		a.runs[i].from--
+		a.Runs[i].From--
 	default:
-		a.runs = slices.Insert(a.runs, i, run{offset, offset + 1})
+		a.Runs = slices.Insert(a.Runs, i, run{offset, offset + 1})
 	}
-	if len(a.runs) > maxRuns {
-		a.forgotBelow = max(a.forgotBelow, a.runs[maxRuns/2].from)
-		a.runs = slices.Delete(a.runs, 0, maxRuns/2)
+	if len(a.Runs) > maxRuns {
+		a.ForgotBelow = max(a.ForgotBelow, a.Runs[maxRuns/2].From)
+		a.Runs = slices.Delete(a.Runs, 0, maxRuns/2)
 	}
-	a.last, a.lastInLog = max(a.last, offset), max(a.lastInLog, inLog)
+	a.Last, a.LastInLog = max(a.Last, offset), max(a.LastInLog, inLog)
 }
 
 // tally counts the expired messages of one group, by original topic.
 type tally map[string]*int64
 
-// ledger remembers, in memory, what has expired for which group, because a client may read an offset again.
+// ledger remembers what has expired for which group, because a client may read an offset again.
 type ledger struct {
 	now func() int64
 
@@ -89,13 +89,39 @@ type ledger struct {
 	counts               map[string]tally // by group
 }
 
-// begin starts with nothing known.
+// begin notes that the ledger is complete only from now on.
 func (l *ledger) begin() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.newer, l.older = make(map[place]*account), nil
 	l.knownFrom, l.newerFrom = l.now(), l.now()
-	l.counts = make(map[string]tally)
+}
+
+// An Entry is one account of the ledger, as a clean stop saves it.
+type Entry struct {
+	place
+	account
+}
+
+// Ledger returns the accounts, the older ones first. No read may run any more.
+func (s *Service) Ledger() (entries []Entry) {
+	s.ledger.mu.Lock()
+	defer s.ledger.mu.Unlock()
+	for _, accounts := range []map[place]*account{s.ledger.older, s.ledger.newer} {
+		for at, a := range accounts {
+			entries = append(entries, Entry{at, *a})
+		}
+	}
+	return entries
+}
+
+// Recall takes over the result of Ledger from before a restart.
+func (s *Service) Recall(entries []Entry) {
+	s.ledger.mu.Lock()
+	defer s.ledger.mu.Unlock()
+	for _, e := range entries {
+		*s.ledger.account(e.place) = e.account
+		s.ledger.newerRuns += len(e.Runs)
+	}
 }
 
 // once runs the callback and counts the record, unless the ledger has the record. The lock serializes concurrent reads.
@@ -104,7 +130,7 @@ func (l *ledger) once(r *decide.Record, settle func() error) error {
 	defer l.mu.Unlock()
 	a := l.account(place{r.Group, r.Stored, r.Queue})
 	if a.isOfEarlierQueue(r.Offset, r.CommitLogOffset) {
-		*a = account{last: -1}
+		*a = account{Last: -1}
 	}
 	if _, settled := a.find(r.Offset); settled {
 		return nil
@@ -112,9 +138,9 @@ func (l *ledger) once(r *decide.Record, settle func() error) error {
 	if err := settle(); err != nil {
 		return err
 	}
-	before := len(a.runs)
+	before := len(a.Runs)
 	a.add(r.Offset, r.CommitLogOffset)
-	l.newerRuns += len(a.runs) - before
+	l.newerRuns += len(a.Runs) - before
 	l.count(r.Group, ttl.Origin(r.Topic, r.Properties))
 	return nil
 }
@@ -131,10 +157,10 @@ func (l *ledger) account(at place) *account {
 		return a
 	}
 	if a = l.older[at]; a == nil {
-		a = &account{last: -1}
+		a = &account{Last: -1}
 	}
-	l.newer[place{strings.Clone(at.group), strings.Clone(at.stored), at.queueID}] = a
-	l.newerRuns += len(a.runs)
+	l.newer[place{strings.Clone(at.Group), strings.Clone(at.Stored), at.QueueID}] = a
+	l.newerRuns += len(a.Runs)
 	return a
 }
 
@@ -157,7 +183,7 @@ func (l *ledger) forget(matches func(group, topicName string) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, accounts := range []map[place]*account{l.newer, l.older} {
-		maps.DeleteFunc(accounts, func(at place, _ *account) bool { return matches(at.group, at.stored) })
+		maps.DeleteFunc(accounts, func(at place, _ *account) bool { return matches(at.Group, at.Stored) })
 	}
 	maps.DeleteFunc(l.counts, func(group string, byTopic tally) bool {
 		maps.DeleteFunc(byTopic, func(name string, _ *int64) bool { return matches(group, name) })
@@ -200,7 +226,7 @@ func (s *Service) Describe(group string, q *store.ConsumeQueue, offset int64) *r
 	defer l.mu.Unlock()
 	a := cmp.Or(l.newer[at], l.older[at], &account{})
 	_, listed := a.find(offset)
-	e.LeftOut = listed && v.CommitLogOffset <= a.lastInLog
-	e.Forgotten = e.Over && !e.LeftOut && (e.AtMs < l.knownFrom || offset < a.forgotBelow || s.standby.Load())
+	e.LeftOut = listed && v.CommitLogOffset <= a.LastInLog
+	e.Forgotten = e.Over && !e.LeftOut && (e.AtMs < l.knownFrom || offset < a.ForgotBelow || s.standby.Load())
 	return &e
 }

@@ -1,6 +1,7 @@
 package expiry
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 
@@ -55,9 +56,9 @@ func (s *Service) Decide(r *decide.Record) decide.Decision {
 
 // putDeadLetter appends the dead letter before the group's offset can pass the message.
 func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
-	config := s.opts.Topics.CreateRetry(message.PrefixDLQ+r.Group, 1, topic.PermRead|topic.PermWrite)
-	if config == nil {
-		return fmt.Errorf("cannot create the topic %s%s", message.PrefixDLQ, r.Group)
+	letters := message.PrefixDLQ + r.Group
+	if save := s.opts.Topics.AddRetry(letters, 1, topic.PermRead|topic.PermWrite); save != nil {
+		s.tasks.Go(func(context.Context) { save() }) // a start adds the topic if this save is lost
 	}
 	origin := ttl.Origin(r.Topic, r.Properties)
 	props := copies.Properties(make([]byte, 0, len(r.Properties)+propertyRoom), r.Properties, property.Retry, ttl.PropertyExpired)
@@ -67,7 +68,7 @@ func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, r.StoreHost, r.CommitLogOffset))
 	}
 	props = message.PropertyAppend(props, ttl.PropertyExpired, strconv.FormatInt(end, 10))
-	rec := r.RecordFor(config.TopicName, 0, props)
+	rec := r.RecordFor(letters, 0, props)
 	rec.StoreHost = s.opts.StoreHost
 	defer s.unflushed.Store(true)
 	res, _, err := s.opts.Appender.Put(&rec, appender.FromBroker, nil)

@@ -61,7 +61,7 @@ func New(opts Options) (*Service, error) {
 	s := &Service{opts: opts, tasks: tasks.New(opts.WireClock)}
 	s.standby.Store(opts.Standby)
 	s.marks.open(&s.opts)
-	s.ledger.now = s.now
+	s.ledger = ledger{now: s.now, newer: make(map[place]*account), counts: make(map[string]tally)}
 	s.ledger.begin()
 	return s, metrics.Register(opts.Metrics, "expiry", s.ledger.table())
 }

@@ -68,9 +68,10 @@ func logOffset(q *store.ConsumeQueue, at int64) int64 {
 }
 
 // owns reports whether a record within the bounds of a span is the lane's.
-func owns(name string, sp *span, stored string, v *message.View) bool {
+func (s *Service) owns(r *row, sp *span, stored string, v *message.View) bool {
 	if isRetry(stored) {
-		return !retries.Ambiguous(stored) || !retries.IsForeign(v, name)
+		foreign := retries.Ambiguous(stored) && retries.IsForeign(v, r.Group)
+		return !foreign && !s.isOrdinary(r, stored, v)
 	}
 	return string(laneOf(v)) == sp.Name
 }
@@ -82,8 +83,9 @@ func (s *Service) noteGiven(g *group, r *row, sp *span) {
 		k := keyOf(q)
 		from, _ := sp.bounds(k.Topic)
 		consumed := max(from, logOffset(q, s.committed(g.name, q)))
-		// A member may hold messages from before a restart, which g.given does not know.
-		pulled := logOffset(q, s.opts.Offsets.QueryPulled([]byte(g.name), []byte(k.Topic), k.ID))
+		// A member may hold messages from before a kill or a failover, which g.given does not know.
+		popped := s.unfinished(g.name, k)
+		pulled := logOffset(q, max(popped.End, s.opts.Offsets.QueryPulled([]byte(g.name), []byte(k.Topic), k.ID)))
 		g.mu.Lock()
 		given := max(consumed, pulled, g.given[k])
 		g.mu.Unlock()
@@ -92,10 +94,41 @@ func (s *Service) noteGiven(g *group, r *row, sp *span) {
 			continue
 		case online != nil && online.Broadcast():
 			consumed = given // broadcasting members commit nothing
-		case s.unfinished(g.name, k).InFlight > 0:
+		case popped.InFlight > 0:
 			consumed = from // a slave may lack both the pops in flight and the offset past them
 		}
 		sp.Left = append(sp.Left, leftover{queueKey: k, Held: consumed, Given: given, Next: given, Cut: consumed == given})
+	}
+}
+
+// Given is how far the members of a lane have read a queue, as a clean stop saves it.
+type Given struct {
+	Group, Topic string
+	QueueID      int32
+	End          int64 // a log offset
+}
+
+// Given returns how far the members of all lanes have read.
+func (s *Service) Given() (list []Given) {
+	for name, g := range s.groups.All() {
+		g.mu.Lock()
+		for k, end := range g.given {
+			list = append(list, Given{name, k.Topic, k.ID, end})
+		}
+		g.mu.Unlock()
+	}
+	return list
+}
+
+// Recall takes over the result of Given from before a restart.
+func (s *Service) Recall(list []Given) {
+	s.refresh()
+	for _, given := range list {
+		if g, k := s.groups.Get(given.Group), (queueKey{given.Topic, given.QueueID}); g != nil {
+			g.mu.Lock()
+			g.given[k] = max(g.given[k], given.End)
+			g.mu.Unlock()
+		}
 	}
 }
 
@@ -125,7 +158,7 @@ func (s *Service) cutFinished(ctx context.Context, g *group, now int64, p *due.P
 		for i := range r.Spans {
 			sp := &r.Spans[i]
 			for j := range sp.Left {
-				if left := &sp.Left[j]; !left.Cut && s.cut(g.name, sp, left, overdue) {
+				if left := &sp.Left[j]; !left.Cut && s.cut(r, sp, left, overdue) {
 					changed = true
 				}
 			}
@@ -148,7 +181,7 @@ func (r *row) holds() bool {
 
 // cut ends the members' claim on [Held, Given), so that the base gets the unconsumed rest. It reports false, and changes
 // nothing, while the members may still finish.
-func (s *Service) cut(name string, sp *span, left *leftover, overdue bool) bool {
+func (s *Service) cut(r *row, sp *span, left *leftover, overdue bool) bool {
 	q := s.opts.Store.Queue([]byte(left.Topic), left.ID)
 	if q == nil {
 		left.Cut = true
@@ -156,13 +189,13 @@ func (s *Service) cut(name string, sp *span, left *leftover, overdue bool) bool 
 	}
 	// Look at the pops before and after reading the offset. A pop notes messages in flight before moving the offset, and
 	// an acknowledgement moves the offset before ending an ordered block.
-	before := s.unfinished(name, left.queueKey)
-	held := min(max(left.Held, logOffset(q, s.committed(name, q))), left.Given)
-	after := s.unfinished(name, left.queueKey)
+	before := s.unfinished(r.Group, left.queueKey)
+	held := min(max(left.Held, logOffset(q, s.committed(r.Group, q))), left.Given)
+	after := s.unfinished(r.Group, left.queueKey)
 	if before.Popping || before.InOrder > 0 || after.InOrder > 0 || fliesIn(q, after, left) {
 		return false
 	}
-	if !overdue && !after.Expired && s.anyOwned(name, sp, q, held, left.Given) {
+	if !overdue && !after.Expired && s.anyOwned(r, sp, q, held, left.Given) {
 		return false
 	}
 	left.Held, left.Cut = held, true
@@ -182,9 +215,9 @@ func fliesIn(q *store.ConsumeQueue, u pop.Unfinished, left *leftover) bool {
 var errFound = errors.New("found")
 
 // anyOwned reports whether a queue has, or may have, a record of the lane in the range [from, to).
-func (s *Service) anyOwned(name string, sp *span, q *store.ConsumeQueue, from, to int64) bool {
+func (s *Service) anyOwned(r *row, sp *span, q *store.ConsumeQueue, from, to int64) bool {
 	unread, err := s.opts.Store.Walk(q, from, to, func(v *message.View) error {
-		if owns(name, sp, q.Topic(), v) {
+		if s.owns(r, sp, q.Topic(), v) {
 			return errFound
 		}
 		return nil

@@ -80,6 +80,8 @@ type claim struct {
 func (b *base) Decide(r *decide.Record) decide.Decision {
 	left, undecided := b.judge(r.Stored, &r.View)
 	switch {
+	case b.s.missed.Load() != nil && laneOf(&r.View) != nil:
+		return decide.Stop
 	case left:
 		return decide.LeaveOut
 	case undecided != nil:
@@ -173,7 +175,10 @@ func (g *group) decide(r *decide.Record, how reading) decide.Decision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	state, at := g.row.Load(), r.CommitLogOffset
-	if state.Released != 0 && at >= state.Released {
+	if g.s.missed.Load() != nil {
+		return decide.Stop
+	}
+	if g.s.isOrdinary(state, r.Stored, &r.View) {
 		return decide.Take
 	}
 	for i := len(state.Spans) - 1; i >= 0; i-- {

@@ -125,15 +125,20 @@ func (s *Service) declare(ctx context.Context, name string, d lane.Declaration) 
 		return nil
 	case d.Base == "":
 		r.Released = here
-		r.endRetries()
 		return s.write(ctx, r)
 	case !d.Closed:
 		return s.open(ctx, r, d)
-	case old.Released == 0 && old.Base == d.Base && old.Name == d.Name:
+	case old.Released == 0 && old.Base == d.Base && old.Name == d.Name && old.claimsRetries():
 		return nil
 	}
 	r.Base, r.Name = d.Base, d.Name
 	r.Released = 0
+	if !r.claimsRetries() {
+		// The lane may have been open on another broker group, whose drain brings retries here. An empty span takes them.
+		empty := span{Base: d.Base, Name: d.Name, From: here, To: here, RetriesFrom: r.endRetries(), RetriesTo: endless, Settled: true}
+		s.noteGiven(s.newGroup(r), r, &empty)
+		r.Spans = append(r.Spans, empty)
+	}
 	return s.write(ctx, r)
 }
 
@@ -187,9 +192,10 @@ func (s *Service) topicsOf(name string) []string {
 	return slices.DeleteFunc(slices.Compact(topics), func(name string) bool { return !divided(name) })
 }
 
-// topicsToList returns the topics that an open lane or its base is known to read, and that the row lacks.
+// topicsToList returns the topics that a lane or its base is known to read, and that the row lacks. A closed lane
+// needs them to hand over retries.
 func (s *Service) topicsToList(r *row) []string {
-	if r.open() == nil {
+	if r.Released != 0 {
 		return nil
 	}
 	return slices.DeleteFunc(slices.Concat(s.topicsOf(r.Base), s.topicsOf(r.Group)), r.lists)
@@ -230,7 +236,7 @@ func (s *Service) Await(awaited map[string][]string) {
 	}
 }
 
-// listTopics makes an open lane cover the topics in which reads have stopped or are to be expected.
+// listTopics adds to the row the topics in which reads have stopped or are to be expected.
 func (s *Service) listTopics(ctx context.Context, g *group) error {
 	g.mu.Lock()
 	topics := slices.Collect(maps.Keys(g.unlisted))
@@ -241,10 +247,8 @@ func (s *Service) listTopics(ctx context.Context, g *group) error {
 	}
 	err := s.writeBarred(ctx, g, func(r *row) bool {
 		before := len(r.Topics)
-		if r.open() != nil {
-			for _, name := range topics {
-				r.list(name)
-			}
+		for _, name := range topics {
+			r.list(name)
 		}
 		return len(r.Topics) > before
 	})
@@ -302,7 +306,7 @@ func (s *Service) closeIfIdle(ctx context.Context, g *group, now int64, p *due.P
 	}
 	closed := *config
 	closed.Attributes = map[string]string{"+" + lane.AttributeState: lane.Closed}
-	if err := s.opts.Groups.Update(closed); err != nil {
+	if err := s.opts.Groups.Amend(config, closed); err != nil {
 		return fmt.Errorf("close the idle lane %s: %w", g.name, err)
 	}
 	s.log(g.name, g.row.Load().last()).WithField("idle", idle).Warn("closing a lane that has no member")

@@ -85,9 +85,12 @@ func TestRows_CountOnlyIfTheyAreDurableAndWhole(t *testing.T) {
 	r.Put(message.TopicLanes, `{"group":"L","spans":1}`, "")
 	r.Says(s.work(), "is damaged")
 	r.Is(s.OpenTopics("L"), "[T]")
+	unread := marked(r, "T", "m")
 	s.closeLane(r)
 	r.Disk.Broken.Store(true)
 	r.Says(s.Changed("L"), "code 14: .*"+rig.Failed)
+	r.Says(s.work(), rig.Failed)
+	r.Is(s.Decider("L", "T").Decide(unread), decide.Stop)
 
 	r = rig.New(t)
 	s = open(r)
@@ -189,6 +192,7 @@ func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
 	}
 	r.Is(s.List(lane.Query{Count: true}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closing, Former: true, Waiting: 2}})
 	r.Is(s.HandsOver("L"), true)
+	r.Says(s.Holds("%RETRY%L"), "former lane L")
 
 	r.Advance(renewMs)
 	r.Must(s.work())
@@ -197,6 +201,7 @@ func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
 	r.Is(slices.Concat(s.claimsOn(before), s.claimsOn(after), s.claimsOn(unlisted)), "[]")
 	r.Is(s.Idle("L", "T"), false)
 	r.Is(s.Decider("L", "T"), nil)
+	r.Must(s.Holds("%RETRY%L"))
 
 	r.Must(r.Store.Hide(map[string]int64{"T": r.Store.LogEnd()}))
 	marked(r, "T", "later")
@@ -277,10 +282,9 @@ func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
 
 func TestRecovery_CountsACopyForItsOwnLaneAndSpan(t *testing.T) {
 	state := row{Group: "L", Spans: []span{{From: 0, To: 10, Done: true}, {From: 10, To: 20}, {From: 20, To: 30}}}
-	for _, from := range []string{"L T 3 5", "L T 3 12", "L T 3 10", "M T 3 15", "L T 3 30"} {
-		state.account([]byte(from))
+	for from, counts := range map[string]bool{"L T 3 5": false, "L T 3 12": true, "L T 3 10": true, "M T 3 15": false, "L T 3 30": false} {
+		assert.Equal(t, state.account([]byte(from)), counts, from)
 	}
-	assert.Equal(t, state.HandedOver, 2)
 	assert.DeepEqual(t, state.Spans[1].Left, []leftover{{queueKey: queueKey{"T", 3}, Held: 10, Given: 10, Cut: true, Next: 13}})
 }
 
@@ -312,4 +316,59 @@ func TestLoop_TriesAFailedHandOverAgain(t *testing.T) {
 	await.Until(t, "the next attempt", func() bool { return s.Check().State == health.Up })
 	r.Must(s.Close())
 	r.Is(r.Bodies("T"), "[m]")
+}
+
+func TestHandOver_ParksAMessageOnceWhateverTheStoreRefuses(t *testing.T) {
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		s := open(r)
+		r.Put("%RETRY%L", "m", "RETRY_TOPIC=missing")
+		s.closeLane(r)
+		r.Retry(s.work)
+		r.Is(r.Bodies(message.TopicParked), "[m]")
+		r.Is(s.rowOf("L").HandedOver, 0)
+	})
+}
+
+func TestRows_AreAwaitedWhileTheyAreRepaired(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	damage := r.Damage(r.Put(message.TopicLanes, `{"group":"L"}`, ""), true)
+	m := marked(r, "T", "m")
+	r.Says(s.work(), "being repaired")
+	r.Is(s.Decider("L", "T").Decide(m), decide.Stop)
+	r.Is(s.Decider("G", "T").Decide(m), decide.Stop)
+	r.Store.GiveUp(damage)
+	r.Says(s.work(), "check the lanes")
+	r.Is(s.Decider("L", "T").Decide(m), decide.Take)
+}
+
+func TestRow_DoesNotGrowWithItsOpenings(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	first := marked(r, "T", "m")
+	for range 3 * archiveSpans {
+		s.edit(r, "L", "+lane.state=closed")
+		s.edit(r, "L", "+lane.state=open")
+		r.Must(s.work())
+	}
+	s = open(r)
+	r.Is(len(s.rowOf("L").Spans), 1)
+	r.Is(len(s.List(lane.Query{}).Lanes), 1)
+	r.Is(s.Decider("G", "T").Decide(first), decide.LeaveOut)
+	r.Is(s.claimsOn(first), []lane.Claim{{Group: "L", Base: "G", Closed: true, Settled: true}})
+	r.Must(r.Store.DeleteTopic("T"))
+	r.Must(s.work())
+	r.Is(s.groups.Len(), 1)
+}
+
+func TestLane_ThatWasNeverOpenHereHandsOverItsRetries(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	marked(r, "%RETRY%M", "consumed")
+	r.Offsets.Commit([]byte("M"), []byte("%RETRY%M"), 0, 1)
+	s.edit(r, "M", "+lane.of=G", "+lane.name=x", "+lane.state=closed")
+	marked(r, "%RETRY%M", "pulled")
+	marked(r, "%RETRY%M+T", "popped")
+	r.Must(s.work())
+	r.Is(r.Bodies("T"), "[pulled popped]")
 }

@@ -43,14 +43,14 @@ func (s *Service) Withheld(groupName, stored string) func(*message.View) bool {
 		}
 	case *group:
 		r := d.row.Load()
-		return func(v *message.View) bool { return !r.keeps(stored, v) }
+		return func(v *message.View) bool { return !s.keeps(r, stored, v) }
 	}
 	return nil
 }
 
 // keeps reports whether the lane's own members are to get a record.
-func (r *row) keeps(stored string, v *message.View) bool {
-	if r.Released != 0 && v.CommitLogOffset >= r.Released {
+func (s *Service) keeps(r *row, stored string, v *message.View) bool {
+	if s.isOrdinary(r, stored, v) {
 		return true
 	}
 	sp := r.open()
@@ -58,5 +58,5 @@ func (r *row) keeps(stored string, v *message.View) bool {
 		return false
 	}
 	from, _ := sp.bounds(stored)
-	return v.CommitLogOffset >= from && owns(r.Group, sp, stored, v)
+	return v.CommitLogOffset >= from && s.owns(r, sp, stored, v)
 }

@@ -26,7 +26,7 @@ type row struct {
 	// Released, if not 0, is where the group became an ordinary one or was deleted.
 	Released int64  `json:"released,omitempty"`
 	Spans    []span `json:"spans,omitempty"` // oldest first; only the last may be open
-	// Topics has, by topic, the From of the first span that covers the topic. All later spans cover the topic too.
+	// Topics has, by topic, a log offset. The spans that begin there or later cover the topic.
 	Topics map[string]int64 `json:"topics,omitempty"`
 	// Copying means that the log after this row may hold copies that the row does not account for.
 	Copying    bool  `json:"copying,omitempty"`
@@ -41,7 +41,7 @@ type span struct {
 	Name string `json:"name"`
 	From int64  `json:"from"`
 	To   int64  `json:"to"`
-	// The retries in [RetriesFrom, RetriesTo) belong to the span. That range ends only with the next opening.
+	// The retries in [RetriesFrom, RetriesTo) belong to the span. That range ends with the next opening, or by endRelease.
 	RetriesFrom int64 `json:"retriesFrom"`
 	RetriesTo   int64 `json:"retriesTo"`
 	// Left has the progress of the hand-over, by queue. In a queue without an entry the hand-over has not begun.
@@ -117,6 +117,9 @@ func (r *row) open() *span {
 	return nil
 }
 
+// claimsRetries reports whether the retries that arrive from now on fall into a span.
+func (r *row) claimsRetries() bool { return len(r.Spans) > 0 && r.last().RetriesTo == endless }
+
 // settled reports whether all closed spans have Settled set.
 func (r *row) settled() bool {
 	return !slices.ContainsFunc(r.Spans, func(s span) bool { return s.To != endless && !s.Settled })
@@ -140,13 +143,17 @@ func (r *row) lists(topic string) bool {
 	return listed
 }
 
-// list makes the open span cover a topic.
+// list makes the open span, if there is one, and all later spans cover a topic.
 func (r *row) list(topic string) {
 	if r.Topics == nil {
 		r.Topics = make(map[string]int64)
 	}
-	if !r.lists(topic) {
-		r.Topics[topic] = r.last().From
+	switch sp := r.open(); {
+	case r.lists(topic):
+	case sp != nil:
+		r.Topics[topic] = sp.From
+	default:
+		r.Topics[topic] = here
 	}
 }
 

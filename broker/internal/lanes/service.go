@@ -74,12 +74,14 @@ type Service struct {
 	groups   rowmap.Map[group]
 	bases    rowmap.Map[base]
 	resumes  atomic.Int64
+	missed   atomic.Pointer[missedRow] // set while a row cannot be read for the time being
 	damaged  atomic.Bool
 	failure  tasks.Failure // of the last pass
 	changed  sync.Map      // has the names of the groups whose attributes may differ from their row
 
 	working   tasks.Lock      // held while rows or copies are written; guards the fields below
 	written   int64           // end of the last record that was appended
+	flushed   int64           // the value of written that is known to be durable
 	stopped   map[*group]bool // groups that are still barred
 	nextRenew int64
 }
@@ -170,6 +172,7 @@ func (s *Service) Check() health.Result {
 
 // pass does a share of the work of each lane.
 func (s *Service) pass(now int64, p *due.Plan) {
+	s.readMissed(p)
 	ctx := s.loop.Context()
 	if s.standby.Load() || s.working.Lock(ctx) != nil {
 		return
@@ -204,6 +207,7 @@ func (s *Service) tendAll(ctx context.Context, now int64, p *due.Plan) (err erro
 	if renew {
 		s.nextRenew = wire + renewMs
 	}
+	maps.DeleteFunc(groups, func(_ string, g *group) bool { return g.ordinary() && !renew })
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[name]
 		failed := s.tend(ctx, g, now, p)
@@ -225,7 +229,10 @@ func (s *Service) tend(ctx context.Context, g *group, now int64, p *due.Plan) er
 	if err := s.closeIfIdle(ctx, g, now, p); err != nil {
 		return err
 	}
-	return s.handOver(ctx, g, now, p)
+	if err := s.handOver(ctx, g, now, p); err != nil {
+		return err
+	}
+	return s.archive(ctx, g)
 }
 
 // writeBarred lets change edit a copy of the row, and stores the copy if change reports true. The group is barred
@@ -237,9 +244,9 @@ func (s *Service) writeBarred(ctx context.Context, g *group, change func(*row) b
 	if change(r) {
 		err = s.write(ctx, r)
 	}
-	if s.opts.Store.Published() < s.written {
+	if s.flushed < s.written {
 		s.stopped[g] = true
-		return err // the row may yet come into force; the next pass lifts the bar
+		return err // a pass lifts the bar once the row is durable
 	}
 	s.resume(g)
 	return err
@@ -248,6 +255,11 @@ func (s *Service) writeBarred(ctx context.Context, g *group, change func(*row) b
 // resume lets the reads of a lane and its base go on.
 func (s *Service) resume(g *group) {
 	g.bar(false)
+	s.wake(g)
+}
+
+// wake has the held polls of a lane and its base read again.
+func (s *Service) wake(g *group) {
 	s.resumes.Add(1)
 	s.present(g, s.opts.Clock.NowMillis()) // note the members first: a woken poll is briefly not held
 	r := g.row.Load()

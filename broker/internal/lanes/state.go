@@ -1,6 +1,7 @@
 package lanes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"slices"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -27,26 +29,56 @@ func (s *Service) refresh() (used bool) {
 		s.rows.Store(q)
 	}
 	if s.applied.Load() < q.Max() {
-		s.catchUp(q)
+		s.catchUp(q, false)
 	}
 	return true
 }
 
-func (s *Service) catchUp(q *store.ConsumeQueue) {
+// A missedRow is the first row that a later read may bring back, as after a repair. The row may be any lane's, so all
+// lanes wait.
+type missedRow struct {
+	at  int64 // queue offset
+	err error
+}
+
+// catchUp applies the new rows. With again it begins at the missed row.
+func (s *Service) catchUp(q *store.ConsumeQueue, again bool) {
 	s.applying.Lock()
 	defer s.applying.Unlock()
+	from, missed := s.applied.Load(), s.missed.Load()
+	if again {
+		from, missed = missed.at, nil
+	}
 	rows, end := make(map[string]*row), q.Max()
-	for at := max(s.applied.Load(), q.Min()); at < end; at++ {
+	for at := max(from, q.Min()); at < end; at++ {
 		r := new(row)
-		if err := s.visit(q, at, func(v *message.View) error { return r.decode(v) }); err != nil {
+		switch err := s.visit(q, at, r.decode); {
+		case err == nil:
+			rows[r.Group] = r
+		case store.MayReturn(err):
+			missed = cmp.Or(missed, &missedRow{at, err})
+		default:
 			s.damaged.Store(true)
 			s.opts.Log.WithError(err).WithField("queueOffset", at).Error("cannot read the state of a lane; its earlier state applies")
-			continue
 		}
-		rows[r.Group] = r
 	}
 	s.apply(rows)
+	if s.missed.Swap(missed) == nil && missed != nil {
+		s.loop.Wake()
+	}
 	s.applied.Store(end)
+}
+
+// readMissed tries a missed row again, on a slave too. Only the loop calls it.
+func (s *Service) readMissed(p *due.Plan) {
+	if s.missed.Load() == nil {
+		return
+	}
+	p.WakeAtWire(s.opts.WireClock.NowMillis() + retryMs)
+	s.catchUp(s.rows.Load(), true)
+	for _, g := range s.groups.All() {
+		s.wake(g)
+	}
 }
 
 func (r *row) decode(v *message.View) error {
@@ -130,11 +162,7 @@ func (s *Service) write(ctx context.Context, r *row) error {
 	if err := s.put(&rec); err != nil {
 		return fmt.Errorf("store the state of the lane %s: %w", r.Group, err)
 	}
-	if err := s.confirm(ctx); err != nil {
-		return err
-	}
-	// Consumer offsets move past the messages that a row gives away, so the row must reach the disk first.
-	return s.opts.Store.Flush()
+	return s.confirm(ctx)
 }
 
 // put appends a record without waiting. The caller holds working.
@@ -144,12 +172,22 @@ func (s *Service) put(rec *message.Record) error {
 	return err
 }
 
-// confirm waits until what put has appended is readable, and applies the new rows. The caller holds working.
+// confirm waits until what put has appended is readable and durable, and applies the new rows. The caller holds working.
 func (s *Service) confirm(ctx context.Context) error {
 	if err := s.opts.Store.AwaitPublished(ctx, s.written); err != nil {
 		return err
 	}
 	s.refresh()
+	if missed := s.missed.Load(); missed != nil {
+		return fmt.Errorf("read the state of a lane: %w", missed.err)
+	}
+	// Consumer offsets move past the messages that a row gives away, so the row must reach the disk first.
+	if s.flushed < s.written {
+		if err := s.opts.Store.Flush(); err != nil {
+			return err
+		}
+		s.flushed = s.written
+	}
 	return nil
 }
 
@@ -164,6 +202,30 @@ func (s *Service) Pinned() (oldest int64, ok bool) {
 		}
 	}
 	return oldest, ok
+}
+
+const (
+	archiveSpans = 4
+	archiveMark  = "@" // no group has this character in its name
+)
+
+// archive moves finished spans to a row of their own, so that a lane's row does not grow with its openings. The new row
+// is that of a former lane: the base heeds the spans until renew drops them.
+func (s *Service) archive(ctx context.Context, g *group) error {
+	r := g.row.Load()
+	// The last span stays, as in renew.
+	finished := func(sp span) bool { return sp.Done && sp.From != r.last().From }
+	spans := slices.DeleteFunc(slices.Clone(r.Spans), func(sp span) bool { return !finished(sp) })
+	if len(spans) < archiveSpans || g.ordinary() {
+		return nil
+	}
+	name := fmt.Sprint(r.Group, archiveMark, spans[0].From)
+	if err := s.write(ctx, &row{Group: name, Base: r.Base, Name: r.Name, Released: here, Spans: spans, Topics: r.Topics}); err != nil {
+		return err
+	}
+	rest := r.clone()
+	rest.Spans = slices.DeleteFunc(rest.Spans, finished)
+	return s.write(ctx, rest)
 }
 
 // renew rewrites a row that pins an old log file, and drops the finished spans whose messages are no longer stored.
@@ -190,7 +252,7 @@ func (s *Service) renew(ctx context.Context, g *group) error {
 func (s *Service) stored(r *row, sp *span) bool {
 	for name := range r.Topics {
 		for _, q := range s.opts.Store.Queues(name) {
-			if u, ok := q.Unit(q.Min()); ok && u.CommitLogOffset < max(sp.To, sp.CopiesTo) {
+			if u, ok := q.Unit(q.Min()); ok && r.covers(sp, name) && u.CommitLogOffset < max(sp.To, sp.CopiesTo) {
 				return true
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/lane"
 	"github.com/wheelmq/wheelmq/internal/scrape"
@@ -43,7 +44,8 @@ func (s *Service) claims(r *row, m *lane.Message) (claims []lane.Claim) {
 			continue
 		}
 		if r.covers(sp, m.Topic) || (!closed && slices.Contains(s.topicsToList(r), m.Topic)) {
-			claims = append(claims, lane.Claim{Group: r.Group, Base: sp.Base, Closed: closed, Settled: sp.Settled})
+			name, _, _ := strings.Cut(r.Group, archiveMark)
+			claims = append(claims, lane.Claim{Group: name, Base: sp.Base, Closed: closed, Settled: sp.Settled})
 		}
 	}
 	return claims
@@ -59,12 +61,8 @@ func (s *Service) status(g *group, r *row, count bool) lane.Status {
 	if online := s.opts.Clients.Group([]byte(g.name)); online != nil {
 		status.Members = len(online.ClientIDs())
 	}
-	if !status.Former {
-		names := s.retryTopics(r)
-		delayed := s.opts.DelayedIn(names)
-		for _, name := range names {
-			status.Retries += delayed[name]
-		}
+	if r.claimsRetries() {
+		status.Retries = s.waitingRetries(r)
 	}
 	unread := s.unread(r)
 	switch now := s.opts.Clock.NowMillis(); {
@@ -136,7 +134,7 @@ func (s *Service) count(r *row, unread []stretch, status *lane.Status) {
 			left--
 			// No consumer gets a record that cannot be read.
 			_ = s.visit(st.queue, at, func(v *message.View) error {
-				if owns(r.Group, st.span, st.queue.Topic(), v) {
+				if s.owns(r, st.span, st.queue.Topic(), v) {
 					status.Waiting++
 				}
 				return nil

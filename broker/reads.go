@@ -1,0 +1,53 @@
+package broker
+
+import (
+	"errors"
+	"io/fs"
+
+	"github.com/wheelmq/wheelmq/broker/internal/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/lanes"
+)
+
+const readsFile = "wheelmqReads.json"
+
+// savedReads is what reads note only in memory. A clean stop saves that for the next start.
+type savedReads struct {
+	// LogEnd is where the log ended at the stop. With any other end the file is outdated, as after a kill or a cut.
+	LogEnd  int64
+	Expired []expiry.Entry
+	Given   []lanes.Given
+}
+
+// assembleReads adds a row that must start before, and close after, all services that append.
+func (b *Broker) assembleReads() error {
+	var saved savedReads
+	if err := b.tables().Load(readsFile, &saved); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		b.opts.Log.WithError(err).Warn("cannot read " + readsFile + "; dead letters and hand-overs may repeat messages, as after a kill")
+	}
+	exists := saved.LogEnd > 0
+	recall := func() {
+		if saved.LogEnd == b.store.LogEnd() {
+			b.expiry.Recall(saved.Expired)
+			b.lanes.Recall(saved.Given)
+		}
+		saved = savedReads{}
+	}
+	row := service{name: "reads", close: func() error { return b.saveReads(exists) }}
+	row.promote = func() error {
+		recall()
+		return nil
+	}
+	if !b.opts.Standby {
+		row.start = recall
+	}
+	b.add(row)
+	return nil
+}
+
+func (b *Broker) saveReads(fileExists bool) error {
+	now := savedReads{b.store.LogEnd(), b.expiry.Ledger(), b.lanes.Given()}
+	if b.Standby() || (!fileExists && len(now.Expired)+len(now.Given) == 0) {
+		return nil
+	}
+	return b.tables().Save(readsFile, now)
+}
