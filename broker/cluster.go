@@ -52,7 +52,7 @@ func (b *Broker) assembleCluster() (err error) {
 		return err
 	}
 	c.homes = homes.New(homes.Options{
-		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds, HoldsKeys: b.dedup.HoldsKeys,
+		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds, HoldsKeys: b.dedup.HoldsKeys, Store: b.store,
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
 	})
 	c.left = sync.OnceValue(b.newLeft)
@@ -63,7 +63,8 @@ func (b *Broker) assembleCluster() (err error) {
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Clock: o.Clock, Log: log,
 	})
 	c.placement, err = placement.New(placement.Options{
-		Topics: b.topics, KeyOf: b.timers.KeyOf, Undelayed: b.timers.Undelayed, Names: b.timer, Waits: b.store.Waits, Begin: b.beginPlaced, Homes: c.homes, Drain: c.drain,
+		Topics: b.topics, KeyOf: b.timers.KeyOf, Undelayed: b.timers.Undelayed, Names: b.timer, Waits: b.store.Waits, Begin: b.beginPlaced,
+		CancelsByID: b.timers.CancelsByID, Halves: b.halves, Homes: c.homes, Drain: c.drain,
 		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Differences: o.Differences, Log: o.Log, Metrics: o.Metrics,
 	})
 	o.Health.Register("keys", c.homes.Check)

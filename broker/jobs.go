@@ -31,6 +31,7 @@ func (b *Broker) assembleJobs() (err error) {
 		Store: b.store, Appender: b.appender, Pending: b.pending, Parked: b.park, Topics: b.topics, RetryTopic: b.retryTopic,
 		ReadAs:  func(group, origin string, v *message.View) string { return b.retries.ReadAs(group, origin, v) },
 		Moves:   func() bulk.Moves { return b.cluster.transfer },
+		Homes:   func() bulk.Homes { return b.cluster.homes },
 		Counted: func(name string, size int64) { b.stats.TopicCounters([]byte(name)).Copied(size) },
 		Config:  b.tables(), Scan: &b.scan, Clock: o.Clock, WireClock: o.WireClock, Log: o.Log.WithField("part", "jobs"),
 		Standby: o.Standby, Keep: func() (func(), error) { return b.cluster.drain.Keep() },

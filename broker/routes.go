@@ -32,7 +32,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 	})
 	endTransaction := processor.NewEndTransaction(b.halves)
 	endTransaction.Cold = b.cold
-	endTransaction.Elsewhere, endTransaction.Shares = b.cluster.placement.EndElsewhere, b.cluster.members.Any
+	endTransaction.Elsewhere, endTransaction.Leaves = b.cluster.placement.End, b.cluster.placement.EndLeaves
 	return slices.Concat(
 		b.send.Routes(),
 		(&processor.Reply{

@@ -32,6 +32,9 @@ const graceMs = 2000
 
 // waitsUntil describes a waiting record and returns its due time.
 func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs int64) {
+	if m.Properties[message.PropertyTimerPaused] != "" {
+		return "paused until wheelmq timers named resume", 0
+	}
 	if m.Topic == message.TopicSchedule {
 		says = fmt.Sprintf("level %d, queue %d, ", levelOf(m), m.QueueID)
 	}

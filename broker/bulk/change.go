@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
@@ -83,9 +84,12 @@ func (s *Selection) Empty() bool {
 
 func (s *Selection) end() int64 { return cmp.Or(s.ToMs, clock.Never) }
 
-// Matches applies all fields but IDs to a message.
+// Matches applies all fields but IDs to a message. A time range leaves out a paused timer that no key or ID names.
 func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
 	if (s.Topic != "" && s.Topic != string(topic)) || timeMs < s.FromMs || timeMs >= s.end() {
+		return false
+	}
+	if (s.FromMs != 0 || s.ToMs != 0) && s.Key == "" && len(s.IDs) == 0 && isPaused(props) {
 		return false
 	}
 	for name, want := range s.Properties {
@@ -94,6 +98,20 @@ func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
 		}
 	}
 	return s.Key == "" || message.HasTypedKey(props, s.Key)
+}
+
+// isPaused reports whether a timer is paused. Such a timer has no due time: its record only says when it is stored again.
+func isPaused(props []byte) bool {
+	_, paused := message.PropertyGet(props, message.PropertyTimerPaused)
+	return paused
+}
+
+// selects is Matches for a pending record. A paused timer can only be cancelled.
+func (c *Change) selects(v *message.View, dueMs int64) bool {
+	if c.Action != Cancel && timer.IsNamed(v) && isPaused(v.Properties) {
+		return false
+	}
+	return c.Matches(delayed.Topic(v), dueMs, v.Properties)
 }
 
 // tag is the value of __WMQ_JOB, "job:source". The source is the former due time of a pending message, the queue offset

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -112,7 +111,7 @@ func (s *Service) wanted(j *job, v *message.View, due message.Due) (wanted bool)
 	was, ok := message.SupersedesOf(v.Properties)
 	dueMs := due.OnWall(clock.WallOffsetMillis(s.opts.Clock))
 	switch {
-	case !ok || was.LogOffset >= c.Before || !c.Matches(delayed.Topic(v), dueMs, v.Properties):
+	case !ok || was.LogOffset >= c.Before || !c.selects(v, dueMs):
 		return false
 	case c.Action == Undo:
 		var pending message.View

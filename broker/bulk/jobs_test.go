@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/assert"
 	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -284,4 +285,34 @@ func TestCancelledLevelMessagesInAStoppedStore(t *testing.T) {
 	assert.Contains(t, err.Error(), "3 cancelled", "export")
 	require.NoError(t, persist.At(filepath.Join(dir, "config")).Remove("delayOffset.json"))
 	assert.Len(t, newRig(t, wheelmqtest.Dir(dir)).Pending(), 2, "without the offsets file")
+}
+
+func TestAPausedTimerHasNoDueTime(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, virtual)
+	r.Produce(timed("orders", 0, hour))
+	recall := timed("orders", -1, hour)
+	recall.Properties["TIMER_DEL_UNIQKEY"] = r.Produce(keyed("k", -1, hour))
+	_, err := r.c.PauseNamed(t.Context(), "orders", "k")
+	assert.NoError(t, err)
+	r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: day}), 1)
+	r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, SpreadMs: hour}), 1)
+	r.finish(r.start(control.Change{Action: bulk.Cancel, Selection: bulk.Selection{FromMs: 1}}), 1)
+	r.finish(r.undo(r.finish(r.start(control.Change{Action: bulk.Cancel, All: true}), 1)), 1)
+	r.Produce(recall)
+	_, err = r.c.ResumeNamed(t.Context(), "orders", "k")
+	assert.Error(t, err, "the timer was recalled")
+}
+
+func TestALateUndoStartsTheTimeToLive(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, virtual)
+	m := timed("orders", 0, hour)
+	m.Properties[ttl.Property] = "1m"
+	r.Produce(m)
+	j := r.finish(r.start(control.Change{Action: bulk.Cancel, All: true}), 1)
+	r.Advance(2 * time.Hour)
+	undo := r.finish(r.undo(j), 1)
+	r.Advance(time.Second)
+	assert.Equal(t, r.Messages("orders")[0].Properties[ttl.PropertyFrom], fmt.Sprint(undo.StartedMs))
 }

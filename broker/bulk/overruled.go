@@ -1,7 +1,6 @@
 package bulk
 
 import (
-	"bytes"
 	"context"
 	"hash/maphash"
 
@@ -11,9 +10,15 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// Homes knows the other broker groups that share timer keys with this one; see homes.Service.
+type Homes interface {
+	FollowUses(topic string, sinceMs int64, used func(key string)) (catchUp func(ctx context.Context, key string) error)
+	Stored(topic, key string)
+}
+
 // overruled finds the messages that a job cancelled and that the application has since recalled, or whose key it has
 // used again. Such a request missed its message because of the job, and an undo must honour it. overruled follows
-// the timer queue.
+// the timer queue, and those of the other broker groups, because a key may have got another home.
 type overruled struct {
 	store *store.Store
 	job   int64
@@ -21,6 +26,9 @@ type overruled struct {
 	seed  maphash.Seed
 	// names has the hashed IDs and keys of the job's messages. A name is true once the application has used it.
 	names map[uint64]bool
+
+	homes  func() Homes
+	others map[string]func(ctx context.Context, key string) error // by topic, from FollowUses
 }
 
 // Kinds of names.
@@ -31,7 +39,32 @@ const (
 
 // overruledFor returns the overruled of an undo.
 func (s *Service) overruledFor(undo *job) *overruled {
-	return &overruled{store: s.opts.Store, job: undo.Undoes, next: undo.Next, seed: maphash.MakeSeed(), names: make(map[uint64]bool)}
+	return &overruled{
+		store: s.opts.Store, job: undo.Undoes, next: undo.Next, seed: maphash.MakeSeed(), names: make(map[uint64]bool),
+		homes: s.opts.Homes, others: make(map[string]func(context.Context, string) error),
+	}
+}
+
+// askOthers learns whether the key of a record of the job was used at another broker group. Call it after catchUp, for the
+// records in log order.
+func (o *overruled) askOthers(ctx context.Context, v *message.View) error {
+	key := message.TimerName(v.Properties)
+	if key == nil || o.homes == nil {
+		return nil
+	}
+	topic := string(delayed.Topic(v))
+	if o.others[topic] == nil {
+		used := func(key string) { o.use(o.hash(byKey, []byte(topic), []byte(key))) }
+		o.others[topic] = o.homes().FollowUses(topic, v.StoreTimestamp, used)
+	}
+	return o.others[topic](ctx, string(key))
+}
+
+// sendHome lets a restored message go to its key's home, where the application's next request will look for it.
+func (o *overruled) sendHome(v *message.View) {
+	if key := message.TimerName(v.Properties); key != nil && o.homes != nil {
+		o.homes().Stored(string(delayed.Topic(v)), string(key))
+	}
 }
 
 // catchUp reads the records that were stored since the last call. It skips damaged ones.
@@ -63,10 +96,8 @@ func (o *overruled) read(v *message.View) {
 	if _, byBroker := message.SupersedesOf(v.Properties); byBroker {
 		return
 	}
-	if id, ok := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey); ok {
-		// Some clients put "topic+" before the ID.
-		id = bytes.TrimPrefix(id, append(bytes.Clone(delayed.Topic(v)), '+'))
-		o.use(o.hash(byID, v, id))
+	if id := message.CancelledKey(v.Properties); id != nil {
+		o.use(o.hash(byID, delayed.Topic(v), id))
 	} else if hasKey {
 		o.use(key)
 	}
@@ -92,17 +123,14 @@ func (o *overruled) has(v *message.View) bool {
 
 func (o *overruled) idOf(v *message.View) uint64 {
 	id, _ := message.PropertyGet(v.Properties, message.PropertyUniqKey)
-	return o.hash(byID, v, id)
+	return o.hash(byID, delayed.Topic(v), id)
 }
 
 func (o *overruled) keyOf(v *message.View) (name uint64, ok bool) {
-	if !bytes.HasPrefix(v.Properties, []byte(message.PropertyPlan)) {
-		return 0, false
-	}
-	key, _ := message.PropertyGet(v.Properties, message.PropertyTimerName)
-	return o.hash(byKey, v, key), true
+	key := message.TimerName(v.Properties)
+	return o.hash(byKey, delayed.Topic(v), key), key != nil
 }
 
-func (o *overruled) hash(kind byte, v *message.View, name []byte) uint64 {
-	return maphash.Comparable(o.seed, [...]uint64{uint64(kind), maphash.Bytes(o.seed, delayed.Topic(v)), maphash.Bytes(o.seed, name)})
+func (o *overruled) hash(kind byte, topic, name []byte) uint64 {
+	return maphash.Comparable(o.seed, [...]uint64{uint64(kind), maphash.Bytes(o.seed, topic), maphash.Bytes(o.seed, name)})
 }

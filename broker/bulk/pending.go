@@ -19,12 +19,11 @@ func (s *Service) eachPending(ctx context.Context, j *job, visit func(*candidate
 	next := candidate{apply: func(tag []byte) error { return s.replace(c, current, tag) }}
 	r := delayed.Range{FromMs: c.FromMs, ToMs: c.end(), Since: j.Next, Before: c.Before, IDs: c.IDs}
 	return s.opts.Pending.Sweep(ctx, r, func(m *delayed.Message) error {
-		topic := delayed.Topic(m.View)
-		if !c.Matches(topic, m.WallMs, m.View.Properties) || (c.Action == Undo && tagOf(m.View).job != j.Undoes) {
+		if !c.selects(m.View, m.WallMs) || (c.Action == Undo && tagOf(m.View).job != j.Undoes) {
 			return nil
 		}
 		current = m
-		next.topic = topic
+		next.topic = delayed.Topic(m.View)
 		next.timeMs = m.WallMs
 		if c.SpreadMs != 0 {
 			due, _ := s.newDue(c, m) // Preview and replace report a time that is too far ahead
@@ -105,6 +104,9 @@ func (s *Service) eachCancelled(ctx context.Context, j *job, visit func(*candida
 		if err := later.catchUp(ctx); err != nil {
 			return err
 		}
+		if err := later.askOthers(ctx, v); err != nil {
+			return err
+		}
 		return visit(&candidate{tag: tag{source: v.CommitLogOffset}, apply: func(tag []byte) error {
 			// The job's rate may have made this wait.
 			if err := later.catchUp(ctx); err != nil {
@@ -116,6 +118,7 @@ func (s *Service) eachCancelled(ctx context.Context, j *job, visit func(*candida
 			err := s.opts.Pending.Timers.Restore(v, tag)
 			if err == nil {
 				j.Next = v.CommitLogOffset + 1
+				later.sendHome(v)
 			}
 			return goneIfChanged(err)
 		}})

@@ -52,6 +52,8 @@ type Options struct {
 	Log              logrus.FieldLogger
 	// Moves is nil on a broker that moves no messages to other groups.
 	Moves func() Moves
+	// Homes is nil on such a broker too.
+	Homes func() Homes
 	// Standby means that jobs come from Import and do not run before Promote.
 	Standby bool
 }

@@ -14,9 +14,11 @@ import (
 // no reply.
 type EndTransaction struct {
 	Cold *cold.Service // nil: the store has no disk
-	// Elsewhere serves the end of a transaction that this broker does not have, if Shares. Both may be nil.
+	// Elsewhere serves the end of a transaction if Leaves reports that the end concerns other broker groups. Both may be nil.
 	Elsewhere remoting.Handler
-	Shares    func() bool
+	Leaves    func(*remoting.EndTransactionRequest) bool
+	// Deprecated: use Leaves. If Shares reports true, Elsewhere serves the ends that this broker does not have.
+	Shares func() bool
 
 	transactions *transaction.Service
 	states       sync.Pool
@@ -68,7 +70,7 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 		p.Cold.AfterRecord(ex, p.end, at)
 		return nil
 	}
-	if p.Shares != nil && p.Shares() && !p.transactions.Has(&st.req) {
+	if (p.Leaves != nil && p.Leaves(&st.req)) || (p.Shares != nil && p.Shares() && !p.transactions.Has(&st.req)) {
 		p.states.Put(st)
 		return p.Elsewhere(ex)
 	}

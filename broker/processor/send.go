@@ -79,7 +79,7 @@ type SendOptions struct {
 
 // A Placer decides which broker group stores a send. It must not block.
 type Placer interface {
-	// Draining reports whether Place must see every send. Otherwise it sees those that may have a key.
+	// Draining reports whether Place must see every send. Otherwise it sees those that may have a key or cancel by ID.
 	Draining() bool
 	// Place serves a send whose topic exists; store stores it here.
 	Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) error
@@ -374,6 +374,9 @@ func (s *Send) putSingle(ex *remoting.Exchange, st *sendState) (bool, error) {
 func (s *Send) prepareSingle(ex *remoting.Exchange, st *sendState) error {
 	if err := s.properties(st); err != nil {
 		return err
+	}
+	if st.found.cancelsByID && !st.placed {
+		return errUnplaced
 	}
 	st.props = s.markUnverified(ex, st.config.TopicName, st.props)
 	st.rec.Properties = st.props

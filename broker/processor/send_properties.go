@@ -24,6 +24,7 @@ type foundProperties struct {
 	otherKind   bool   // delayed or ordered, so a priority does not apply
 	priority    []byte // _SYS_MSG_PRIORITY_, as the client wrote it
 	hasGroup    bool
+	cancelsByID bool
 	dedupKey    bool   // in a message of a batch
 	delayed     bool   // by a level
 	fifo        bool   // has a sharding key
@@ -93,6 +94,8 @@ func (st *sendState) takeProperty(entry []byte) (keep bool) {
 		st.found.fifo, st.found.otherKind = true, true
 	case message.PropertyTimerDeliverMs, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs:
 		st.found.otherKind = true
+	case message.PropertyTimerDelUniqKey:
+		st.found.cancelsByID = true
 	case message.PropertyReplyToClient:
 		st.found.replyTo = value
 	case message.PropertyPriority:

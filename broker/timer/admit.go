@@ -142,7 +142,8 @@ func (a *Admission) admit(rec *message.Record, over span) error {
 	if err != nil {
 		return err
 	}
-	tooFar := due.Ms+over.ms-now > a.limits.Load().MaxDelayMs // for every ID alike
+	// The limit is the same for every ID of a spread. A cancel follows its message, which a pause files beyond the limit.
+	tooFar := req.targetMs == 0 && due.Ms+over.ms-now > a.limits.Load().MaxDelayMs
 	req.spreadOut(rec, &due, over)
 	past := due.Ms <= now
 	switch {

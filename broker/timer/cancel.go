@@ -223,9 +223,10 @@ func rescheduledHash(realTopic, key []byte) uint64 {
 	return h.Sum64()
 }
 
-// update applies a superseding record.
+// update applies a superseding record, or notes the second of a message.
 func (m rescheduled) update(v *message.View, p *timerRecord) {
-	if len(m) == 0 && p.supersedes.Generation == 0 {
+	removes := p.supersedes != nil && p.supersedes.Generation == 0
+	if len(m) == 0 && removes {
 		return
 	}
 	key, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey)
@@ -233,7 +234,7 @@ func (m rescheduled) update(v *message.View, p *timerRecord) {
 		return
 	}
 	hash := rescheduledHash(p.realTopic, key)
-	if p.supersedes.Generation == 0 {
+	if removes {
 		delete(m, hash)
 		return
 	}

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -193,6 +194,10 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 	}
 	second := max(slotOf(p.due.Ms), n.state.timelines.of(p.due.Wall).wheel.LowWatermark())
 	if t := namedOf(name, v, p, second, commitLogOffset); t != nil {
+		// A recall names the planned time, also of a paused or moved timer that comes from another broker group or an undo.
+		if movedMs := t.dueMs - t.plan.at; sup == nil && movedMs != 0 && movedMs != spread.By(v.Properties) {
+			n.state.rescheduled.update(v, p)
+		}
 		n.claim(holder, t, sup, sup == nil && holder != nil && property(v.Properties, message.PropertyJob) != nil)
 	}
 	return nil

@@ -35,6 +35,7 @@ type plan struct {
 	cancel  bool   // the record only ends the timer
 	kept    bool   // a send has taken this run over from the record at follows
 	served  bool   // that record was delivered all the same, so this run must not be
+	heir    bool   // a commit with WMQ_TIMER_KEEP found no series here, so it keeps the schedule that it finds at its home
 }
 
 func (p *plan) paused() bool { return p.held != 0 }
@@ -45,10 +46,10 @@ func (p *plan) numbers() [6]*int64 {
 	return [...]*int64{&p.at, &p.run, &p.times, &p.until, &p.held, &p.follows}
 }
 
-const planFlags = "wsckd"
+const planFlags = "wsckdh"
 
 func (p *plan) flags() [len(planFlags)]*bool {
-	return [...]*bool{&p.wall, &p.skip, &p.cancel, &p.kept, &p.served}
+	return [...]*bool{&p.wall, &p.skip, &p.cancel, &p.kept, &p.served, &p.heir}
 }
 
 // appendTo appends "flags:at:run:times:until:held:follows:rule". taken follows the flags, where earlier versions skip it.

@@ -123,7 +123,8 @@ func (s *Service) ReplaceLevel(
 	return id, pending, nil
 }
 
-// Restore stores the message that a job's cancel record removed again, with its former due time.
+// Restore stores the message that a job's cancel record removed again, with its former due time. A past time becomes
+// now, so that a time to live starts now, unless the message is a run that its series skips as missed.
 func (s *Service) Restore(cancel *message.View, job []byte) error {
 	if !s.opts.Enabled {
 		return errDisabled
@@ -141,7 +142,14 @@ func (s *Service) Restore(cancel *message.View, job []byte) error {
 			return fmt.Errorf("%w: a newer message has its key", ErrNotPending)
 		}
 	}
-	props := message.PropertyRemove(nil, cancel.Properties, message.PropertySupersedes, message.PropertyJob)
+	props := cancel.Properties
+	at, _ := message.DueOf(props)
+	p, _ := planOf(props)
+	if lateMs := s.series.now(at.Wall) - at.Ms; lateMs > 0 && (!p.skip || lateMs <= missedAfterMs) {
+		at.Ms += lateMs
+		props = s.changes.supersedingProperties(props, &removed, at)
+	}
+	props = message.PropertyRemove(nil, props, message.PropertySupersedes, message.PropertyJob)
 	rec := cancel.RecordFor(message.TopicTimer, 0, message.PropertyAppend(props, message.PropertyJob, job))
 	if _, _, err := s.opts.Appender.Put(&rec, appender.FromScheduler, nil); err != nil {
 		return fmt.Errorf("timer: restore a message: %w", err)

@@ -83,6 +83,7 @@ func (a *Admission) succeed(rec *message.Record, key string, p *plan, firstMs in
 		return 0, s.refusal(err)
 	}
 	if old == nil || old.phase == phaseEnded {
+		p.heir = rec.SysFlag&message.SysFlagTransactionMask == message.SysFlagCommit && keeps(rec.Properties)
 		return firstMs, nil
 	}
 	rule, err := repeat.Parse(p.rule)
@@ -91,7 +92,7 @@ func (a *Admission) succeed(rec *message.Record, key string, p *plan, firstMs in
 		return firstMs, err
 	}
 	if keeps(rec.Properties) {
-		dueMs = a.keep(p, old)
+		dueMs = p.keep(a.opts.Clock, old)
 	} else {
 		run, now := old.nextRun(a.opts.Clock, p.wall), a.now(p.wall)
 		var owed bool
@@ -106,14 +107,14 @@ func (a *Admission) succeed(rec *message.Record, key string, p *plan, firstMs in
 }
 
 // keep gives p the schedule, count and pause of old, and returns when its record is due.
-func (a *Admission) keep(p *plan, old *named) (dueMs int64) {
+func (p *plan) keep(c clock.Clock, old *named) (dueMs int64) {
 	taken := p.taken
 	*p = old.plan
 	p.taken = taken
 	if p.paused() {
-		return a.now(p.wall) + holdMs
+		return old.dueMs
 	}
-	return old.nextRun(a.opts.Clock, p.wall).dueMs
+	return old.nextRun(c, p.wall).dueMs
 }
 
 // servedMeanwhile reports whether the run that the send t has taken over was delivered before t was enqueued. That can

@@ -9,6 +9,7 @@ import (
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/copies"
 	occasion "github.com/wheelmq/wheelmq/internal/property"
@@ -51,6 +52,17 @@ func (a *Admission) Undelayed(props []byte, bornMs int64) bool {
 	req, _ := a.parse(props)
 	_, p, err := a.planFor(&message.Record{Properties: props, BornTimestamp: bornMs}, &req, namedAskOf(props))
 	return err == nil && p.check(a.opts.Clock) == nil && !p.cancel && p.at <= a.now(p.wall)
+}
+
+// CancelsByID reports whether a send only removes the message that its TIMER_DEL_UNIQKEY names. Without a time, or with a
+// delay level, such a send is an ordinary message.
+func (a *Admission) CancelsByID(props []byte) bool {
+	if property(props, message.PropertyTimerDelUniqKey) == nil {
+		return false
+	}
+	req, _ := a.parse(props)
+	level, _ := strconv.Atoi(string(property(props, message.PropertyDelay))) // the hook refuses other text
+	return !req.served() && level <= 0
 }
 
 // IsNamed reports whether a pending record belongs to a named timer.
@@ -185,15 +197,23 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 	if err != nil {
 		queueID = -1 // it is parked when it is due, as it would have been
 	}
+	p, isNamed := planOf(v.Properties)
+	key := string(message.TimerName(v.Properties))
+	if isNamed {
+		old, wins, err := s.makeRoom(ctx, topic, key, p.takenMs(v))
+		if !wins {
+			return err
+		}
+		if p.inherits(old) {
+			dueMs := p.keep(s.clock, old)
+			due, shiftMs = p.due(dueMs), 0
+		}
+		p.move(shiftMs)
+	}
 	pending := message.PendingProperties{Due: due, DeliverMs: strconv.AppendInt(nil, due.Ms, 10),
 		OutMs: message.TimerOut(due.Ms, s.opts.PrecisionMs), Topic: topic, QueueID: int32(queueID)}
 	props := make([]byte, 0, len(v.Properties)+len(job))
-	if p, ok := planOf(v.Properties); ok {
-		key := string(property(v.Properties, message.PropertyTimerName))
-		if wins, err := s.makeRoom(ctx, topic, key, p.takenMs(v)); !wins {
-			return err
-		}
-		p.move(shiftMs)
+	if isNamed {
 		props = pending.AppendLast(copies.Properties(props, p.properties(key, v.Properties), occasion.Transfer))
 	} else {
 		props = copies.Properties(pending.AppendFirst(props), v.Properties, occasion.Transfer)
@@ -206,9 +226,19 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 	return nil
 }
 
+// inherits reports whether the arriving series p keeps the schedule of old, which may be nil.
+func (p *plan) inherits(old *named) bool {
+	if !p.heir || old == nil {
+		return false
+	}
+	rule, err := repeat.Parse(p.rule)
+	return err == nil && rule.Means(old.plan.rule)
+}
+
 // move makes p the plan of another broker.
 func (p *plan) move(shiftMs int64) {
 	p.follows, p.kept = noOffset, false
+	p.heir = false
 	if p.wall {
 		return
 	}
@@ -221,39 +251,39 @@ func (p *plan) move(shiftMs int64) {
 // takenMs returns when the message v with this plan took its key. Earlier versions kept only the producer's time.
 func (p *plan) takenMs(v *message.View) int64 { return cmp.Or(p.taken, v.BornTimestamp) }
 
-// makeRoom ends the timer that has a name unless it took that after takenMs, and reports whether the name is free.
-func (s *Service) makeRoom(ctx context.Context, topic, key string, takenMs int64) (free bool, err error) {
+// makeRoom ends and returns the timer that has a name unless it took that after takenMs, and reports whether the name is free.
+func (s *Service) makeRoom(ctx context.Context, topic, key string, takenMs int64) (old *named, free bool, err error) {
 	for range busyTries {
-		if free, err = s.tryToMakeRoom(ctx, topic, key, takenMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
+		if old, free, err = s.tryToMakeRoom(ctx, topic, key, takenMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
 			break
 		}
 	}
-	return free, err
+	return old, free, err
 }
 
-func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs int64) (free bool, err error) {
+func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs int64) (old *named, free bool, err error) {
 	t, err := s.waiting(topic, key)
 	if errors.Is(err, ErrNotPending) {
-		return true, nil
+		return nil, true, nil
 	} else if err != nil {
-		return false, err
+		return nil, false, err
 	}
 	newer := false // an unreadable message yields
 	if err := s.visitNamed(ctx, []*named{t}, func(_ *named, v *message.View) error {
 		newer = t.plan.takenMs(v) > takenMs
 		return nil
 	}); err != nil {
-		return false, err
+		return nil, false, err
 	}
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	if !s.series.stillWaits(t) {
-		return false, errChanging
+		return nil, false, errChanging
 	}
 	s.series.logFor(t).Info("two broker groups had this key; the message that took it later stays")
 	if newer {
-		return false, nil
+		return nil, false, nil
 	}
 	err = s.end(t, s.series.cancelRecord(t))
-	return err == nil, err
+	return t, err == nil, err
 }

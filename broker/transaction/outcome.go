@@ -3,6 +3,7 @@ package transaction
 import (
 	"errors"
 
+	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -10,11 +11,35 @@ import (
 
 // Has reports whether a request may name a half message of this store.
 func (s *Service) Has(req *remoting.EndTransactionRequest) (has bool) {
+	has, _ = s.Foresee(req, func([]byte) bool { return false })
+	return has
+}
+
+// Foresee is Has. If the request would commit a half message with wanted properties, Foresee also returns the record that
+// the commit would store in its topic, without the body.
+func (s *Service) Foresee(req *remoting.EndTransactionRequest, wanted func(props []byte) bool) (has bool, commit *message.Record) {
 	var v message.View
 	err := s.opts.Store.With(req.CommitLogOffset, 0, &v, func() {
 		has = string(v.Topic) == message.TopicTransHalf && v.QueueOffset == req.TranStateTableOffset && !v.IsOtherThan(req.MsgID)
+		if has && req.CommitOrRollback == message.SysFlagCommit && wanted(v.Properties) {
+			commit = s.commitOf(req, v)
+		}
 	})
-	return has || errors.Is(err, store.ErrRepairing)
+	return has || errors.Is(err, store.ErrRepairing), commit
+}
+
+// commitOf returns nil if End would refuse the request, store nothing or park the message.
+func (s *Service) commitOf(req *remoting.EndTransactionRequest, v message.View) *message.Record {
+	h, err := readHalf(&v)
+	if err != nil || s.validateEnd(req, &h) != nil || s.Ended(v.QueueOffset) {
+		return nil
+	}
+	e := Ending{s: s, offset: v.QueueOffset}
+	if due.WhyOrphaned(s.opts.Topics, h.realTopic, nil, v.CommitLogOffset) != "" || e.copy(&h, false) != nil {
+		return nil
+	}
+	e.rec.Body = nil // it points into the log
+	return &e.rec
 }
 
 // Ended reports whether the half message at a queue offset was committed, rolled back or given up.

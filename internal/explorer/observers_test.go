@@ -70,7 +70,7 @@ func askWhy(w *world) {
 		if got.State == explain.Delayed {
 			got.State = explain.Timer
 		}
-		right := fate(got.State) == m.fate && (m.fate != pending || m.paused || got.DueMs == m.due)
+		right := fate(got.State) == m.fate && (m.fate != pending || (m.paused && got.DueMs == 0) || got.DueMs == m.due)
 		return errorUnless(right, "want %s, got %s: %s", m.fate, got.State, got.Sentence)
 	})
 }

@@ -248,7 +248,6 @@ func commit(w *world) {
 	if old := w.named(m.key); old != nil && len(w.masters) > 1 {
 		need(old.startedAt < w.now) // the brokers' clocks must tell which is the later
 		w.bringKeysHome()
-		avoid(commitMissesMovedKey, (m.delay == 0 || m.has("keep")) && old.waitsAt != m.broker)
 	}
 	w.tell("commit %s", m.body)
 	w.endTransaction(m, commitCode, remoting.TopicNotExist) // with that code it parks the message

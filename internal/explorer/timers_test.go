@@ -75,7 +75,6 @@ func (w *world) recallable(m *message) bool {
 
 func recall(w *world) {
 	m := w.pickPending(w.recallable)
-	avoid(pausedTimerRefusesRecall, m.paused)
 	w.tell("recall %s", m.body)
 	handle, _ := record.ParseRecallHandle(m.answer["recallHandle"])
 	w.call(handle.Broker, remoting.RecallMessage, fields{"topic": topic, "recallHandle": m.answer["recallHandle"]})
@@ -88,8 +87,6 @@ func (m *message) withdraw() { m.fate, m.changedBy = cancelled, nil }
 func cancelByMarker(w *world) {
 	m := w.pickPending(func(m *message) bool { return m.has("absolute") && w.recallable(m) })
 	marker := &message{body: "-", broker: pick(w, w.masters...).name}
-	avoid(pausedTimerRefusesRecall, m.paused)
-	avoid(markerMissesOtherGroup, marker.broker != m.waitsAt || (len(w.masters) > 1 && w.setup.has("dedup.retries")))
 	w.tell("cancel %s with TIMER_DEL_UNIQKEY at %s", m.body, marker.broker)
 	w.offer(marker, topic, fields{"UNIQ_KEY": "X" + m.id, "TIMER_DELIVER_MS": m.sentAt + m.delay, "TIMER_DEL_UNIQKEY": m.id})
 	m.withdraw()
@@ -153,12 +150,15 @@ func (w *world) changeByJob(tag string, change fields, candidates []*message) []
 	w.tell("run the job %v on the tag %s", change, tag)
 	change["topic"], change["properties"] = topic, fields{"TAGS": tag}
 	ran := w.runJob("/admin/jobs", change)
-	j := &job{id: ran.ID, routes: w.routes, former: make(map[*message]int64), brokers: make(map[*message]string)}
+	j := &job{id: ran.ID, tied: make(map[string]bool), former: make(map[*message]int64), brokers: make(map[*message]string)}
 	changed := where(candidates, func(m *message) bool { return m.tag == tag })
 	check(int(ran.Changed) == len(changed), "a job counts what it changes", "%+v, want %d", ran, len(changed))
 	for _, m := range changed {
 		m.changedBy = j
 		j.former[m], j.brokers[m] = m.due, m.waitsAt
+	}
+	for _, m := range where(w.messages, func(m *message) bool { return m.startedAt == w.now && m.fate != pending }) {
+		j.tied[m.key] = len(w.masters) > 1
 	}
 	if change["action"] != "fire" {
 		w.jobs = append(w.jobs, j)
@@ -181,7 +181,6 @@ func moveByJob(w *world) {
 		}
 		return
 	}
-	avoid(pausedTimerStopsShift, slices.ContainsFunc(w.with(pending), func(m *message) bool { return m.paused && m.tag == tag }))
 	for _, m := range w.changeByJob(tag, fields{"action": "reschedule", "shiftMs": 30 * second}, w.running()) {
 		m.due += 30 * second
 	}
@@ -192,8 +191,7 @@ func undoJob(w *world) {
 	w.bringKeysHome()
 	for m, broker := range j.brokers {
 		need(m.waitsAt == broker) // a job cannot be undone once its messages have moved
-		avoid(undoneMessageExpires, j.former[m] < w.now && (m.has("ttl") || w.setup.has("message.ttl")))
-		avoid(undoRevivesMovedKey, m.key != "" && m.changedBy != j && j.routes != w.routes)
+		need(m.key == "" || !j.tied[m.key])
 	}
 	w.tell("undo job %d of %d", slices.Index(w.jobs, j)+1, len(w.jobs))
 	w.jobs = where(w.jobs, func(other *job) bool { return other != j })

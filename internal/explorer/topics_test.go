@@ -61,9 +61,6 @@ func (w *world) awaitRoute(name string) {
 }
 
 func makeTopicAnew(w *world) {
-	avoid(commitMissesDeletedTopic, len(w.masters) > 1 && slices.ContainsFunc(slices.Concat(w.with(half), w.with(rolledBack)), func(m *message) bool {
-		return m.has("dedup") || w.setup.has("dedup.retries")
-	}))
 	// A gRPC group without offsets may start at the end, so it reads the new topic at once.
 	late := where(w.groups, func(g *group) bool { return g.has("grpc") && g.reads() })
 	need(!slices.ContainsFunc(late, func(g *group) bool { return g.pace != "" }))

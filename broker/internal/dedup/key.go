@@ -27,11 +27,13 @@ func Exempt(name string) bool {
 	return derived || name == message.TopicTrace
 }
 
-// Ordered reports whether a message must stay in the queue that its producer has chosen.
+// Ordered reports whether a message must stay in the queue that its producer has chosen. So must a cancel by ID, which
+// every broker group stores.
 func Ordered(config *topic.Config, props []byte) bool {
 	_, grouped := message.PropertyGet(props, message.PropertyShardingKey)
 	_, lite := message.PropertyGet(props, lightname.PropertyLite)
-	return grouped || lite || topic.Ordered(config)
+	_, byID := message.PropertyGet(props, message.PropertyTimerDelUniqKey)
+	return grouped || lite || byID || topic.Ordered(config)
 }
 
 // The digests are stored, so the input of a digest must never change.

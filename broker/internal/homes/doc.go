@@ -22,4 +22,6 @@
 //
 // Example: groups a and b hold 900 timer keys, and group c joins. About 300 keys now hash to c and are strays. Until
 // these have moved, in batches of up to 1,024, c asks a and b for the key of each send. The other 600 keys stay.
+//
+// A cancelled key leaves nothing that could move. So the undo of a job asks the other groups which keys were used (uses.go).
 package homes

@@ -191,3 +191,12 @@ func TestStep_RetriesAStoredKeyUntilItIsHome(t *testing.T) {
 	g.Is(g.Transfer.Sent(), 1)
 	g.Must(s.Problem("T"))
 }
+
+func TestFollowUses_NeedsASilentGroupOnlyForItsKeys(t *testing.T) {
+	for rank, want := range map[Rank]string{Draining: rig.OK, Writable: "cancelled at broker group b"} {
+		g, s := open(t, answer{Rank: rank})
+		rig.Made(s.Of(t.Context(), "T"))
+		g.Answer(remoting.SurveyKeys, clusterrig.ErrDown)
+		g.Says(s.FollowUses("T", 1, nil)(t.Context(), "k"), want)
+	}
+}

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // Rank says how fit a group is to be a home for a topic. The numbers are part of the protocol between groups.
@@ -45,6 +46,7 @@ type Options struct {
 	Holds func(topic string) error
 	// HoldsKeys reports whether this group holds dedup keys taken under other homes; see Placing.
 	HoldsKeys func(topic string, homes uint32) bool
+	Store     *store.Store
 	Transfer  *transfer.Service
 	State     *logstate.Log
 	Peers     *peers.Directory

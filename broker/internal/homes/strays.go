@@ -141,8 +141,11 @@ func (s *Service) placeStored(ctx context.Context, t *topicState) (busy bool) {
 // review makes the loop look at a topic soon, because a key may be a stray.
 func (s *Service) review(topic string) { s.lookSoon(s.topic(topic), 0) }
 
-// ReviewAll is review for all topics with keys.
+// ReviewAll is review for all topics with keys or with a view, because other groups may share a view that is outdated.
 func (s *Service) ReviewAll() {
+	for t := range s.eachTopic {
+		s.lookSoon(t, 0)
+	}
 	s.listAt.Store(0)
 	s.loop.Wake()
 }

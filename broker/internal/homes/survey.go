@@ -29,6 +29,9 @@ type question struct {
 	Topic string   `json:"topic"`
 	Rank  Rank     `json:"rank"`
 	Homes []string `json:"homes,omitempty"`
+	// With UsesSinceMs, the question asks only for a page of uses, from that store time and the log offset UsesFrom on.
+	UsesSinceMs int64 `json:"usesSinceMs,omitempty"`
+	UsesFrom    int64 `json:"usesFrom,omitempty"`
 }
 
 type answer struct {
@@ -36,6 +39,7 @@ type answer struct {
 	Members []string `json:"members,omitempty"` // the other groups that the answering group remembers
 	Strays  bool     `json:"strays,omitempty"`
 	Keys    bool     `json:"keys,omitempty"` // the answering group belongs in Placing.Holders
+	Uses    uses     `json:"uses,omitzero"`
 }
 
 // A survey is one search for a view. All callers that need the view meanwhile share the survey.
@@ -272,6 +276,10 @@ func (s *Service) logChange(t *topicState, before *view, r *round) {
 }
 
 func (s *Service) answer(ctx context.Context, q *question, _ []byte) (a answer, err error) {
+	if q.UsesSinceMs != 0 {
+		err = s.opts.State.Settle(ctx) // a new master hides the end of its log
+		return answer{Uses: s.findUses(q)}, err
+	}
 	if err := s.opts.Members.Load(ctx); err != nil {
 		return a, err
 	}

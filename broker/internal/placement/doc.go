@@ -4,10 +4,12 @@
 //     message has no home, nor has any key of a static topic. A half message without a dedup key is never passed on.
 //   - If a send has a timer key but no delay and no dedup key, only a cancel goes to the home (undelayed.go).
 //   - The messages of a batch go to the homes of their dedup keys (batch.go).
-//   - The end of a transaction follows a half message that went to such a home (once.go).
+//   - The end of a transaction follows a half message that went to such a home. A commit that cancels a key sends the
+//     cancel to the key's present home first (end.go).
 //   - Any other send to a group that is being drained goes to a group that takes the topic. Retries and dead letters
 //     are stored here.
-//   - A recall also goes to the groups that pending messages have moved to (recall.go).
+//   - A recall also goes to the groups that pending messages have moved to, and a send with TIMER_DEL_UNIQKEY to all
+//     groups of its topic (recall.go).
 //
 // Invariants:
 //   - The first broker checks the client's permission. The next broker trusts the first like a proxy.

@@ -2,10 +2,7 @@ package placement
 
 import (
 	"context"
-	"maps"
 	"net/netip"
-	"slices"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/internal/dedup"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -65,29 +62,4 @@ func (s *Service) Resend(ctx context.Context, frame []byte, from netip.AddrPort)
 	ctx, cancel := calllimit.Context(ctx, timeout)
 	defer cancel()
 	return s.sendKeyed(ctx, r, string(h.Topic), key)
-}
-
-// EndElsewhere forwards the end of a transaction that is unknown here to the other groups. A producer sends the end where
-// it sent the half message, which may have gone on to the key's home. Only the home accepts the request.
-func (s *Service) EndElsewhere(ex *remoting.Exchange) error {
-	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
-		groups := slices.Collect(maps.Keys(s.opts.Members.All()))
-		ended := make(chan *remoting.Command, len(groups))
-		var asking sync.WaitGroup
-		defer asking.Wait()
-		ctx, cancel := context.WithCancel(ctx)
-		defer cancel()
-		for _, group := range groups {
-			asking.Go(func() {
-				answer, _ := s.forward(ctx, group, r) // a group that misses the end checks with the producer
-				ended <- answer
-			})
-		}
-		for range groups {
-			if answer := <-ended; answer != nil && answer.Code == remoting.Success {
-				return answer, nil
-			}
-		}
-		return s.opts.Begin(&r.command, r.From)(ctx)
-	})
 }

@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/transfer"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/calllimit"
 	"github.com/wheelmq/wheelmq/internal/tasks"
@@ -50,7 +51,10 @@ type Options struct {
 	KeyOf func(props []byte) (key string, once bool)
 	// Undelayed is timer.Admission.Undelayed.
 	Undelayed func(props []byte, bornMs int64) bool
-	Names     Names
+	// CancelsByID is timer.Admission.CancelsByID.
+	CancelsByID func(props []byte) bool
+	Names       Names
+	Halves      *transaction.Service
 	// Waits reports whether answers wait for the disk or for slaves.
 	Waits func() bool
 	// Begin serves a request on this broker, even if another group is the home. It does not wait for the disk or for slaves.
@@ -94,7 +98,7 @@ func (s *Service) Routes() []remoting.Route {
 // A request is a client's request, detached from the connection. On the wire, the client's frame follows the JSON.
 type request struct {
 	From netip.AddrPort `json:"from"`
-	Via  []string       `json:"via,omitempty"` // the groups that have served a recall
+	Via  []string       `json:"via,omitempty"` // the groups that have served a recall or a cancel by ID
 	// Cancelled means that the key's home has stored the cancel, so any group may store the message.
 	Cancelled bool `json:"cancelled,omitempty"`
 
@@ -116,6 +120,9 @@ func (s *Service) Draining() bool { return s.opts.Drain.Draining() }
 // Place serves a send whose topic exists, and never waits. The handler store stores a send on this broker.
 func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) (err error) {
 	name := string(h.Topic)
+	if s.opts.CancelsByID(h.Properties) && !isHalf(h) && !isBatch(h, ex.Req.Code) && HasHomes(s.opts.Topics, name) {
+		return s.placeCancel(ex, name, store)
+	}
 	ready := s.opts.Names.NameReady(name, h.Properties, s.opts.Tasks.Crowded())
 	lags := !ready && s.mayHold(ex) && s.opts.Names.NameOnlyLags(name, h.Properties)
 	if !ready && !lags && s.undelayed(h) { // a later send would overtake one that waits
@@ -147,8 +154,7 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 			return s.sendAway(ctx, r, name, queue)
 		})
 	}
-	// Sends with the same key keep their order, even if the client does not wait for answers.
-	order := name + "\x00" + key
+	order := keyOrder(name, key)
 	if (ready || lags) && !s.opts.Tasks.Waiting(order) && s.opts.Homes.Here(name, key, storeNow) {
 		return err
 	}
@@ -156,6 +162,9 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 		return s.sendKeyed(ctx, r, name, key)
 	})
 }
+
+// keyOrder keeps the requests with one key in order, even if the client does not wait for answers.
+func keyOrder(name, key string) string { return name + "\x00" + key }
 
 // keyOf returns the key that decides where a send is stored, or "". A timer key wins over a dedup key: duplicates have
 // the same timer key, and so the same home. Every group refuses a batch with a timer key.
@@ -186,7 +195,7 @@ func isHalf(h *remoting.SendMessageRequest) bool {
 }
 
 // placeHalf stores a half message here, because the producer ends the transaction here. A key that the commit makes
-// pending is sent home afterwards. A commit that only cancels a key's message works only at the key's home.
+// pending is sent home afterwards. A transaction that cancels or keeps a key begins at the home, where its commit is atomic.
 func (s *Service) placeHalf(ex *remoting.Exchange, name, key string, once bool, store remoting.Handler) (err error) {
 	switch {
 	case s.Draining():
@@ -344,12 +353,12 @@ func (s *Service) serve(ctx context.Context, r *request, frame []byte) (got resp
 	case code == remoting.RecallMessage:
 		answer, err = s.recall(ctx, r)
 	case code == remoting.EndTransaction:
-		answer, err = s.opts.Begin(&r.command, r.From)(ctx)
+		answer, err = s.endHere(ctx, r)
 	default:
 		return got, fmt.Errorf("request code %d cannot be forwarded", code)
 	}
-	if refusal := (*remoting.Error)(nil); errors.As(err, &refusal) {
-		answer, err = &remoting.Command{Code: refusal.Code, Remark: refusal.Remark}, nil
+	if refused, ok := errors.AsType[*remoting.Error](err); ok {
+		answer, err = &remoting.Command{Code: refused.Code, Remark: refused.Remark}, nil
 	}
 	if answer != nil {
 		got.Frame = remoting.AppendCommand(nil, answer)
@@ -368,7 +377,7 @@ func (s *Service) serveSend(ctx context.Context, r *request) (*remoting.Command,
 	if r.Cancelled {
 		key = ""
 	}
-	if config == nil || (key == "" && s.Draining()) {
+	if config == nil || (key == "" && s.Draining() && r.Via == nil) {
 		return nil, nil
 	}
 	queueID := topic.QueueFor(config, max(h.QueueID, 0))

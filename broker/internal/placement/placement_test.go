@@ -41,7 +41,7 @@ func open(t *testing.T) (*clusterrig.Group, *Service) {
 	noPasses := tasks.New(g.Clock)
 	g.Must(noPasses.Close())
 	return g, rig.Made(New(Options{
-		Topics: g.Topics, KeyOf: g.Admission.KeyOf, Undelayed: g.Admission.Undelayed, Names: names{},
+		Topics: g.Topics, KeyOf: g.Admission.KeyOf, Undelayed: g.Admission.Undelayed, CancelsByID: g.Admission.CancelsByID, Names: names{},
 		Transfer: g.Transfer, Peers: g.Peers, Members: g.Members, Tasks: g.Tasks, Log: g.Log, Differences: g.Differences,
 		Drain: drain.New(drain.Options{Topics: g.Topics, Transfer: g.Transfer, State: g.State, Peers: g.Peers, Members: g.Members, Tasks: noPasses}),
 		Waits: func() bool { return false },
@@ -231,10 +231,10 @@ func TestServe_FitsTheQueueAndPassesRefusalsOn(t *testing.T) {
 	s.opts.Names = names{err: remoting.Errorf(remoting.SystemBusy, "there")}
 	g.Is(rig.Made(s.serve(t.Context(), new(request), framed(&send(g, "T", "WMQ_TIMER_KEY=k").command).Frame)), framed(reply(remoting.SystemBusy)))
 	g.Says(outcome(s.Resend(t.Context(), framed(&send(g, "T", "").command).Frame, rig.Host)), ": here")
-	g.Must(g.Members.Update(t.Context(), "T", []string{"b", "down"}, nil))
-	for code, want := range map[int32]string{remoting.Success: ": there", remoting.SystemError: ": here"} {
+	g.Must(g.Members.Update(t.Context(), "T", []string{"down"}, nil))
+	for code, want := range map[int32]string{remoting.Success: ": there", remoting.TopicNotExist: ": there", remoting.SystemError: ": here"} {
 		g.Answer(remoting.ForwardRequest, framed(reply(code)))
-		g.Says(g.Ask(s.EndElsewhere, remoting.Command{}), want)
+		g.Says(outcome(s.endElsewhere(t.Context(), new(request))), want)
 	}
 }
 

@@ -1,6 +1,7 @@
 package placement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -68,14 +69,56 @@ func (s *Service) recall(ctx context.Context, r *request) (*remoting.Command, er
 			continue
 		}
 		readdress(group)
-		theirs, err := s.forward(ctx, group, r)
+		theirs, err := s.tell(ctx, group, r)
 		r.Via = append(r.Via, group)
 		switch {
-		case err != nil && !s.opts.Members.Gone(group) && !errors.Is(err, peers.ErrUnsupported):
-			return nil, remoting.Errorf(remoting.ServiceNotAvailable, "the message may have moved to %v", peers.Explain(err))
+		case err != nil:
+			return nil, remoting.Errorf(remoting.ServiceNotAvailable, "the message may have moved to %v", err)
 		case theirs != nil && theirs.Code != remoting.Success && theirs.Code != remoting.TopicNotExist:
 			return theirs, nil
 		}
 	}
 	return answer, nil
+}
+
+// tell is forward, but passes over a group that has left or that runs RocketMQ.
+func (s *Service) tell(ctx context.Context, group string, r *request) (*remoting.Command, error) {
+	answer, err := s.forward(ctx, group, r)
+	if s.opts.Members.Gone(group) || errors.Is(err, peers.ErrUnsupported) {
+		return answer, nil
+	}
+	return answer, peers.Explain(err)
+}
+
+// placeCancel stores a send with TIMER_DEL_UNIQKEY at every group of its topic, because an ID does not tell where its message is.
+func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting.Handler) error {
+	if len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name) {
+		return store(ex)
+	}
+	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
+		answer, err := s.opts.Begin(&r.command, r.From)(ctx)
+		if err != nil || refusal(answer) != nil {
+			return answer, err
+		}
+		return answer, s.cancelAtOthers(ctx, r, name)
+	})
+}
+
+// cancelAtOthers goes on after a failure, because the message may wait at the next group.
+func (s *Service) cancelAtOthers(ctx context.Context, r *request, name string) error {
+	groups, failure := s.opts.Transfer.Receivers(ctx)
+	groups = append(groups, s.opts.Members.Of(name)...)
+	groups = slices.AppendSeq(groups, maps.Keys(s.opts.Peers.Route(ctx, name).Others))
+	slices.Sort(groups)
+	r.Via = []string{s.opts.Peers.Self}
+	for _, group := range slices.Compact(groups) {
+		answer, err := s.tell(ctx, group, r)
+		if err != nil {
+			err = remoting.Errorf(remoting.ServiceNotAvailable, "the message may wait at %v", err)
+		} else if answer != nil {
+			err = refusal(answer)
+		}
+		failure = cmp.Or(failure, err)
+	}
+	return failure
 }

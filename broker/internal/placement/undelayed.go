@@ -45,6 +45,11 @@ func (s *Service) cancelAtHome(ctx context.Context, r *request, name, key string
 	if err != nil {
 		return err
 	}
+	return refusal(answer)
+}
+
+// refusal returns the answer to a send as an error, or nil if the message is stored.
+func refusal(answer *remoting.Command) error {
 	if _, stored := answer.Ext.Get("msgId"); !stored {
 		return &remoting.Error{Code: answer.Code, Remark: answer.Remark}
 	}
