@@ -3,6 +3,7 @@ package explorer
 import (
 	"bytes"
 	"errors"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
@@ -89,8 +90,13 @@ func (w *world) goOn(s *server, crashed bool) {
 	}
 }
 
+// hasOrphanedKey reports whether a change of homes would park a message, at a moment that the model cannot know.
+func (w *world) hasOrphanedKey() bool {
+	return slices.ContainsFunc(w.with(pending), func(m *message) bool { return m.orphaned && m.key != "" })
+}
+
 func grow(w *world) {
-	need(len(w.masters) == 1)
+	need(len(w.masters) == 1 && !w.hasOrphanedKey())
 	w.tell("grow by broker-b")
 	w.addMaster("broker-b")
 	growth, err := w.admin.PlanGrowth(w.ctx, admin.GrowOptions{Broker: "broker-b", Ordered: true})
@@ -103,6 +109,7 @@ func grow(w *world) {
 // drain starts the drain of broker-a, or sometimes calls it off.
 func drain(w *world) {
 	need(len(w.masters) > 1 && (!w.draining || w.rand.IntN(3) == 0))
+	need(!w.draining || !w.hasOrphanedKey())
 	w.draining = !w.draining
 	w.tell("drain broker-a: %t", w.draining)
 	_, err := w.admin.Drain(w.ctx, "broker-a", remoting.DrainRequest{Cancel: !w.draining, Force: w.setup.has("short-log")})

@@ -221,7 +221,7 @@ func (d *model) fire(m *message) {
 	}
 	d.deliver(m)
 	if m.has("series") {
-		d.planRun(m)
+		d.planRun(m, d.now)
 	}
 }
 
@@ -235,9 +235,9 @@ func (d *model) deliver(m *message) {
 	d.enter(e)
 }
 
-// planRun moves a series on to its next run in the future, or ends it.
-func (d *model) planRun(m *message) {
-	m.slot += interval * (1 + max(0, d.now-m.slot)/interval)
+// planRun moves a series on to its first run after a time, or ends it.
+func (d *model) planRun(m *message, after int64) {
+	m.slot += interval * (1 + max(0, after-m.slot)/interval)
 	m.due, m.fate = m.slot, delivered
 	if (m.until == 0 && m.run < runs) || m.slot <= m.until {
 		m.fate = pending
@@ -247,7 +247,7 @@ func (d *model) planRun(m *message) {
 func (d *model) resume(m *message) {
 	m.paused = false
 	if m.skips && m.due < d.now {
-		d.planRun(m)
+		d.planRun(m, d.now-1) // a run that is due just now is not missed
 	}
 }
 

@@ -47,10 +47,10 @@ func (w *world) turnClocks() {
 }
 
 // bringKeysHome ends the moves in the background, during which operators may miss a message. Only a key's home accepts a
-// transaction that would cancel the key.
+// transaction that would cancel the key. The probe is ordered, or dedup.retries would pass it on.
 func (w *world) bringKeysHome() {
 	for _, m := range where(w.with(pending), func(m *message) bool { return m.key != "" && len(w.masters) > 1 }) {
-		probe := &message{traits: traits{"transaction", "key", "cancel"}, body: "probe", key: m.key, broker: m.waitsAt, fate: rolledBack}
+		probe := &message{traits: traits{"transaction", "key", "cancel", "ordered"}, body: "probe", key: m.key, broker: m.waitsAt, fate: rolledBack}
 		probe.id = fmt.Sprint("PROBE", len(w.messages))
 		w.offer(probe, topic, probe.properties())
 		w.endTransaction(probe, rollbackCode)

@@ -200,3 +200,14 @@ func TestFollowUses_NeedsASilentGroupOnlyForItsKeys(t *testing.T) {
 		g.Says(s.FollowUses("T", 1, nil)(t.Context(), "k"), want)
 	}
 }
+
+func TestReviewAll_RenewsTheViewOfATopicWithoutKeys(t *testing.T) {
+	g, s := open(t, answer{Rank: Draining})
+	s.topic("T")
+	s.step(t.Context())
+	s.opts.Rank = func(string) Rank { return Draining }
+	s.topic("T").lookAt.Add(calmMs)
+	s.ReviewAll()
+	s.step(t.Context())
+	g.Is(s.topic("T").view.Load().homes, "[a b]")
+}
