@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -147,11 +148,19 @@ func (c *userChange) grant(stored *User, g Grant) error {
 	if err != nil {
 		return err
 	}
-	rules := stored.Rules
-	for _, r := range added {
-		rules = with(rules, r)
+	return c.putRules(stored, applied(stored.Rules, added, with))
+}
+
+// applied returns the sorted rules after some changes. apply sees only the rules for the resource of its change.
+func applied(rules, changes []Rule, apply func([]Rule, Rule) []Rule) []Rule {
+	byResource := make(map[string][]Rule)
+	for _, r := range rules {
+		byResource[r.Resource] = append(byResource[r.Resource], r)
 	}
-	return c.putRules(stored, rules)
+	for _, change := range changes {
+		byResource[change.Resource] = apply(byResource[change.Resource], change)
+	}
+	return sortRules(slices.Concat(slices.Collect(maps.Values(byResource))...))
 }
 
 // Revoke takes permissions from a user's Allow rules or, with Deny, from its Deny rules. With SourceIPs it changes
@@ -181,12 +190,11 @@ func (u *Users) Revoke(ctx context.Context, name string, g Grant) error {
 }
 
 func revoked(rules, taken []Rule) []Rule {
-	for _, take := range taken {
-		rules = without(rules, take.actions(), func(r Rule) bool {
-			return r.Resource == take.Resource && r.Deny == take.Deny && (take.SourceIPs == nil || slices.Equal(r.SourceIPs, take.SourceIPs))
+	return applied(rules, taken, func(rules []Rule, take Rule) []Rule {
+		return without(rules, take.actions(), func(r Rule) bool {
+			return r.Deny == take.Deny && (take.SourceIPs == nil || slices.Equal(r.SourceIPs, take.SourceIPs))
 		})
-	}
-	return rules
+	})
 }
 
 // DeleteACL removes all rules of a user.
@@ -235,15 +243,33 @@ func (c *userChange) putRules(stored *User, rules []Rule) error {
 			return err
 		}
 	}
+	gone := make(map[string][]string) // resources by policy type
 	for s := range before {
-		if after[s] != nil {
-			continue
+		if after[s] == nil {
+			gone[s.policyType] = append(gone[s.policyType], s.resource)
 		}
-		err := c.send(remoting.AuthDeleteACL, &remoting.DeleteACLRequest{Subject: body.Subject, PolicyType: s.policyType, Resource: s.resource}, nil)
-		if err != nil {
-			return fmt.Errorf("remove the rule for %s: %w", s.resource, err)
+	}
+	for policyType, resources := range gone {
+		if err := c.removeRules(body.Subject, policyType, resources); err != nil {
+			return err
 		}
 	}
 	stored.Rules = rules
+	return nil
+}
+
+// removeRules needs one request, or one for each resource if the broker runs RocketMQ or an earlier WheelMQ.
+func (c *userChange) removeRules(subject, policyType string, resources []string) error {
+	var list any = resources
+	for _, resource := range resources {
+		err := c.send(remoting.AuthDeleteACL, &remoting.DeleteACLRequest{Subject: subject, PolicyType: policyType, Resource: resource}, list)
+		if err != nil {
+			return fmt.Errorf("remove the rule for %s: %w", resource, err)
+		}
+		if c.listed {
+			break
+		}
+		list = nil
+	}
 	return nil
 }

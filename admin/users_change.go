@@ -56,6 +56,7 @@ type userChange struct {
 	ctx     context.Context
 	client  *Client
 	made    bool // or possibly made
+	listed  bool // the broker has read the list of resources in the last request
 	warning string
 	doubt   error // the master has made it, but its slaves have not confirmed that
 }
@@ -72,6 +73,7 @@ func (c *userChange) send(code int32, h remoting.Header, body any) (err error) {
 	if err == nil {
 		warning, _ := reply.Ext.Get(remoting.FieldWarning)
 		c.warning = cmp.Or(string(warning), c.warning)
+		_, c.listed = reply.Ext.Get("listed")
 	}
 	_, err = succeeded(reply, err)
 	return c.note(err)

@@ -47,7 +47,8 @@ func (u *User) aclBytes() int {
 	return len(encoded)
 }
 
-// deleteACL removes the entries for one resource, or the whole ACL if the request names none.
+// deleteACL removes the entries for one resource, or the whole ACL if the request names none. WheelMQ's
+// commands list more resources in the body, because each change rewrites the user. The reply then has the field "listed".
 func (c *call) deleteACL() error {
 	name, err := parseSubject(c.field("subject"))
 	if err != nil {
@@ -62,6 +63,17 @@ func (c *call) deleteACL() error {
 	if !ok && text != "" {
 		return errResource
 	}
+	named := map[auth.Resource]bool{resource: true}
+	var more []string
+	if json.Unmarshal(c.ex.Req.Body, &more) == nil { // RocketMQ ignores any body
+		c.ex.Reply.Ext.Bool("listed", true)
+	}
+	for _, other := range more {
+		if resource, ok = auth.ParseResource(other); !ok {
+			return errResource
+		}
+		named[resource] = true
+	}
 	return c.change(name, func(u *User) error {
 		switch {
 		case u.Name == "":
@@ -70,7 +82,7 @@ func (c *call) deleteACL() error {
 			return invalid("The acl is not exist.")
 		}
 		u.remove(func(isDefault bool, r auth.Resource) bool {
-			return text == "" || (isDefault != isCustom && r == resource)
+			return text == "" || (isDefault != isCustom && named[r])
 		})
 		return nil
 	})

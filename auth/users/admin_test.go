@@ -49,6 +49,7 @@ func TestAdmin_ARefusedRequestChangesNothing(t *testing.T) {
 		{(*call).putACL, "ann", acl("::1", "here"), "ip is invalid"},
 		{(*call).putACL, "ann", acl("Deny", ""), "decision"},
 		{(*call).deleteACL, "ann", "", "acl is not exist"},
+		{(*call).deleteACL, "ann", `["T"]`, "resource is null"},
 		{(*call).verifySignature, "", `{"username":"ann","text":"t","sum":"00"}`, "signature failed"},
 	} {
 		asked := remoting.Command{Body: []byte(c.body)}

@@ -69,6 +69,8 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	l.await("topics orders", "broker-b 0 0 1")
 	l.expect(0, "500 messages a second", "users limit shop 500")
 	l.expect(0, "", "users limit root 7")
+	l.expect(0, "", "acl grant shop --producer a,b,c")
+	l.expect(0, "", "acl revoke shop --producer a,b,c")
 	l.expect(0, "shop normal enabled 1 500", "users")
 	if shown := succeeds(t, strings.Fields("users --json"+l.at)...); strings.Contains(shown, "hush") || strings.Contains(shown, "differs") {
 		t.Errorf("the list shows a password or a difference: %s", shown)
