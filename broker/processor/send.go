@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/memory"
 	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -317,11 +318,8 @@ func (s *Send) create(h *remoting.SendMessageRequest) (*topic.Config, error) {
 
 // retryGroup returns the group of a %RETRY% topic.
 func retryGroup(name []byte) (group []byte, ok bool) {
-	const prefix = message.PrefixRetry
-	if len(name) <= len(prefix) || string(name[:len(prefix)]) != prefix {
-		return nil, false
-	}
-	return name[len(prefix):], true
+	group, ok = topicname.CutRetry(name)
+	return group, ok && len(group) > 0
 }
 
 // begin fills st.rec with what the header says about all messages of the request.

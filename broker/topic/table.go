@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/amend"
 	"github.com/wheelmq/wheelmq/internal/change"
 	"github.com/wheelmq/wheelmq/internal/rowmap"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -171,7 +172,7 @@ func (t *Table) drop(name string) { t.setRows(map[string]*Config{name: nil}) }
 func (t *Table) setRows(rows map[string]*Config) {
 	t.lives.follow(rows)
 	t.topics.SetAll(rows)
-	maps.DeleteFunc(rows, func(name string, _ *Config) bool { return !strings.HasPrefix(name, message.PrefixRetry) })
+	maps.DeleteFunc(rows, func(name string, _ *Config) bool { return !topicname.IsRetry(name) })
 	t.retries.SetAll(rows)
 }
 
@@ -466,8 +467,8 @@ func (t *Table) wrap(version remoting.DataVersion, topics map[string]*Config) re
 
 // GroupOf returns the group that a %RETRY% or %DLQ% topic is named after.
 func GroupOf(name string) (group string, derived bool) {
-	if rest, ok := strings.CutPrefix(name, message.PrefixRetry); ok {
+	if rest, ok := topicname.CutRetry(name); ok {
 		return rest, true
 	}
-	return strings.CutPrefix(name, message.PrefixDLQ)
+	return topicname.CutDeadLetter(name)
 }

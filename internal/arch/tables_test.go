@@ -2,6 +2,7 @@ package arch
 
 import (
 	"go/ast"
+	"go/types"
 	"regexp"
 	"slices"
 	"strings"
@@ -23,6 +24,18 @@ func TestProperties_HaveARow(t *testing.T) {
 				name := strings.Trim(text.Value, `"`)
 				known := property.Of([]byte(name)).Name != "" || slices.Contains(notProperties, name)
 				assert.True(t, known, "%s: %s needs a row in internal/property/table.go", f.path, name)
+			}
+		}
+	}
+}
+
+func TestTopicNames_HaveOneReader(t *testing.T) {
+	list, _ := files(t)
+	test := regexp.MustCompile(`^\w+\.(Has|Cut)Prefix\(.*(message\.Prefix(Retry|DLQ)|%RETRY%|%DLQ%)`)
+	for _, f := range list {
+		for n := range ast.Preorder(f.ast) {
+			if call, ok := n.(*ast.CallExpr); ok && test.MatchString(types.ExprString(call)) {
+				t.Errorf("%s: ask internal/topicname instead of %s", f.path, types.ExprString(call))
 			}
 		}
 	}

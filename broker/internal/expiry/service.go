@@ -2,7 +2,6 @@ package expiry
 
 import (
 	"net/netip"
-	"strings"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -18,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/lightname"
 	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/internal/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
@@ -107,7 +107,7 @@ func (s *Service) MayExpire(stored string) bool {
 	} else if lightname.Is(stored) {
 		return true // a light queue may hold records of any topic
 	}
-	if strings.HasPrefix(stored, message.PrefixDLQ) {
+	if topicname.IsDeadLetter(stored) {
 		return false
 	}
 	return s.marks.has(stored) || s.opts.Topics.MessageTTL([]byte(stored)) > 0

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -294,7 +295,7 @@ func (s *Service) Idle(groupName, stored string) bool {
 // Raise returns the offset at, raised for a closed lane past the retries that the base has got. A member that stays
 // connected keeps committing the offset at which its reads stopped. s may be nil.
 func (s *Service) Raise(groupName, stored []byte, queueID int32, at int64) int64 {
-	if s == nil || s.rows.Load() == nil || !bytes.HasPrefix(stored, []byte(message.PrefixRetry)) {
+	if s == nil || s.rows.Load() == nil || !topicname.IsRetry(stored) {
 		return at
 	}
 	g, q := s.groups.Get(string(groupName)), s.opts.Store.Queue(stored, queueID)

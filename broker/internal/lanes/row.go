@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/topicname"
 )
 
 // All positions are log offsets, because a recreated topic repeats queue offsets.
@@ -194,11 +194,11 @@ func (l *leftover) passed(at int64) {
 	l.Next = max(l.Next, at+1)
 }
 
-func isRetry(topic string) bool { return strings.HasPrefix(topic, message.PrefixRetry) }
+func isRetry(topic string) bool { return topicname.IsRetry(topic) }
 
 // isRetryOf reports whether a topic has the name of one of a group's retry topics.
 func isRetryOf(topic, group string) bool {
-	rest, retry := strings.CutPrefix(topic, message.PrefixRetry)
+	rest, retry := topicname.CutRetry(topic)
 	rest, named := strings.CutPrefix(rest, group)
 	if !retry || !named {
 		return false
