@@ -31,7 +31,7 @@ func (s *Store) awaitPublished(ctx context.Context, end int64, limit <-chan stru
 			continue
 		}
 		if !s.Waits() && !s.Following() && end <= s.LogEnd() {
-			return nil // only the blank end of a file is left, after a refused put
+			return nil // only the damaged end of a former master's log is left
 		}
 		select {
 		case <-next:

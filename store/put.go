@@ -197,13 +197,14 @@ func (s *Store) makeRoom(queue *ConsumeQueue, size, n int, internal bool) (*Cons
 	if !internal {
 		err = s.commitLog.requireSpare()
 	}
-	var buf []byte
-	var at int64
-	if err == nil {
-		buf, at, err = s.commitLog.reserve(size)
-	}
 	if err == nil {
 		err = s.ensure(queue, n, internal)
+	}
+	var buf []byte
+	var at int64
+	// The log comes last: a roll moves the log's end, and only a record publishes that end.
+	if err == nil {
+		buf, at, err = s.commitLog.reserve(size)
 	}
 	if err != nil {
 		return nil, nil, 0, s.noRoom(queue, err)

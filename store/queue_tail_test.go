@@ -209,6 +209,17 @@ func TestTails_AtTheirLimitRefusePutsUntilTheyAreWritten(t *testing.T) {
 	readQueues(t, s, 1, 2)
 }
 
+func TestPut_RefusedByItsQueueLeavesNothingToAwait(t *testing.T) {
+	t.Parallel()
+	s := opened(t, region.NewMemory(), 1)
+	rec := &message.Record{Topic: "T", Body: make([]byte, s.CommitLogFileSize()/2), Internal: true}
+	first, _ := s.Put(rec, nil)
+	s.queues.tails.bytes.Add(2 * tailMemory)
+	second, _ := s.Put(rec, nil) // needs the next file
+	require.True(t, first.OK() && !second.OK(), "the puts: %+v, %+v", first, second)
+	assert.Equal(t, s.LogEnd(), s.Published())
+}
+
 // Damage in the part of the log that is durable, but that a start scans for the tails, does not end the log.
 func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
 	t.Parallel()

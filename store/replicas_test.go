@@ -132,10 +132,10 @@ func TestReplicate_BeginsWhilePutsRun(t *testing.T) {
 func TestAwaitPublished_EndsWithItsCause(t *testing.T) {
 	t.Parallel()
 	for want, end := range map[string]func(*leader){
-		"<nil>":         func(l *leader) { l.acknowledge(l.LogEnd()) },
-		"time limit":    func(l *leader) { l.clock.Set(l.clock.NowMillis() + 10) },
-		"closed":        func(l *leader) { mustClose(l.t, l.Store) },
-		"not confirmed": (*leader).Abandon,
+		"<nil>":      func(l *leader) { l.acknowledge(l.LogEnd()) },
+		"time limit": func(l *leader) { l.clock.Set(l.clock.NowMillis() + 10) },
+		"closed":     func(l *leader) { mustClose(l.t, l.Store) },
+		"the master": (*leader).Abandon,
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, result := newLeader(t), make(chan error, 1)
