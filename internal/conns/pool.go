@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ const (
 	// Keep suits a connection with long polls or slow requests, which a close would fail too.
 	Keep Policy = iota
 	// Redial suits short calls that may be repeated. After a partition a new connection works long before TCP retransmits.
+	// For the same reason no caller waits for the dial of another.
 	Redial
 	// RedialIfMute keeps a connection once the server has answered. A stopped server in a living process can accept a
 	// connection and neither serve nor close it. The next server on that port would then never be reached.
@@ -64,23 +66,26 @@ func Within(limit time.Duration, dial Dial) Dial {
 	}
 }
 
-// Get returns the connection to a server. Concurrent callers share one dial. If the context of the dialing caller ends,
-// another caller dials.
+// Get returns the connection to a server. Concurrent callers share one dial, except under Redial. If the context of the
+// dialing caller ends, another caller dials.
 func (p *Pool) Get(ctx context.Context, server string, dial Dial) (*Conn, error) {
 	for {
 		c, open, first := p.find(server)
 		switch {
 		case c == nil:
 			return nil, client.ErrClosed
+		case open && errors.Is(ctx.Err(), context.DeadlineExceeded):
+			return nil, ctx.Err() // a write after the deadline would break the connection for all callers
 		case open:
 			return c, nil
 		case first:
-			return c, p.dial(ctx, c, server, dial)
+			return p.dial(ctx, c, server, dial)
 		}
 		select {
 		case <-c.dialed:
 		case <-ctx.Done():
-			return nil, fmt.Errorf("connect to %s: %w", server, ctx.Err())
+			// The error of a dial tells a sender that the server has got nothing.
+			return nil, &net.OpError{Op: "dial", Err: fmt.Errorf("%s: %w", server, ctx.Err())}
 		}
 		if c.Conn != nil || c.err != nil {
 			return c, c.err
@@ -101,15 +106,24 @@ func (p *Pool) find(server string) (c *Conn, open, first bool) {
 	if p.conns == nil {
 		p.conns = make(map[string]*Conn)
 	}
-	p.conns[server] = &Conn{dialed: make(chan struct{}), policy: p.AtTimeout}
-	return p.conns[server], false, true
+	c = &Conn{dialed: make(chan struct{}), policy: p.AtTimeout}
+	if p.AtTimeout != Redial {
+		p.conns[server] = c
+	}
+	return c, false, true
 }
 
-func (p *Pool) dial(ctx context.Context, c *Conn, server string, dial Dial) error {
+func (p *Pool) dial(ctx context.Context, c *Conn, server string, dial Dial) (*Conn, error) {
 	defer close(c.dialed)
 	conn, err := dial(ctx, server)
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if quicker := p.conns[server]; quicker != nil && quicker != c && quicker.Err() == nil {
+		if err == nil {
+			_ = conn.Close() // nobody has used the connection
+		}
+		return quicker, nil
+	}
 	c.Conn = conn
 	// A socket may see the deadline before the context does.
 	if deadline, has := ctx.Deadline(); ctx.Err() == nil && (!has || time.Until(deadline) > 0) {
@@ -117,10 +131,13 @@ func (p *Pool) dial(ctx context.Context, c *Conn, server string, dial Dial) erro
 	}
 	if err != nil {
 		delete(p.conns, server)
-	} else if p.closed {
+		return nil, err
+	}
+	p.conns[server] = c
+	if p.closed {
 		_ = conn.Close() // calls report ErrClosed
 	}
-	return err
+	return c, nil
 }
 
 // Retain closes the connections to all other servers. A later Get dials again.

@@ -3,11 +3,13 @@ package conns
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/await"
 	"github.com/wheelmq/wheelmq/internal/rig"
 	"github.com/wheelmq/wheelmq/internal/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -60,4 +62,40 @@ func TestPool_SharesADialButNotItsCallersTimeout(t *testing.T) {
 		c.Is([]error{<-results, <-results, <-results}, []error{context.DeadlineExceeded, net.ErrClosed, net.ErrClosed})
 		c.Is(dials, 2)
 	})
+}
+
+func TestPool_RedialOvertakesADialThatHangs(t *testing.T) {
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
+	defer cancel()
+	for _, lateAddr := range []string{addr, "no port"} {
+		p := Pool{AtTimeout: Redial}
+		var quick *Conn
+		var spare *client.Conn
+		late, err := p.Get(ctx, addr, func(context.Context, string) (_ *client.Conn, err error) {
+			quick, err = p.Get(ctx, addr, client.Dial)
+			c.Must(err)
+			spare, err = client.Dial(ctx, lateAddr)
+			return spare, err
+		})
+		c.Must(err)
+		c.Is(late == quick, true)
+		c.Is(spare == nil || spare.Err() != nil, true)
+		p.Close()
+		c.Is(quick.Err(), client.ErrClosed)
+	}
+}
+
+func TestPool_ALateCallerSendsNothing(t *testing.T) {
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	late, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	var p Pool
+	defer p.Close()
+	rig.Made(p.Get(t.Context(), addr, func(ctx context.Context, _ string) (*client.Conn, error) {
+		failed, _ := errors.AsType[*net.OpError](rig.Err(p.Get(late, addr, client.Dial)))
+		c.Is(failed != nil && failed.Op == "dial", true)
+		return client.Dial(ctx, addr)
+	}))
+	c.Is(rig.Err(p.Get(late, addr, client.Dial)), context.DeadlineExceeded)
 }
