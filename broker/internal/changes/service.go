@@ -1,6 +1,7 @@
 package changes
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"sync/atomic"
@@ -90,10 +91,14 @@ func (s *Service) Start() {
 	s.saveOrReport()
 	s.saver.Start()
 	if s.opts.Standby {
-		s.tasks.Repeat(s.arrived, func() int64 {
-			s.CatchUp()
-			return clock.Never
-		})
+		s.tasks.Go(s.applyArrivals)
+	}
+}
+
+func (s *Service) applyArrivals(ctx context.Context) {
+	for ctx.Err() == nil {
+		tasks.Wait(ctx, s.opts.WireClock, clock.Never, s.arrived)
+		s.CatchUp()
 	}
 }
 
