@@ -226,6 +226,13 @@ func TestExpiry_ACleanRestartRepeatsNoDeadLetter(t *testing.T) {
 		l.restart()
 	}
 	l.want("%DLQ%G", "m")
+
+	// A group that is made anew inherits nothing from the last clean stop.
+	l.must(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: "G"})
+	l.keepExpired("G")
+	l.kill()
+	l.wantPulled("G", "T", "")
+	l.want("%DLQ%G", "m", "m")
 }
 
 func TestExpiry_AStartAddsTheTopicOfDeadLettersThatAKillHasLost(t *testing.T) {

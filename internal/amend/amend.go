@@ -26,7 +26,11 @@ func Group(seen remoting.SubscriptionGroupConfig, exists bool, values attribute.
 		remoting.SubscriptionGroupConfig
 		Seen[json.RawMessage]
 	}
-	before, _ := json.Marshal(seen) // plain data cannot fail; change may edit the lists in place
+	known := seen
+	if !exists {
+		known = remoting.DefaultSubscriptionGroupConfig(seen.GroupName) // as a consumer may create the group meanwhile
+	}
+	before, _ := json.Marshal(known) // plain data cannot fail; change may edit the lists in place
 	body.SubscriptionGroupConfig, body.Config = seen, new(json.RawMessage(before))
 	body.Attributes = values.Edits(seen.Attributes, exists)
 	change(&body.SubscriptionGroupConfig)
@@ -38,7 +42,14 @@ func Group(seen remoting.SubscriptionGroupConfig, exists bool, values attribute.
 func Topic(seen *remoting.TopicConfig, exists bool, values attribute.Values, queues int32) (h remoting.CreateTopicRequest, body []byte, err error) {
 	h = seen.ChangeRequest(queues, "")
 	h.Attributes, err = attribute.Format(values.Edits(seen.Attributes, exists))
-	body, _ = json.Marshal(Seen[remoting.TopicConfig]{seen}) // plain data cannot fail
+	known := *seen
+	if !exists {
+		known = remoting.NewTopicConfig(seen.TopicName, seen.WriteQueueNums)
+	}
+	if queues != 0 {
+		known.ReadQueueNums, known.WriteQueueNums = 0, 0 // a producer may create the topic meanwhile, with any number
+	}
+	body, _ = json.Marshal(Seen[remoting.TopicConfig]{&known}) // plain data cannot fail
 	return h, body, err
 }
 

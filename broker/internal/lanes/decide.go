@@ -21,7 +21,7 @@ func (s *Service) Decider(groupName, stored string) decide.Decider {
 	if s == nil || !s.refresh() {
 		return nil
 	}
-	if g := s.groups.Get(groupName); g != nil && !g.ordinary() {
+	if g := s.groups.Get(groupName); g != nil && !g.ordinaryIn(stored) {
 		if divided(stored) || lightname.Is(stored) || isRetryOf(stored, groupName) {
 			return g
 		}
@@ -140,6 +140,14 @@ func (s *Service) newGroup(r *row) *group {
 func (g *group) ordinary() bool {
 	r := g.row.Load()
 	return r.Released != 0 && r.done()
+}
+
+// ordinaryIn is ordinary for one topic. The hand-over of retries may take hours, and concerns only the retry topics.
+func (g *group) ordinaryIn(stored string) bool {
+	if r := g.row.Load(); r.Released != 0 && !isRetry(stored) {
+		return r.settled()
+	}
+	return g.ordinary()
 }
 
 // Decide implements decide.Decider.
@@ -265,7 +273,7 @@ func (s *Service) StartOf(groupName string, q *store.ConsumeQueue) int64 {
 		return offset.None
 	}
 	g := s.groups.Get(groupName)
-	if g == nil || g.ordinary() {
+	if g == nil || g.ordinaryIn(q.Topic()) {
 		return offset.None
 	}
 	if !divided(q.Topic()) && !isRetryOf(q.Topic(), groupName) {

@@ -372,3 +372,20 @@ func TestLane_ThatWasNeverOpenHereHandsOverItsRetries(t *testing.T) {
 	r.Must(s.work())
 	r.Is(r.Bodies("T"), "[pulled popped]")
 }
+
+func TestRelease_FreesTheTopicsWhileRetriesStillWait(t *testing.T) {
+	r := rig.New(t)
+	r.Put("U", "old", "")
+	s := open(r)
+	s.opts.DelayedIn = func([]string) map[string]int64 { return map[string]int64{"%RETRY%L": 1} }
+	retry := marked(r, "%RETRY%L", "m")
+	s.edit(r, "L", "-lane.of", "-lane.name")
+	r.Must(s.work())
+	r.Is(s.Decider("L", "%RETRY%L").Decide(retry), decide.LeaveOut)
+	assert.Equal(t, s.StartOf("L", r.Queue("U")), offset.None)
+	assert.True(t, s.Decider("L", "U") == nil)
+
+	r.Offsets.Commit([]byte("L"), []byte("T"), 0, 0)
+	s.edit(r, "M", "+lane.of=L", "+lane.name=x")
+	r.Is(s.Decider("L", "T").Decide(marked(r, "T", "m")), decide.LeaveOut)
+}
