@@ -67,11 +67,13 @@ func queueOf(s *store.Store, target *topic.Config, v *message.View, kind propert
 	if queues <= 1 || topicname.IsRetry(target.TopicName) {
 		return 0
 	}
-	if priority, err := strconv.ParseInt(valueOf(v, message.PropertyPriority), 10, 32); err == nil && priority >= 0 {
+	messageGroup := valueOf(v, message.PropertyShardingKey) // cancels a priority; only a batch stores both
+	priority, err := strconv.ParseInt(valueOf(v, message.PropertyPriority), 10, 32)
+	if err == nil && priority >= 0 && messageGroup == "" {
 		return min(int32(priority), queues-1)
 	}
 	queueID, found := originalQueue(s, target.TopicName, v)
-	key := cmp.Or(valueOf(v, lightname.PropertyLite), valueOf(v, message.PropertyShardingKey))
+	key := cmp.Or(valueOf(v, lightname.PropertyLite), messageGroup)
 	switch {
 	case found && (queueID < queues || key == ""):
 		return queueID % queues

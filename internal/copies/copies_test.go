@@ -46,6 +46,7 @@ func TestInto_ChoosesTheProducersQueue(t *testing.T) {
 		{property.Resend, "%DLQ%G", "T", "UNIQ_KEY=gone __LITE_TOPIC=c", shard.Of("c", 7)},
 		{property.Resend, "%DLQ%G", "T", "UNIQ_KEY=gone _SYS_MSG_PRIORITY_=-1", 5},
 		{property.HandOver, "%RETRY%G", "T", "UNIQ_KEY=high _SYS_MSG_PRIORITY_=9", 6},
+		{property.Resend, "%DLQ%G", "T", "UNIQ_KEY=low __SHARDINGKEY=a _SYS_MSG_PRIORITY_=3", 1},
 		{property.Resend, "%DLQ%G", "%RETRY%G", "__SHARDINGKEY=a", 0},
 		{property.Resend, "T", "T", "K=v", 2},
 		{property.HandOver, "T", "T", "K=v", 9},
