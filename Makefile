@@ -167,7 +167,7 @@ soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour
 fuzz: ## each fuzz target for FUZZTIME (5m), two at a time
 	@tools/fuzz.sh $(FUZZTIME) $(FUZZED)
 
-docs: ## regenerate docs/differences.md, docs/compat.md and docs/configuration.md
+docs: ## regenerate docs/differences.md, docs/compat.md, docs/properties.md and docs/configuration.md
 	go run ./tools/docs
 
 clean: ## remove build output and the default store directory
