@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
@@ -186,10 +187,24 @@ func searchTopics(names []string, topic string) []string {
 	return slices.Compact(names)
 }
 
-// inOrder sorts records into store order and removes duplicates.
+// inOrder sorts records into store order and removes duplicates. The offsets of two broker groups do not compare, so
+// within a millisecond, a group that the message has left comes first.
 func inOrder(list []Message) []Message {
+	leftAt := make(map[string]int64) // log offsets by broker group
+	for _, m := range list {
+		if strings.HasPrefix(m.Properties[message.PropertyJob], message.JobLeft) {
+			leftAt[m.Broker] = max(leftAt[m.Broker], m.CommitLogOffset)
+		}
+	}
+	stage := func(m Message) int {
+		if offset, left := leftAt[m.Broker]; left && m.CommitLogOffset <= offset {
+			return 0
+		}
+		return 1
+	}
 	slices.SortFunc(list, func(a, b Message) int {
-		return cmp.Or(cmp.Compare(a.StoreMs, b.StoreMs), cmp.Compare(a.CommitLogOffset, b.CommitLogOffset), cmp.Compare(a.Broker, b.Broker))
+		return cmp.Or(cmp.Compare(a.StoreMs, b.StoreMs), cmp.Compare(stage(a), stage(b)),
+			cmp.Compare(a.CommitLogOffset, b.CommitLogOffset), cmp.Compare(a.Broker, b.Broker))
 	})
 	return slices.CompactFunc(list, func(a, b Message) bool {
 		return a.Broker == b.Broker && a.CommitLogOffset == b.CommitLogOffset

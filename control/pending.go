@@ -241,6 +241,9 @@ func eachPending(
 	}
 	_, indexed := from.(foundPending)
 	byKey := f.Key != "" && !indexed
+	if f.Key != "" {
+		sel.FromMs, sel.ToMs = 0, 0 // a key finds a paused timer too; the walk below keeps to the range
+	}
 	sel.Key = ""
 	selects := func(p *broker.Pending, rec *message.Record) bool {
 		return sel.Matches([]byte(rec.Topic), p.Due, rec.Properties) && (!byKey || f.hasKey(p, rec))

@@ -66,7 +66,11 @@ func loadMessage(r *request) (any, error) {
 	named := cmp.Or(r.Get("record"), m.OffsetMsgID)
 	d.Pending, err = findPending(r, m.MsgID, r.instant("due"), func(p control.Pending) bool { return p.OffsetMsgID == named })
 	if d.Pending == nil && err == nil { // it may have been moved, or wait for a retry
-		d.Pending, err = findPending(r, m.MsgID, cmp.Or(d.Why.DueMs, r.instant("due")), func(p control.Pending) bool {
+		dueMs := cmp.Or(d.Why.DueMs, r.instant("due"))
+		if d.Why.State == explain.Timer && d.Why.DueMs == 0 {
+			dueMs = anyTime
+		}
+		d.Pending, err = findPending(r, m.MsgID, dueMs, func(p control.Pending) bool {
 			return slices.ContainsFunc(records, func(m admin.Message) bool { return m.OffsetMsgID == p.OffsetMsgID })
 		})
 	}
@@ -129,12 +133,18 @@ func readable(r *request, records []admin.Message) []admin.Message {
 	return own
 }
 
+// anyTime lets findPending find a paused timer, which has no due time.
+const anyTime = -1
+
 // findPending returns the first wanted message with an ID that waits for the given time, or nil.
 func findPending(r *request, msgID string, dueMs int64, wanted func(control.Pending) bool) (*control.Pending, error) {
 	if dueMs == 0 || msgID == "" {
 		return nil, nil
 	}
-	filter := control.PendingFilter{Key: msgID, FromMs: dueMs, ToMs: dueMs + 1, Limit: pageSize}
+	filter := control.PendingFilter{Key: msgID, Limit: pageSize}
+	if dueMs != anyTime {
+		filter.FromMs, filter.ToMs = dueMs, dueMs+1
+	}
 	for {
 		page, err := r.operator.ListPending(r.ctx, filter)
 		if i := slices.IndexFunc(page.Pending, wanted); i >= 0 {

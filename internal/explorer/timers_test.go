@@ -191,7 +191,7 @@ func undoJob(w *world) {
 	w.bringKeysHome()
 	for m, broker := range j.brokers {
 		need(m.waitsAt == broker) // a job cannot be undone once its messages have moved
-		need(m.key == "" || !j.tied[m.key])
+		avoid(undoSkipsTiedKey, m.key != "" && j.tied[m.key])
 	}
 	w.tell("undo job %d of %d", slices.Index(w.jobs, j)+1, len(w.jobs))
 	w.jobs = where(w.jobs, func(other *job) bool { return other != j })

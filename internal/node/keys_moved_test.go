@@ -82,4 +82,8 @@ func TestCancelByID_ReachesEveryGroup(t *testing.T) {
 	a.put("-", "WMQ_TIMER_KEY", "k") // the groups now remember each other
 	b.stop()
 	assert.Equal(t, a.try("T", "-", cancel("open")...).Code, remoting.ServiceNotAvailable)
+
+	a.put("here", "TIMER_DELIVER_MS", at)
+	a.wantCommit(remoting.ServiceNotAvailable, a.prepare("-", cancel("here")...))
+	l.awaitPending([]string{"level"}, a)
 }

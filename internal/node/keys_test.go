@@ -219,11 +219,13 @@ func (g *group) prepare(body string, props ...string) *remoting.Command {
 	return g.try("T", body, append(props, "TRAN_MSG", "true", "PGROUP", "P")...)
 }
 
-func (g *group) commit(prepared *remoting.Command) {
+func (g *group) commit(prepared *remoting.Command) { g.wantCommit(remoting.Success, prepared) }
+
+func (g *group) wantCommit(code int32, prepared *remoting.Command) {
 	g.t.Helper()
 	_, offset, err := message.ParseOffsetID(fieldOf(prepared, "msgId"))
 	require.NoError(g.t, err)
-	g.want(0, "root", remoting.EndTransaction, fmt.Sprintf("producerGroup=P tranStateTableOffset=%s commitLogOffset=%d commitOrRollback=8 msgId=%s",
+	g.want(code, "root", remoting.EndTransaction, fmt.Sprintf("producerGroup=P tranStateTableOffset=%s commitLogOffset=%d commitOrRollback=8 msgId=%s",
 		fieldOf(prepared, "queueOffset"), offset, fieldOf(prepared, "transactionId")), "")
 }
 

@@ -19,6 +19,9 @@ import (
 // ErrUnsupported means that a group runs RocketMQ, or a WheelMQ that does not work with other groups.
 var ErrUnsupported = errors.New("it runs RocketMQ or an older WheelMQ")
 
+// ErrStranger means that a group does not accept this group's user.
+var ErrStranger = errors.New("innerClientAuthenticationCredentials must name a super user of every group")
+
 // A CallError is the failure of a call to a group.
 type CallError struct {
 	Group string
@@ -53,7 +56,7 @@ func (d *Directory) Call(ctx context.Context, group string, code int32, request 
 	case reply.Code == remoting.RequestCodeNotSupported:
 		err = ErrUnsupported
 	case auth.ParseRefusal(reply.Remark) != nil:
-		err = fmt.Errorf("%s (innerClientAuthenticationCredentials must name a super user of every group)", reply.Remark)
+		err = fmt.Errorf("%s (%w)", reply.Remark, ErrStranger)
 	case reply.Code != remoting.Success:
 		err = errors.New(reply.Remark)
 	case response != nil:

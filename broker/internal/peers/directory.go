@@ -22,6 +22,8 @@ const (
 	// routeTimeout is short because a send may wait for the look-up.
 	routeTimeout = 500 * time.Millisecond
 	dialTimeout  = time.Second
+	// muteMs is how long Listed leaves out a name server that has not answered in time.
+	muteMs = 5000
 )
 
 // Options configure a Directory.
@@ -39,8 +41,9 @@ type Directory struct {
 	Options
 	pool conns.Pool
 
-	mu     sync.Mutex // guards groups
-	groups map[string]addresses
+	mu        sync.Mutex // guards the fields below
+	groups    map[string]addresses
+	muteUntil map[string]int64 // by name server
 }
 
 // addresses lists the brokers of one group, the likeliest master first.
@@ -57,7 +60,10 @@ func NewDirectory(opts Options) *Directory {
 	if opts.NameServers == nil {
 		opts.NameServers = func() []string { return nil }
 	}
-	return &Directory{Options: opts, pool: conns.Pool{AtTimeout: conns.RedialIfMute}, groups: make(map[string]addresses)}
+	return &Directory{
+		Options: opts, pool: conns.Pool{AtTimeout: conns.RedialIfMute},
+		groups: make(map[string]addresses), muteUntil: make(map[string]int64),
+	}
 }
 
 // Close closes the connections. No call may be running.
@@ -92,13 +98,43 @@ type Listing struct {
 
 // Route asks every name server, and notes the brokers' addresses for later calls.
 func (d *Directory) Route(ctx context.Context, topicName string) Route {
+	return d.routeBy(ctx, topicName, d.routeAt)
+}
+
+// Listed returns the other groups of a topic for a caller that asks for each message, and so cannot wait for a mute name
+// server each time. If no name server answers, Listed returns the groups that have answered their last call.
+func (d *Directory) Listed(ctx context.Context, topicName string, nowMs int64) []string {
+	route := d.routeBy(ctx, topicName, func(limited context.Context, addr, topicName string) *remoting.TopicRouteData {
+		d.mu.Lock()
+		mute := nowMs < d.muteUntil[addr]
+		d.mu.Unlock()
+		if mute {
+			return nil
+		}
+		answer := d.routeAt(limited, addr, topicName)
+		if limited.Err() != nil && ctx.Err() == nil {
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.muteUntil[addr] = nowMs + muteMs
+		}
+		return answer
+	})
+	for group := range d.Seen() {
+		if route.Blind && d.addressesOf(group).works {
+			route.Others[group] = Listing{}
+		}
+	}
+	return slices.Collect(maps.Keys(route.Others))
+}
+
+func (d *Directory) routeBy(ctx context.Context, topicName string, ask func(context.Context, string, string) *remoting.TopicRouteData) Route {
 	ctx, cancel := calllimit.Context(ctx, routeTimeout)
 	defer cancel()
 	nameServers := d.NameServers()
 	answers := make([]*remoting.TopicRouteData, len(nameServers))
 	var asking sync.WaitGroup
 	for i, addr := range nameServers {
-		asking.Go(func() { answers[i] = d.routeAt(ctx, addr, topicName) })
+		asking.Go(func() { answers[i] = ask(ctx, addr, topicName) })
 	}
 	asking.Wait()
 	answers = slices.DeleteFunc(answers, func(r *remoting.TopicRouteData) bool { return r == nil })

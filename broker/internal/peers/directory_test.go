@@ -60,3 +60,19 @@ func TestChoose_NeverChanges(t *testing.T) {
 	}
 	require.Equal(t, homes, "bbacccbaac")
 }
+
+func TestListed_DoesWithoutAMuteNameServerForAWhile(t *testing.T) {
+	mute := rig.Made(net.Listen("tcp", "127.0.0.1:0"))
+	defer mute.Close()
+	addr := mute.Addr().String()
+	c, d := rig.Check(t), NewDirectory(Options{NameServers: func() []string { return []string{addr} }})
+	defer d.Close()
+	d.tried("b", "up", true)
+	d.tried("c", "down", false)
+	await.Until(t, "a look-up that times out", func() bool {
+		d.Listed(t.Context(), "T", 0)
+		return d.muteUntil[addr] > 0
+	})
+	c.Is(d.Listed(t.Context(), "T", muteMs-1), "[b]")
+	c.Is(d.muteUntil[addr], muteMs)
+}

@@ -8,8 +8,8 @@
 //     cancel to the key's present home first (end.go).
 //   - Any other send to a group that is being drained goes to a group that takes the topic. Retries and dead letters
 //     are stored here.
-//   - A recall also goes to the groups that pending messages have moved to, and a send with TIMER_DEL_UNIQKEY to all
-//     groups of its topic (recall.go).
+//   - A recall also goes to the groups that pending messages have moved to (recall.go).
+//   - A send with TIMER_DEL_UNIQKEY goes to all groups of its topic (cancel.go).
 //
 // Invariants:
 //   - The first broker checks the client's permission. The next broker trusts the first like a proxy.

@@ -30,7 +30,10 @@ func (s *Service) endsKey(commit *message.Record) bool {
 // EndLeaves reports whether End must serve the end of a transaction.
 func (s *Service) EndLeaves(end *remoting.EndTransactionRequest) bool {
 	has, commit := s.foresee(end)
-	return !has || commit != nil
+	if has && commit == nil {
+		return false
+	}
+	return s.opts.Members.Any() || s.opts.Transfer.Moved() || !s.opts.Peers.Alone(message.TopicTimer)
 }
 
 // End serves the end of a transaction that concerns other groups.
@@ -67,7 +70,9 @@ func (s *Service) endHere(ctx context.Context, r *request) (*remoting.Command, e
 	}
 	key, _ := s.opts.KeyOf(commit.Properties)
 	if key == "" {
-		err = s.cancelAtOthers(ctx, send, commit.Topic)
+		if err = s.cancelAtOthers(ctx, send, commit.Topic); err != nil {
+			s.opts.Begin(&send.command, send.From) // a message that waits here may be due before the check
+		}
 	} else if _, answer, failure := s.storeIfHome(ctx, r, commit.Topic, key); failure != nil || answer != nil {
 		return answer, failure
 	} else if s.endsKey(commit) { // a series with WMQ_TIMER_KEEP takes its schedule over when it arrives at the home

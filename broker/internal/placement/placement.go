@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -76,6 +77,7 @@ type Service struct {
 	opts               Options
 	forwarded, dropped atomic.Int64
 	held               heldAnswers
+	strangers          sync.Map // the groups that cancelAt has warned of
 }
 
 // New returns a Service.

@@ -1,7 +1,6 @@
 package placement
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -88,37 +87,4 @@ func (s *Service) tell(ctx context.Context, group string, r *request) (*remoting
 		return answer, nil
 	}
 	return answer, peers.Explain(err)
-}
-
-// placeCancel stores a send with TIMER_DEL_UNIQKEY at every group of its topic, because an ID does not tell where its message is.
-func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting.Handler) error {
-	if len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name) {
-		return store(ex)
-	}
-	return s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
-		answer, err := s.opts.Begin(&r.command, r.From)(ctx)
-		if err != nil || refusal(answer) != nil {
-			return answer, err
-		}
-		return answer, s.cancelAtOthers(ctx, r, name)
-	})
-}
-
-// cancelAtOthers goes on after a failure, because the message may wait at the next group.
-func (s *Service) cancelAtOthers(ctx context.Context, r *request, name string) error {
-	groups, failure := s.opts.Transfer.Receivers(ctx)
-	groups = append(groups, s.opts.Members.Of(name)...)
-	groups = slices.AppendSeq(groups, maps.Keys(s.opts.Peers.Route(ctx, name).Others))
-	slices.Sort(groups)
-	r.Via = []string{s.opts.Peers.Self}
-	for _, group := range slices.Compact(groups) {
-		answer, err := s.tell(ctx, group, r)
-		if err != nil {
-			err = remoting.Errorf(remoting.ServiceNotAvailable, "the message may wait at %v", err)
-		} else if answer != nil {
-			err = refusal(answer)
-		}
-		failure = cmp.Or(failure, err)
-	}
-	return failure
 }
