@@ -36,10 +36,10 @@ FUZZTIME := 5m
 # Each package whose code or tests start a goroutine.
 CONCURRENT = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={bin,test,tools,testdata,wheelmqcontainer} '^\s+go \w|\.Go\b' .)))
 # The race detector makes these too slow for every change. The explorer and the proxy's tests race whole servers instead.
-RACED_AT_NIGHT := ./broker/ ./broker/bulk/ ./cmd/wheelmq/ ./internal/node/
+RACED_AT_NIGHT := ./broker/ ./broker/bulk/ ./cmd/wheelmq/ ./internal/app/node/
 RACED = -skip 'PowerCut|Corruption|Simulation|Crash|Damage|FullDisk' $(filter-out $(RACED_AT_NIGHT),$(CONCURRENT))
 # In start order, slowest first.
-SLOW_UNITS := ./internal/node ./broker ./cmd/wheelmq ./store ./proxy
+SLOW_UNITS := ./internal/app/node ./broker ./cmd/wheelmq ./store ./proxy
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
 # Suites for features that RocketMQ lacks.
 TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
@@ -91,7 +91,7 @@ ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
 ci test-all: export WHEELMQ_CHROMIUM ?= chromium
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-suites meanwhile
-	$(TEST) ./internal/explorer -histories $(HISTORIES)
+	$(TEST) ./internal/testing/explorer -histories $(HISTORIES)
 	$(RACE) $(RACED)
 	$(SUITE) ./abuse # alone: its floods would slow the others down
 	@cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
@@ -107,7 +107,7 @@ $(OLDER_BIN):
 
 meanwhile: # takes the time in which the suites wait
 	nice -n 19 $(MAKE) lint
-	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race ./internal/node
+	CGO_ENABLED=1 nice -n 19 go build $(COMPILE) -race ./internal/app/node
 
 test-all: export LENGTH :=
 test-all: HISTORIES := 2000 -seed 0

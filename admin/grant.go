@@ -7,8 +7,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/topicname"
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // A Grant names permissions by roles, by actions on resources, or by both. A text may list several, separated by commas.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
-	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

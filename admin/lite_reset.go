@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

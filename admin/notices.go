@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

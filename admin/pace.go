@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
-	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

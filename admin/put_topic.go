@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
-	"github.com/wheelmq/wheelmq/internal/amend"
+	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

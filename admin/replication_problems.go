@@ -8,7 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 func (t *Topology) problem(state health.State, what, remedy string) {

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {

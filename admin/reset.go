@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/base/descriptors"
 )
 
 // Replace calls Stage and Commit. It creates a missing directory.

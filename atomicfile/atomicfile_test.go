@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func read(t *testing.T, path string) string {

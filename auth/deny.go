@@ -3,8 +3,8 @@ package auth
 import (
 	"net/netip"
 
-	"github.com/wheelmq/wheelmq/internal/provenance"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
 // denier is implemented by Permissions that can deny a topic by its name or prefix. A catch-all Deny does not count: it

@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/forward"
-	"github.com/wheelmq/wheelmq/broker/internal/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"

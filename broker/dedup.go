@@ -4,8 +4,8 @@ import (
 	"context"
 	"net/netip"
 
-	"github.com/wheelmq/wheelmq/broker/internal/dedup"
-	"github.com/wheelmq/wheelmq/broker/internal/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/homes"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

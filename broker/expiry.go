@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )

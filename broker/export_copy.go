@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
-	"github.com/wheelmq/wheelmq/internal/history"
-	"github.com/wheelmq/wheelmq/internal/stray"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/disk/stray"
 )
 
 // copyStep is the chunk size. Chunks of zeros become holes.

@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/logstate"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"

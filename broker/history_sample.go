@@ -4,9 +4,9 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/broker/internal/lag"
-	"github.com/wheelmq/wheelmq/internal/history"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"

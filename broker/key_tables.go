@@ -4,9 +4,9 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/broker/internal/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/timer"
-	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
 )

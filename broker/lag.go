@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/wheelmq/wheelmq/broker/internal/lag"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/scrape"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/store"
 )
 

@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/lanes"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/metrics"
 )

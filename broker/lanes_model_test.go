@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/lane"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

@@ -1,12 +1,12 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/wheelmq/wheelmq/broker/internal/inventory"
+	"github.com/wheelmq/wheelmq/broker/internal/state/inventory"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"

@@ -2,8 +2,8 @@ package broker
 
 import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/internal/misspelt"
-	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/base/notice"
+	"github.com/wheelmq/wheelmq/internal/model/misspelt"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

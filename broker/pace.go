@@ -1,8 +1,8 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/pace"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // assemblePace creates the rates that the broker groups share, and the gates of paused and limited consumer groups.

@@ -1,9 +1,9 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/quota"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/quota"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // assembleQuota creates the limits on sends.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // The wire clock stands still, so nothing but the stop can release an answer.

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/wheelmq/wheelmq/broker/internal/expiry"
-	"github.com/wheelmq/wheelmq/broker/internal/lanes"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 )
 
 const readsFile = "wheelmqReads.json"

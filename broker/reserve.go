@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/reserve"
+	"github.com/wheelmq/wheelmq/broker/internal/upkeep/reserve"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"

@@ -2,10 +2,10 @@ package broker
 
 import (
 	"github.com/wheelmq/wheelmq/broker/assignment"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/retries"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )

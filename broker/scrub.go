@@ -3,7 +3,7 @@ package broker
 import (
 	"context"
 
-	"github.com/wheelmq/wheelmq/broker/internal/scrub"
+	"github.com/wheelmq/wheelmq/broker/internal/upkeep/scrub"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"

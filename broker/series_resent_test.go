@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
-	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

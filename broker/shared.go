@@ -9,10 +9,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker/forward"
-	"github.com/wheelmq/wheelmq/broker/internal/changes"
+	"github.com/wheelmq/wheelmq/broker/internal/state/changes"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 // tables returns the config directory in which the services save their tables.

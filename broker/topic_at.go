@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
 )
 
 // TopicAt returns the topic of the message at a CommitLog offset, for permission checks. A message that waits in a

@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // MetricsExport holds RocketMQ's keys for metrics. /metrics on httpPort needs none of them.

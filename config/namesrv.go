@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // NameServer holds the keys of the name server. While it runs, updateNamesrvConfig changes the switches.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestNearest(t *testing.T) {

@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 var typedSigns = strings.NewReplacer("；", ";", "，", ";", ",", ";", "：", ":", "=", ":")

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // NoHAPort as the value of haListenPort keeps the port closed.

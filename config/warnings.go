@@ -12,7 +12,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // severity orders warnings, the most important first.

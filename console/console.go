@@ -13,9 +13,9 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/httpapi"
-	"github.com/wheelmq/wheelmq/internal/memory"
-	"github.com/wheelmq/wheelmq/internal/scrape"
+	"github.com/wheelmq/wheelmq/internal/app/httpapi"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/transport"
 )
 

@@ -15,9 +15,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/console"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/testlog"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/httpapi"
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/app/httpapi"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestExchangeTable_IsAligned(t *testing.T) {

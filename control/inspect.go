@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -1,6 +1,6 @@
 package control
 
-import "github.com/wheelmq/wheelmq/internal/compression"
+import "github.com/wheelmq/wheelmq/internal/model/compression"
 
 // MaxPageBytes ends a page of messages early, as soon as their sizes add up to it.
 const MaxPageBytes = 8 << 20

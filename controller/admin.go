@@ -10,7 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/controller/consensus"
-	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

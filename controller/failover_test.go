@@ -8,9 +8,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/controller/consensus"
-	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/election"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestLeaderAndMasterDieTogether(t *testing.T) {

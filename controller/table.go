@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/controller/consensus"
-	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
 )
 
 // table is the replicated state machine. An entry of its log is a whole group in JSON, and a snapshot is one such line

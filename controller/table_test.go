@@ -5,8 +5,8 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/election"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestTable_RestoresItsSnapshot(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // after calls send after the delay, unless the server stops first. Delayed replies are rare, so each has a goroutine.

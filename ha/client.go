@@ -12,8 +12,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/tasks"
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/transport"
 )

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 

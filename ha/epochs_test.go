@@ -3,8 +3,8 @@ package ha
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // rocketMQEpochs was written by RocketMQ 5.5.0.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/quorum"
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 )
 
 const (

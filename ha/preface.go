@@ -12,7 +12,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/quorum"
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 )
 
 // noOffset opens the preface, and later keeps a connection alive without acknowledging anything. A slave sends

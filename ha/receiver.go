@@ -9,7 +9,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/quorum"
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 	"github.com/wheelmq/wheelmq/store"
 )
 

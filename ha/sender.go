@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/store"
 )
 

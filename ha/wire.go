@@ -9,7 +9,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 )
 
 // The states that begin a message of the epoch protocol.

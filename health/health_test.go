@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // TestReports tells what each report is about: everything, what clients need, what only a restart mends.

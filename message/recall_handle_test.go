@@ -3,7 +3,7 @@ package message
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestRecallHandle(t *testing.T) {

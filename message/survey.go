@@ -1,6 +1,6 @@
 package message
 
-import "github.com/wheelmq/wheelmq/internal/property"
+import "github.com/wheelmq/wheelmq/internal/model/property"
 
 // Surveyor finds out in one pass what the properties of a send ask for. That replaces a search by every hook and
 // check. The zero value is ready. It is not safe for concurrent use.

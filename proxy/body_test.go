@@ -11,7 +11,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc/metadata"
 
-	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
 )
 
 func gzipped(text string) string {

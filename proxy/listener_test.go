@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // setClock is a clock that a test sets.

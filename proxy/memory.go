@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/tap"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // meteredServer keeps calls within the budget. grpc-go itself buffers without a bound: it acknowledges a connection's

@@ -11,7 +11,7 @@ import (
 	"github.com/panjf2000/gnet/v2/pkg/pool/byteslice"
 	"golang.org/x/net/http2"
 
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // What grpc-go keeps, bytes.

@@ -6,7 +6,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/base/notice"
 )
 
 const namespaceHeader = "x-mq-namespace"

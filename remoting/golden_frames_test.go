@@ -11,7 +11,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // goldenFrame is one frame recorded between RocketMQ 5.5.0 clients and servers.

@@ -2,7 +2,7 @@ package remoting
 
 // Requests with which operators reach all broker groups. RocketMQ lacks them.
 const (
-	Operate           int32 = 9050 // package internal/operations defines the body
+	Operate           int32 = 9050 // package internal/app/operations defines the body
 	ReadBackup        int32 = 9051 // the same
 	ForgetAbsentGroup int32 = 9052 // to a name server; the body is the group's name
 )

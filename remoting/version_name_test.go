@@ -3,7 +3,7 @@ package remoting
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestVersionName(t *testing.T) {

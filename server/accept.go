@@ -6,7 +6,7 @@ import (
 	"net"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/base/descriptors"
 	"github.com/wheelmq/wheelmq/transport"
 )
 

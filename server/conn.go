@@ -12,7 +12,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // Errors of conn.Send and conn.SendParts.

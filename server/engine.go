@@ -7,7 +7,7 @@ import (
 	"github.com/panjf2000/gnet/v2"
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/descriptors"
+	"github.com/wheelmq/wheelmq/internal/base/descriptors"
 )
 
 // engine is the Server as gnet sees it.

@@ -3,7 +3,7 @@ package server
 import (
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

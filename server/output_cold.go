@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"github.com/wheelmq/wheelmq/internal/pages"
+	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
 
 const (

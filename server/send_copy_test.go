@@ -6,8 +6,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {

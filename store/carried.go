@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/message"
 )
 

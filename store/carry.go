@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
 )
 
 // maxCarriedFile bounds the records of a carried file, which is built in memory, bytes.

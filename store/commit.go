@@ -4,7 +4,7 @@ import (
 	"sort"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 )
 
 // pendingRecord waits for the group commit.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // oldUnits selects the records whose units are lost when an old queue file is damaged.

@@ -9,7 +9,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 // Deletions maps a deleted topic to the log end at its deletion; its records below that offset are void. A replica

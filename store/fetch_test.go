@@ -3,7 +3,7 @@ package store_test
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Fetch accepts ranges across files and outside the log.

@@ -4,7 +4,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 )
 

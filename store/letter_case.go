@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )

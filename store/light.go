@@ -6,8 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/keytable"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 // LightQueue describes a light queue.

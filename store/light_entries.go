@@ -3,7 +3,7 @@ package store
 import (
 	"hash/maphash"
 
-	"github.com/wheelmq/wheelmq/internal/offheap"
+	"github.com/wheelmq/wheelmq/internal/base/offheap"
 )
 
 // lightHash stands for a name in memory. Senders cannot predict it, and among a billion names two have the same with a

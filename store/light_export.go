@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 )
 
 // maxDirName is the longest name of a directory on common file systems, bytes.

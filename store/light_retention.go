@@ -4,7 +4,7 @@ import (
 	"errors"
 	"sort"
 
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 // raiseLightMins moves the light queues past the log below an offset. It reads only those that begin there.

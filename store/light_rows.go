@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"math/bits"
 
-	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 )
 
 // The first byte of a key in the table of light queues. docs/formats.md describes the rows.

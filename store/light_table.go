@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

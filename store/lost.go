@@ -3,7 +3,7 @@ package store
 import (
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

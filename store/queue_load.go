@@ -12,7 +12,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

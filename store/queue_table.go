@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

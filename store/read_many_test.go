@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 )
 

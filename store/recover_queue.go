@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"math"
 
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 )
 
 // clearStep is how much of a queue file is checked for stale units at a time.

@@ -8,8 +8,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 )
 
 // ErrReopen is wrapped when a change is saved and the next Open carries it out. Until then the store takes nothing

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

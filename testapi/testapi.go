@@ -9,7 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/httpapi"
+	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 

@@ -8,8 +8,8 @@ import (
 	"net"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/descriptors"
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/descriptors"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // listener negotiates each connection on its own goroutine, so a slow handshake delays no other client.

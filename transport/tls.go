@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // ServerTLS returns the TLS configuration of a port. Without a certificate in keys it presents a self-signed one.

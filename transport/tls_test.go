@@ -14,7 +14,7 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 	"go.uber.org/goleak"
 
-	"github.com/wheelmq/wheelmq/internal/testcert"
+	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

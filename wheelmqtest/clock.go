@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 // advanceTimeout bounds the real time of one advance.

@@ -3,7 +3,7 @@ package wheelmqtest
 import (
 	"context"
 
-	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 )
 
 // OpenLane gives the messages with WMQ_LANE=name to a group of their own instead of base, and returns that group.

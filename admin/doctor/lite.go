@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 // checkBinding checks that a lite group is bound to the topic, and that this has lite topics.

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

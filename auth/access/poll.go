@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 const refreshTimeout = 5 * time.Second

@@ -8,11 +8,11 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
-// The rules and signatures are tested through the port, in internal/node.
+// The rules and signatures are tested through the port, in internal/app/node.
 func TestAStreamOutlivesTheWindow(t *testing.T) {
 	const date = "19700101T000000Z"
 	c := Checker{Window: time.Minute, WireClock: clock.NewVirtual(1)}

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestRemote_RecognisesProxiesOnThisMachine(t *testing.T) {

@@ -5,7 +5,7 @@
 package rocksdb
 
 import (
-	"github.com/wheelmq/wheelmq/internal/rocksdb"
+	"github.com/wheelmq/wheelmq/internal/disk/rocksdb"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/internal/lane"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )

@@ -46,7 +46,7 @@ type Admin struct {
 // Routes returns the table rows.
 func (a Admin) Routes() []remoting.Route {
 	verify := a.route(remoting.VerifySignature, remoting.Reads, (*call).verifySignature)
-	verify.Since, verify.Test = "WheelMQ", "internal/node/access_grpc_test.go"
+	verify.Since, verify.Test = "WheelMQ", "internal/app/node/access_grpc_test.go"
 	return []remoting.Route{
 		a.route(remoting.AuthCreateUser, remoting.ChangesShared, (*call).createUser),
 		a.route(remoting.AuthUpdateUser, remoting.ChangesShared, (*call).updateUser),

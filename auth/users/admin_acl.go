@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/internal/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

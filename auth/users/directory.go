@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/internal/rocksdb"
+	"github.com/wheelmq/wheelmq/internal/disk/rocksdb"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

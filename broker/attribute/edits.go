@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // Values are new values of attributes, by name. An empty one removes its attribute.

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func TestParseValues_ReadsWhatPeopleType(t *testing.T) {

@@ -11,11 +11,11 @@ import (
 	"github.com/sirupsen/logrus"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/broker/internal/unverified"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/unverified"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/copies"
-	"github.com/wheelmq/wheelmq/internal/property"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/internal/bounded"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/model/bounded"
 )
 
 const subscriptionsFile = "wheelmqSubscriptions.json"

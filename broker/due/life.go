@@ -3,8 +3,8 @@ package due
 import (
 	"strconv"
 
-	"github.com/wheelmq/wheelmq/internal/topicname"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 // Busy lists the unfinished work of all enabled, online push groups (CONSUME_PASSIVELY). A member of a broadcasting

@@ -3,7 +3,7 @@ package inflight
 import (
 	"context"
 
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // Nudges back off from firstNudgeMs to lastNudgeMs. Most handlers take about a millisecond.

@@ -3,7 +3,7 @@ package inflight
 import (
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 // Work is a consumer group's unfinished work in a queue.

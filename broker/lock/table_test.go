@@ -5,8 +5,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func queue(id int32) lock.Queue { return lock.Queue{Topic: "T", BrokerName: "broker-a", QueueID: id} }

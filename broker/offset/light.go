@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 // Light keeps the offsets of light queues, which are too many for the file.

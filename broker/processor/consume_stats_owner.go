@@ -2,7 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/broker/internal/lag"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/broker/pop"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
-	"github.com/wheelmq/wheelmq/broker/internal/lite"
-	"github.com/wheelmq/wheelmq/broker/internal/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/remoting"

@@ -3,7 +3,7 @@ package processor
 import (
 	"sync"
 
-	"github.com/wheelmq/wheelmq/broker/internal/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"

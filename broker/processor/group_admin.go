@@ -9,11 +9,11 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/broker/internal/lanes"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/amend"
-	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/model/amend"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

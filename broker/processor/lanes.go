@@ -1,8 +1,8 @@
 package processor
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/lanes"
-	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

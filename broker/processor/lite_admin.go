@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/broker/internal/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )

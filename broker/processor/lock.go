@@ -2,7 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/lock"
-	"github.com/wheelmq/wheelmq/internal/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

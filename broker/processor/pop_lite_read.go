@@ -9,8 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
-	"github.com/wheelmq/wheelmq/broker/internal/cold"
-	"github.com/wheelmq/wheelmq/broker/internal/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/remoting"

@@ -2,7 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/broker/filter"
-	"github.com/wheelmq/wheelmq/broker/internal/decide"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/remoting"
 )

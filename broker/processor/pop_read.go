@@ -7,15 +7,15 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
-	"github.com/wheelmq/wheelmq/broker/internal/cold"
-	"github.com/wheelmq/wheelmq/broker/internal/decide"
-	"github.com/wheelmq/wheelmq/broker/internal/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

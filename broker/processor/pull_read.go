@@ -4,12 +4,12 @@ import (
 	"errors"
 	"math/bits"
 
-	"github.com/wheelmq/wheelmq/broker/internal/decide"
-	"github.com/wheelmq/wheelmq/broker/internal/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/retries"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )

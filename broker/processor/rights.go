@@ -2,8 +2,8 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/broker/internal/decide"
-	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

@@ -1,7 +1,7 @@
 package processor
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/inherited"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/inherited"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/message"
 )

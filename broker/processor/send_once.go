@@ -5,8 +5,8 @@ import (
 	"errors"
 	"strconv"
 
-	"github.com/wheelmq/wheelmq/broker/internal/dedup"
-	"github.com/wheelmq/wheelmq/broker/internal/placement"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/placement"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"

@@ -1,9 +1,9 @@
 package processor
 
 import (
-	"github.com/wheelmq/wheelmq/broker/internal/quota"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/quota"
 	"github.com/wheelmq/wheelmq/broker/topic"
-	"github.com/wheelmq/wheelmq/internal/plainsend"
+	"github.com/wheelmq/wheelmq/internal/model/plainsend"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

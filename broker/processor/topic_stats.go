@@ -3,7 +3,7 @@ package processor
 import (
 	"math"
 
-	"github.com/wheelmq/wheelmq/broker/internal/dedup"
+	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/remoting"

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/ha"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestSilenceLimits_MissesSlave(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/conns"
+	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"

@@ -32,7 +32,7 @@ func (m *Member) Routes() []remoting.Route {
 			Since: own},
 	}
 	for i := range routes {
-		routes[i].Test = "internal/node/replication_test.go"
+		routes[i].Test = "internal/app/node/replication_test.go"
 	}
 	return routes
 }

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // settingsPoll is how often a slave with a full disk asks for the settings of its group.

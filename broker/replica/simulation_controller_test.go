@@ -4,7 +4,7 @@ import (
 	"time"
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
-	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
-	"github.com/wheelmq/wheelmq/internal/quorum"
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

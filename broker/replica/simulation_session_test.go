@@ -6,7 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	controller "github.com/wheelmq/wheelmq/controller/client"
-	"github.com/wheelmq/wheelmq/internal/truncation"
+	"github.com/wheelmq/wheelmq/internal/failover/truncation"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

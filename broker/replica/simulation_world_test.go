@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/election"
+	"github.com/wheelmq/wheelmq/internal/failover/election"
 )
 
 const (

@@ -4,12 +4,12 @@ import (
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/copies"
-	"github.com/wheelmq/wheelmq/internal/property"
-	"github.com/wheelmq/wheelmq/internal/spread"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

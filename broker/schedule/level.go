@@ -12,7 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/bitset"
+	"github.com/wheelmq/wheelmq/internal/base/bitset"
 	"github.com/wheelmq/wheelmq/store"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wheelmq/wheelmq/internal/scrape"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 

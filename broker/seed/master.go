@@ -52,7 +52,7 @@ type transfer struct {
 
 // Routes returns the request codes and their handlers.
 func (m *Master) Routes() []remoting.Route {
-	const test = "internal/node/replication_seed_test.go"
+	const test = "internal/app/node/replication_seed_test.go"
 	return []remoting.Route{
 		{Code: remoting.GetSeedOffer, Does: remoting.Reads, Name: "GET_SEED_OFFER", Class: remoting.Query,
 			Handler: refusing(m.offer),

@@ -5,7 +5,7 @@ import (
 	"hash/crc32"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
 )

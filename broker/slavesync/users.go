@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/auth/users"
-	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

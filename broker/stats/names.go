@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
 // These are the counters under the names of RocketMQ's BrokerStatsManager. The open-source broker never updates its

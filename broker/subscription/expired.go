@@ -3,7 +3,7 @@ package subscription
 import (
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/lane"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 )
 
 // expiredToDLQ is the attribute with which a group gets its expired messages as dead letters.

@@ -3,7 +3,7 @@ package subscription
 import (
 	"maps"
 
-	"github.com/wheelmq/wheelmq/internal/change"
+	"github.com/wheelmq/wheelmq/internal/model/change"
 )
 
 // permRead is the read bit of a topic's permissions.

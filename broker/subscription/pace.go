@@ -10,7 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -22,12 +22,12 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/amend"
-	"github.com/wheelmq/wheelmq/internal/bounded"
-	"github.com/wheelmq/wheelmq/internal/change"
-	"github.com/wheelmq/wheelmq/internal/lane"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/rowmap"
+	"github.com/wheelmq/wheelmq/internal/base/rowmap"
+	"github.com/wheelmq/wheelmq/internal/model/amend"
+	"github.com/wheelmq/wheelmq/internal/model/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/change"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 

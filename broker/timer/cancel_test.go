@@ -4,7 +4,7 @@ import (
 	"math"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // TestService_Cancel cancels at every stage, with both key formats, before and after the message arrives.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 

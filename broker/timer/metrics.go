@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wheelmq/wheelmq/internal/scrape"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/due"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -8,7 +8,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/due"
-	"github.com/wheelmq/wheelmq/internal/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/message"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )

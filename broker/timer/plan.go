@@ -7,10 +7,10 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/copies"
-	occasion "github.com/wheelmq/wheelmq/internal/property"
+	occasion "github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -3,7 +3,7 @@ package timer
 import (
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/notice"
+	"github.com/wheelmq/wheelmq/internal/base/notice"
 )
 
 // maxPutOff bounds the memory of putOffSeries.

@@ -8,7 +8,7 @@ import (
 	"sort"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 

@@ -9,11 +9,11 @@ import (
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/copies"
-	occasion "github.com/wheelmq/wheelmq/internal/property"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	occasion "github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
 )
 
 const (

@@ -1,6 +1,6 @@
 package topic
 
-import "github.com/wheelmq/wheelmq/internal/lightname"
+import "github.com/wheelmq/wheelmq/internal/model/lightname"
 
 // Readable is Get, and also returns a config for every light queue, which has no row. That of a lite topic has its
 // parent's permission.

@@ -3,7 +3,7 @@ package topic
 import (
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
-	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
 )
 
 // maxReserveHours is 100 years. RocketMQ takes any number, so a larger one counts as this.

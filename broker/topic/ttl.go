@@ -3,8 +3,8 @@ package topic
 import (
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/rowmap"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/base/rowmap"
+	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -5,10 +5,10 @@ import (
 	"sync/atomic"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/copies"
-	"github.com/wheelmq/wheelmq/internal/property"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )

@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestTimers_NamesTheMissingFlag(t *testing.T) {

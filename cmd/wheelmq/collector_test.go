@@ -3,7 +3,7 @@ package main
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestGarbagePercent_FallsToAThirdForALargeHeap(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {

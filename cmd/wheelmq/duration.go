@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/duration"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
 )
 
 // durationFlag is the value of every flag that takes a duration.

@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/control"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

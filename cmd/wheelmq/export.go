@@ -18,13 +18,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/instant"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/messageline"
-	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/plural"
-	"github.com/wheelmq/wheelmq/internal/spillsort"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/disk/spillsort"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/duration"
-	"github.com/wheelmq/wheelmq/internal/plural"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 type lagFlags struct {

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
 )
 
 func (t *table) standing(g *admin.GroupLag) {

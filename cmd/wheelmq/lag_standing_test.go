@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestStandingText(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 // leftOut collects the broker groups that a command could not include.

@@ -12,8 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
-	"github.com/wheelmq/wheelmq/internal/duration"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 func main() { os.Exit(run(translateArgs(os.Args), os.Stdout, os.Stderr)) }

@@ -5,7 +5,7 @@ import (
 	"runtime/debug"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // limitHeap makes Go collect garbage before the process reaches its limit. An embedded server leaves that to its program.

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/compression"
-	"github.com/wheelmq/wheelmq/internal/messageline"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
 )
 
 type msgFlags struct {

@@ -16,9 +16,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/compression"
-	"github.com/wheelmq/wheelmq/internal/messageline"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 type table struct{ w *tabwriter.Writer }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/httpapi"
+	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 )
 
 // scrubPollMs is how often --wait asks the server.

@@ -15,14 +15,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/instant"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/messageline"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/plural"
-	"github.com/wheelmq/wheelmq/internal/spread"
-	"github.com/wheelmq/wheelmq/internal/textlines"
-	"github.com/wheelmq/wheelmq/internal/ttl"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
+	"github.com/wheelmq/wheelmq/internal/model/ttl"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
+	"github.com/wheelmq/wheelmq/internal/text/textlines"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
-	"github.com/wheelmq/wheelmq/internal/spread"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker/schedule"
-	"github.com/wheelmq/wheelmq/internal/storeimport"
+	"github.com/wheelmq/wheelmq/internal/app/storeimport"
 )
 
 func storeImport() *cobra.Command {

@@ -10,10 +10,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/filter"
-	"github.com/wheelmq/wheelmq/internal/instant"
-	"github.com/wheelmq/wheelmq/internal/lightname"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/provenance"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 type tailFlags struct {

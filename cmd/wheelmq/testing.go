@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq"
-	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
 // tokenEnv keeps the token off the command line, which every user of the machine can read.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {

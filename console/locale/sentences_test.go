@@ -15,19 +15,19 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // shown names the code whose texts reach a page: a directory, a file, or a function or variable of a directory. Health
 // checks are found without a row, and so are the functions that return a text to any of these.
 var shown = []string{
 	"admin/explain", "admin:PauseText", "admin:CheckDeletion", "admin/start.go", "admin/pace.go",
-	"internal/instant", "internal/duration",
-	"internal/operations/cluster.go", "internal/operations/view.go", "internal/operations/outsiders.go",
+	"internal/text/instant", "internal/text/duration",
+	"internal/app/operations/cluster.go", "internal/app/operations/view.go", "internal/app/operations/outsiders.go",
 	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue",
-	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "broker/internal/inventory:meanings", "broker/internal/inventory:Reasons",
-	"admin:ErrAbsent", "control:ErrDown", "broker/internal/peers/call.go", "broker/internal/peers:exchange", "broker/internal/homes/survey.go",
+	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "broker/internal/state/inventory:meanings", "broker/internal/state/inventory:Reasons",
+	"admin:ErrAbsent", "control:ErrDown", "broker/internal/cluster/peers/call.go", "broker/internal/cluster/peers:exchange", "broker/internal/cluster/homes/survey.go",
 	"broker/filter/sql", "broker/filter/compile.go", "broker/topic/system.go", "broker/topic/ttl.go",
 	"broker/attribute/attribute.go", "broker/attribute/edits.go", "broker/processor/topic_admin.go", "admin/put_topic.go",
 	"broker/subscription/table.go", "broker/subscription/pace.go", "broker/subscription/lane.go",

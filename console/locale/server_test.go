@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestServer(t *testing.T) {

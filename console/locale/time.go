@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/duration"
-	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
 // Lengths of time in milliseconds.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
 )
 
 const (

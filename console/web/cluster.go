@@ -8,7 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // cluster returns that of the options, or one that has only this server's broker.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/messageline"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
 )
 
 const (

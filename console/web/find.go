@@ -8,8 +8,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/typedlist"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 	"github.com/wheelmq/wheelmq/message"
 )
 

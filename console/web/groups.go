@@ -11,9 +11,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/history"
-	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/topicname"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
 type groupRow struct {

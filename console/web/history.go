@@ -12,8 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/console/chart"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/history"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
 )
 
 // periodField chooses the range of the history.

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // behindRows is the length of the list of the lite topics that are furthest behind.

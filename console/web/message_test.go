@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestDescribe_NamesTheGroupOfARetry(t *testing.T) {

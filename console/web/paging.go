@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 const (

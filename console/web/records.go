@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 var readHolders = operations.Define("console-holders", func(_ context.Context, t operations.Target, key string) ([]string, error) {

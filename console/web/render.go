@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/console/locale"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 //go:embed templates assets

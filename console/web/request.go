@@ -17,10 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/calllimit"
-	"github.com/wheelmq/wheelmq/internal/duration"
-	"github.com/wheelmq/wheelmq/internal/instant"
-	"github.com/wheelmq/wheelmq/internal/operations"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
 // A request is one visit. Templates reach its exported members through the function page.

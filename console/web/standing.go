@@ -3,7 +3,7 @@ package web
 import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/console/locale"
-	"github.com/wheelmq/wheelmq/internal/history"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
 )
 
 // A standingNote says since when a group is behind, and when it will have caught up.

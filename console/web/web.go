@@ -16,8 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/operations"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 // Options configure the console.

@@ -10,10 +10,10 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/console/locale"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/compression"
-	"github.com/wheelmq/wheelmq/internal/plaintext"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 func TestEveryTextIsTranslated(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/conns"
+	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )

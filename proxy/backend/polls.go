@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/tasks"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // masterCheckInterval is how often the proxy looks up the brokers that hold its polls. A silent master fails no poll,

@@ -3,7 +3,7 @@ package backend
 import (
 	"sync/atomic"
 
-	"github.com/wheelmq/wheelmq/internal/shard"
+	"github.com/wheelmq/wheelmq/internal/model/shard"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
-	"github.com/wheelmq/wheelmq/internal/compression"
+	"github.com/wheelmq/wheelmq/internal/model/compression"
 )
 
 // propertyCompression names the format of a body that reaches a client as it is stored.

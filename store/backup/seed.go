@@ -16,7 +16,7 @@ import (
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
-	"github.com/wheelmq/wheelmq/internal/stray"
+	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )

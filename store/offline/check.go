@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/change"
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
+	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )

@@ -7,8 +7,8 @@ import (
 	"sort"
 	"strconv"
 
-	"github.com/wheelmq/wheelmq/internal/pagefault"
-	"github.com/wheelmq/wheelmq/internal/queuedir"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/keytable"
-	"github.com/wheelmq/wheelmq/internal/lightname"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/wheelmq/wheelmq/internal/pages"
+	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
 
 // Cache is the part of the system's page cache that holds a Region. Its failures are harmless: a page is read when it

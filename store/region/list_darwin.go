@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/wheelmq/wheelmq/internal/stray"
+	"github.com/wheelmq/wheelmq/internal/disk/stray"
 )
 
 func listDir(path string) (entries []Entry, err error) {

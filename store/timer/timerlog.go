@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"sync"
 
-	"github.com/wheelmq/wheelmq/internal/pagefault"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 

@@ -3,8 +3,8 @@ package timer
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // FuzzBlock reads anything as a block.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // latencyRows measures the time from the start of a send to the message in the hands of a waiting consumer. The full

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // A multiplexer is a connection with many requests in flight, as a client's is.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"

@@ -53,10 +53,10 @@ var powerPatches = []patch{
 }
 
 // plantedFault makes a master acknowledge before its slaves have the message or the change.
-var plantedFault = patch{"internal/quorum/quorum.go", "q.confirmed = max(q.confirmed, held)", "q.confirmed = max(end, held)"}
+var plantedFault = patch{"internal/failover/quorum/quorum.go", "q.confirmed = max(q.confirmed, held)", "q.confirmed = max(end, held)"}
 
 // hastyDuplicates makes a master answer a duplicate before the first message is durable.
-var hastyDuplicates = patch{"broker/internal/dedup/request.go", "return r.putNotes(rec, done)",
+var hastyDuplicates = patch{"broker/internal/admit/dedup/request.go", "return r.putNotes(rec, done)",
 	"res, _, err := r.putNotes(rec, nil); return res, false, err"}
 
 // hastyHeir makes a new master show the end of its log before its slaves have that.

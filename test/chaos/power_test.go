@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 )
 

@@ -17,8 +17,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,7 +40,7 @@ var foreignStores = map[string]func(*testing.T) string{
 }
 
 func recording(name string) string {
-	return filepath.Join(peer.ModuleDir(), "..", "internal", "storeimport", "testdata", name+".zip")
+	return filepath.Join(peer.ModuleDir(), "..", "internal", "app", "storeimport", "testdata", name+".zip")
 }
 
 // TestImport_FromTheRealBroker imports stores whose messages still wait: each comes once, and none early.

@@ -9,10 +9,10 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/internal/await"
-	"github.com/wheelmq/wheelmq/internal/freeport"
-	"github.com/wheelmq/wheelmq/internal/require"
-	"github.com/wheelmq/wheelmq/internal/testlog"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
 
 // addReplicaFamilies adds the metrics of a controller, a master and its slave.

@@ -3,7 +3,7 @@ package mqadmin
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestMask(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // QuickJVM are the flags with which a short-lived JVM needs the least processor time.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // startTimeout bounds a start: five seconds on an idle machine, minutes on a very busy one.

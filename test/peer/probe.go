@@ -13,7 +13,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // probeInterval is the pause between two readiness probes.

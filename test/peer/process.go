@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // stopTimeout bounds a clean stop. The real broker waits for its thread pools

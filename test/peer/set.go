@@ -1,6 +1,6 @@
 package peer
 
-import "github.com/wheelmq/wheelmq/internal/require"
+import "github.com/wheelmq/wheelmq/internal/testing/require"
 
 // Set changes a key of broker.conf for the next start.
 func (t *Target) Set(key, value string) {

@@ -3,7 +3,7 @@ package proxy
 import (
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 

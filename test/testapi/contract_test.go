@@ -20,14 +20,14 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
 // documentPath is the contract, from here.
-const documentPath = "../../internal/httpapi/openapi.yaml"
+const documentPath = "../../internal/app/httpapi/openapi.yaml"
 
 // contract is the document, with what the tests have seen of it.
 type contract struct {
@@ -180,7 +180,7 @@ func TestDocument_IsWhatIsServed(t *testing.T) {
 	require.NoError(t, err)
 	s := start(t, "--test-api")
 	got := s.get(t, "/test/openapi.yaml").body
-	assert.True(t, bytes.Equal(got, want), "GET /test/openapi.yaml is another document than internal/httpapi/openapi.yaml")
+	assert.True(t, bytes.Equal(got, want), "GET /test/openapi.yaml is another document than internal/app/httpapi/openapi.yaml")
 }
 
 // TestDocument_ExamplesAreValid holds the examples of request bodies to their schemas.

@@ -1,3 +1,3 @@
 // Package testapi tests the shipped binary's HTTP test API. It validates every request and response against
-// internal/httpapi/openapi.yaml.
+// internal/app/httpapi/openapi.yaml.
 package testapi

@@ -6,12 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// TestOperations_FitTheContract makes the requests that no other test here makes. The tests of internal/httpapi check their effects.
+// TestOperations_FitTheContract makes the requests that no other test here makes. The tests of internal/app/httpapi check their effects.
 func TestOperations_FitTheContract(t *testing.T) {
 	t.Parallel()
 	s := startVirtual(t)

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Queue names a message queue in JSON bodies.

@@ -3,7 +3,7 @@ package wire
 import (
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // UpdateSubscriptionGroup (200) creates or changes a subscription group.

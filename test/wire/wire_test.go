@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // record is one message in the binary layout, byte by byte: the decoder has to

@@ -7,7 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/docs"
+	"github.com/wheelmq/wheelmq/internal/app/docs"
 )
 
 func main() {

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
-	"github.com/wheelmq/wheelmq/internal/assert"
-	"github.com/wheelmq/wheelmq/internal/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 // FuzzCompile holds any text to what must be true of all: neither it nor any properties stop the

@@ -4,7 +4,7 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/instant"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
 // shownRuns is how many runs of a series people are shown.

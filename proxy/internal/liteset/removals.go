@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/memory"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 )
 
 // maxRemovalsSize bounds the removals that wait for one broker, in bytes. That broker may be gone for good.

@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/require"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // insideEnv marks the run of the test binary inside the namespaces.

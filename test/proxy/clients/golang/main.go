@@ -11,7 +11,7 @@ import (
 
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
 
-	"github.com/wheelmq/wheelmq/internal/await"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 

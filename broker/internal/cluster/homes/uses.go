@@ -1,0 +1,97 @@
+package homes
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/broker/delayed"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	// usesPage is the number of timer records that one answer covers.
+	usesPage = 8192
+	// usesFreshMs is how long FollowUses relies on the last answers.
+	usesFreshMs = 20
+)
+
+// uses is a page of the timer keys that a group has stored or cancelled. An earlier version answers with none.
+type uses struct {
+	Keys map[string]bool `json:"keys,omitempty"`
+	Next int64           `json:"next"` // log offset
+	More bool            `json:"more,omitempty"`
+}
+
+// FollowUses returns a function that calls used for the timer keys that other groups have stored or cancelled since a time.
+// Each call goes on where the last one ended. A silent group is an error unless this group is the home of key.
+func (s *Service) FollowUses(topic string, sinceMs int64, used func(key string)) (catchUp func(ctx context.Context, key string) error) {
+	next := make(map[string]int64) // by group
+	var freshUntil int64
+	var failure error
+	return func(ctx context.Context, key string) error {
+		if failure == nil && s.opts.Tasks.Clock.NowMillis() >= freshUntil {
+			for _, group := range s.opts.Members.Of(topic) {
+				q := question{Topic: topic, UsesSinceMs: sinceMs, UsesFrom: next[group]}
+				failure = errors.Join(failure, s.askUses(ctx, group, &q, used))
+				next[group] = q.UsesFrom
+			}
+			freshUntil = s.opts.Tasks.Clock.NowMillis() + usesFreshMs
+		}
+		if failure == nil || s.Here(topic, key, func() {}) {
+			return nil
+		}
+		return fmt.Errorf("the key %q may have been cancelled at %w", key, peers.Explain(failure))
+	}
+}
+
+// askUses reads a group's pages to the end, and advances q.
+func (s *Service) askUses(ctx context.Context, group string, q *question, used func(key string)) error {
+	for more := true; more; {
+		var a answer
+		limited, cancel := calllimit.Context(ctx, surveyTimeout)
+		err := s.opts.Peers.Call(limited, group, remoting.SurveyKeys, q, nil, &a)
+		cancel()
+		if err != nil {
+			return err
+		}
+		for key := range a.Uses.Keys {
+			used(key)
+		}
+		q.UsesFrom, more = a.Uses.Next, a.Uses.More
+	}
+	return nil
+}
+
+var errPageFull = errors.New("homes: the page is full")
+
+// findUses serves askUses. It skips damaged records.
+func (s *Service) findUses(q *question) uses {
+	log := s.opts.Store
+	page := uses{Keys: make(map[string]bool), Next: max(q.UsesFrom, log.StoredBefore(message.TopicTimer, q.UsesSinceMs))}
+	read := 0
+	_, full := log.Walk(log.Queue([]byte(message.TopicTimer), 0), page.Next, clock.Never, func(v *message.View) error {
+		if read == usesPage {
+			return errPageFull
+		}
+		read++
+		page.Next = v.CommitLogOffset + 1
+		key := message.TimerName(v.Properties)
+		if key == nil || string(delayed.Topic(v)) != q.Topic {
+			return nil
+		}
+		if job, _ := message.PropertyGet(v.Properties, message.PropertyJob); bytes.HasPrefix(job, []byte(message.JobLeft)) {
+			delete(page.Keys, string(key)) // the group at which the message arrives tells of it
+		} else if _, byBroker := message.SupersedesOf(v.Properties); !byBroker {
+			page.Keys[string(key)] = true
+		}
+		return nil
+	})
+	page.More = full != nil
+	return page
+}

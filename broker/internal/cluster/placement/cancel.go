@@ -1,0 +1,63 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
+	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// placeCancel stores a send with TIMER_DEL_UNIQKEY at every group of its topic, because an ID does not tell where its message is.
+func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting.Handler) error {
+	if len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name) {
+		return store(ex)
+	}
+	err := s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
+		answer, err := s.opts.Begin(&r.command, r.From)(ctx)
+		if err != nil || refusal(answer) != nil {
+			return answer, err
+		}
+		return answer, s.cancelAtOthers(ctx, r, name)
+	})
+	if err != nil && ex.Req.IsOneway() { // no client will repeat the cancel
+		return store(ex)
+	}
+	return err
+}
+
+// cancelAtOthers tells all groups at once, or a silent group would use up the time of the others.
+func (s *Service) cancelAtOthers(ctx context.Context, r *request, name string) error {
+	groups, err := s.opts.Transfer.Receivers(ctx)
+	groups = slices.Concat(groups, s.opts.Members.Of(name), s.opts.Peers.Listed(ctx, name, s.opts.Tasks.Clock.NowMillis()))
+	slices.Sort(groups)
+	r.Via = []string{s.opts.Peers.Self}
+	failures := make([]error, len(groups))
+	var telling sync.WaitGroup
+	for i, group := range slices.Compact(groups) {
+		telling.Go(func() { failures[i] = s.cancelAt(ctx, group, r, name) })
+	}
+	telling.Wait()
+	return cmp.Or(err, cmp.Or(failures...))
+}
+
+// cancelAt passes over a group that would refuse every repetition too.
+func (s *Service) cancelAt(ctx context.Context, group string, r *request, name string) error {
+	answer, err := s.tell(ctx, group, r)
+	switch {
+	case errors.Is(err, peers.ErrStranger) && !slices.Contains(s.opts.Members.Of(name), group):
+		if _, warned := s.strangers.LoadOrStore(group, true); !warned {
+			s.opts.Log.WithError(err).Warn("cancels with TIMER_DEL_UNIQKEY are not passed on to this broker group")
+		}
+		return nil
+	case err != nil:
+		return remoting.Errorf(remoting.ServiceNotAvailable, "the message may wait at %v", err)
+	case answer == nil, answer.Code == remoting.MessageIllegal, answer.Remark == timer.NotEnabled.Remark:
+		return nil // no such timer can wait there
+	}
+	return refusal(answer)
+}

@@ -1,0 +1,98 @@
+package cold
+
+import (
+	"strconv"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func TestUsage_KeepsToEachThreshold(t *testing.T) {
+	var u usage
+	s := &Settings{Limit: true, Adapt: true, Margin: true, Group: 100, Total: 1000, Groups: map[string]int64{"fixed": 700}}
+	for _, step := range []struct {
+		period int64
+		group  string
+		bytes  int64
+		over   bool
+	}{
+		{1, "TOOLS_CONSUMER", 5000, false}, {1, "CID_RMQ_SYS_X", 5000, false}, {1, "G", 99, false}, {1, "G", 1, true},
+		{2, "G", 149, false}, {2, "G", 1, true}, {2, "fixed", 650, false}, // G's has risen; all reach the margin
+		{3, "G", 119, false}, {3, "G", 1, true}, {3, "fixed", 878, true}, {3, "H", 1, false}, {3, "H", 1, true},
+		{15, "H", 1, false},
+	} {
+		u.add(s, step.group, step.bytes, step.period*periodMs)
+		require.Equal(t, u.exceeded(s, step.group, step.period*periodMs), step.over, "wrong at %+v", step)
+	}
+	rig.Check(t).Is(len(u.groups), 1)
+}
+
+func TestRequests_AreAnsweredAfterAPanicAtTheLimitAndAtAStop(t *testing.T) {
+	r := rig.New(t)
+	s := rig.Made(New(Options{Store: r.Store, WireClock: r.Clock, Log: r.Log}))
+	var done atomic.Int64
+	count := func() { done.Add(1) }
+	s.request(func() { panic(rig.Failed) }, count)
+	s.run(<-s.requests)
+	r.Is(r.Logged("panic"), 1)
+	for s.request(func() {}, count) {
+	}
+	s.Start()
+	r.Must(s.Close())
+	r.Is(done.Load(), maxWaiting+1)
+	served := false
+	s.AfterRecord(rig.Exchange(remoting.Command{}), func(*remoting.Exchange) error { served = true; return nil }, 0)
+	r.Is(served, true)
+
+	for n := range maxReaders + 1 {
+		s.addReader(Read{Group: strconv.Itoa(n)}, 1)
+	}
+	r.Is(s.readers.count.Load(), maxReaders)
+	r.Advance(idleMs)
+	s.addReader(Read{}, 1)
+	r.Is(s.readers.count.Load(), 1)
+}
+
+func TestAdapt_LowersTheThreeHighestButNoneBelowTheSetting(t *testing.T) {
+	u := usage{total: 1000, groups: map[string]*GroupUsage{"a": {adapted: 500}, "b": {adapted: 400}, "c": {adapted: 120}, "d": {adapted: 110}}}
+	s := &Settings{Adapt: true, Group: 100, Total: 1000}
+	u.adapt(s)
+	for name, want := range map[string]int64{"a": 400, "b": 320, "c": 100, "d": 110} {
+		require.Equal(t, s.threshold(name, u.groups[name]), want, name)
+	}
+	require.False(t, u.exceeded(s, "without cold reads", 0))
+	s.Adapt = false
+	require.Equal(t, s.threshold("a", u.groups["a"]), 100)
+}
+
+func TestLoads_AnswerAndCountForAReaderUntilItHasCaughtUp(t *testing.T) {
+	r := rig.New(t)
+	settings := Settings{Limit: true, Adapt: true, Group: 10, Total: 99, Groups: map[string]int64{"H": 5}}
+	s, now := rig.Made(New(Options{Store: r.Store, WireClock: r.Clock, Log: r.Log, Settings: settings})), r.Clock.NowMillis()
+	for range 3 {
+		r.Put("T", "m", "")
+	}
+	read := Read{Group: "G", Queue: r.Queue("T"), Filter: filter.All}
+	var loaded []int64
+	s.LoadEach([]Read{read, read}, 2, func(below []int64) { loaded = below })
+	s.run(<-s.requests)
+	r.Is(loaded, "[2 2]")
+	s.AfterUnit(rig.Exchange(remoting.Command{}), nil, read.Queue, 0)
+	r.Is(len(s.requests), 1)
+
+	s.addReader(read, 1)
+	s.Took(read, 1, 10)
+	r.Is(s.Limits(read), true)
+	s.step(s.readers.table[readerKey{"G", read.Queue}])
+	r.Is(s.Limits(read), false)
+	usage := map[string]GroupUsage{"G": {Bytes: 10, CreatedMs: now, LastMs: now}}
+	r.Is(s.Info(), Info{Usage: usage, Thresholds: settings.Groups, Group: 10, Total: 99, TotalUsage: 10})
+	s.usage.add(&settings, "H", 50, now)
+	s.usage.add(&settings, "modest", 9, now)
+	r.Advance(periodMs)
+	r.Is(s.Info().Thresholds, "map[G||adaptive:15 H:5]")
+}

@@ -1,0 +1,113 @@
+// Package copies makes the copy of a stored message: the properties that package property lets it keep, and its queue.
+package copies
+
+import (
+	"cmp"
+	"iter"
+	"strconv"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/shard"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// PropertyReadFrom names, on a dead letter, the light queue in which its group has read the message.
+const PropertyReadFrom = "WMQ_READ_FROM"
+
+// The search for an original ends after this many records with its ID, or this many bytes.
+const (
+	maxNamesakes = 32
+	maxBytes     = 16 << 20
+)
+
+// Properties appends to dst the properties that a copy keeps, except those that the caller replaces.
+func Properties(dst, props []byte, kind property.Copy, replaced ...string) []byte {
+	return message.PropertyCopyWithout(dst, props, func(name []byte) bool {
+		for _, other := range replaced {
+			if other == string(name) {
+				return true
+			}
+		}
+		return kind.Drops(name)
+	})
+}
+
+// AppendReadFrom appends PropertyReadFrom if stored is a light queue, or the topic of a light queue's retries.
+func AppendReadFrom(props []byte, stored string) []byte {
+	if topicname.IsRetry(stored) {
+		_, stored, _ = strings.Cut(stored, "+")
+	}
+	if !lightname.Is(stored) {
+		return props
+	}
+	return message.PropertyAppend(props, PropertyReadFrom, stored)
+}
+
+// Into returns the copy with which a delivered message, a retry or a dead letter enters a topic again. The copy's
+// properties are appended to first. Into may wait for the disk.
+func Into(s *store.Store, target *topic.Config, v *message.View, kind property.Copy, first []byte) message.Record {
+	rec := v.RecordFor(target.TopicName, queueOf(s, target, v, kind), Properties(first, v.Properties, kind))
+	rec.SysFlag &^= message.SysFlagTransactionMask // the copy commits no transaction
+	return rec
+}
+
+// queueOf prefers the queue of the original to a hash, because each remoting producer has its own rule for a message
+// group, and a proxy's rule counts the queues of all broker groups.
+func queueOf(s *store.Store, target *topic.Config, v *message.View, kind property.Copy) int32 {
+	if kind == property.HandOver && string(v.Topic) == target.TopicName && v.QueueID < target.ReadQueueNums {
+		return v.QueueID // keeps the order, also in a queue that takes no more sends
+	}
+	queues := min(target.ReadQueueNums, target.WriteQueueNums)
+	if queues <= 1 || topicname.IsRetry(target.TopicName) {
+		return 0
+	}
+	messageGroup := valueOf(v, message.PropertyShardingKey) // cancels a priority; only a batch stores both
+	priority, err := strconv.ParseInt(valueOf(v, message.PropertyPriority), 10, 32)
+	if err == nil && priority >= 0 && messageGroup == "" {
+		return min(int32(priority), queues-1)
+	}
+	queueID, found := originalQueue(s, target.TopicName, v)
+	key := cmp.Or(valueOf(v, lightname.PropertyLite), messageGroup)
+	switch {
+	case found && (queueID < queues || key == ""):
+		return queueID % queues
+	case key != "":
+		return shard.Of(key, queues)
+	}
+	return int32(v.QueueOffset % int64(queues))
+}
+
+func originalQueue(s *store.Store, topicName string, v *message.View) (queueID int32, found bool) {
+	if string(v.Topic) == topicName {
+		return v.QueueID, true
+	}
+	for original := range WithID(s, topicName, valueOf(v, message.PropertyUniqKey)) {
+		queueID, found = original.QueueID, true
+	}
+	return queueID, found
+}
+
+// WithID yields a topic's last records with a client's message ID, the oldest first. A view is valid only within the loop.
+func WithID(s *store.Store, topicName, id string) iter.Seq[*message.View] {
+	return func(yield func(*message.View) bool) {
+		found := s.Query(store.KeyQuery{Topic: topicName, Key: id, MaxNum: maxNamesakes, MaxBytes: maxBytes, End: clock.Never})
+		defer found.Release()
+		for _, record := range found.Records {
+			v, err := message.Parse(record.Bytes)
+			if err == nil && valueOf(&v, message.PropertyUniqKey) == id && !yield(&v) {
+				return
+			}
+		}
+	}
+}
+
+func valueOf(v *message.View, name string) string {
+	value, _ := message.PropertyGet(v.Properties, name)
+	return string(value)
+}

@@ -1,0 +1,43 @@
+package pace
+
+import (
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+)
+
+// Table shows the groups that have a limit or a pause.
+func (s *Service) Table() *scrape.Table {
+	return &scrape.Table{
+		Labels: []string{"consumer_group"},
+		Columns: []scrape.Column{
+			{Name: "wheelmq_group_max_receive_tps", Help: "The group's limit over all brokers, in messages a second, or 0."},
+			{Name: "wheelmq_group_paused", Help: "1 while the group, or each of its members, is paused."},
+			{Name: "wheelmq_group_paused_members", Help: "Client IDs that have a pause of their own."},
+			{Name: "wheelmq_group_waiting_polls", Help: "Polls that have messages and wait for the group's limit or pause."},
+			{Name: "wheelmq_group_borrowed_messages_total", Help: "Messages of the limit that other brokers have passed on.", Kind: scrape.Counter},
+			{Name: "wheelmq_group_held_polls_total", Help: "Polls that have waited for the group's limit or pause.", Kind: scrape.Counter},
+		},
+		Read: func(rows *scrape.Rows) {
+			for name, g := range s.gates.All() {
+				rows.Add([]string{plaintext.Label(name)}, g.values()...)
+			}
+		},
+	}
+}
+
+func (g *Gate) values() []float64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	paused := 0.0
+	if g.stopped() {
+		paused = 1
+	}
+	borrowed := 0.0
+	if b := g.bucket; b != nil {
+		b.change(func() { borrowed = float64(b.borrowed / token) })
+	}
+	return []float64{
+		float64(g.settings.PerSecond), paused, float64(len(g.settings.Members)), float64(len(g.waiting) + len(g.paused)),
+		borrowed, float64(g.held),
+	}
+}

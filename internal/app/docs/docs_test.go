@@ -1,0 +1,95 @@
+package docs_test
+
+import (
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/app/docs"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
+	t.Parallel()
+	tables, err := docs.Tables()
+	require.NoError(t, err)
+	for file, want := range map[string]string{
+		"../../../docs/compat.md":        docs.Compat(tables),
+		"../../../docs/differences.md":   docs.Differences(difference.All()),
+		"../../../docs/properties.md":    docs.Properties(),
+		"../../../docs/configuration.md": docs.Configuration(config.Keys()),
+	} {
+		got, err := os.ReadFile(file)
+		require.NoError(t, err)
+		assert.Equal(t, string(got), want, "%s is out of date: run make docs", file)
+	}
+}
+
+func TestEveryRoute_IsComplete(t *testing.T) {
+	t.Parallel()
+	tables, err := docs.Tables()
+	require.NoError(t, err)
+	for _, table := range tables {
+		for _, r := range table.Routes {
+			if r.Name == strconv.Itoa(int(r.Code)) || r.Since == "" || r.Handler == nil {
+				t.Errorf("%s: code %d lacks a name, a handler or the version it is served since", table.Title, r.Code)
+			}
+			if _, err := os.Stat("../../../" + r.Test); r.Test == "" || err != nil {
+				t.Errorf("%s: %s has no test: %q", table.Title, r.Name, r.Test)
+			}
+		}
+	}
+}
+
+// unitsOfKeys gives what a unit of limits.md is worth in a key. Keys count times in ms or in seconds.
+var unitsOfKeys = map[string][]int64{
+	"": {1}, "%": {1}, "bytes": {1}, "KiB": {1 << 10}, "MiB": {1 << 20}, "GiB": {1 << 30},
+	"ms": {1}, "s": {1, 1000}, "h": {1, 3600, 3_600_000},
+}
+
+// states reports whether a cell such as "4 MiB" states a key's default.
+func states(cell, value string) bool {
+	digits, unit, _ := strings.Cut(strings.ReplaceAll(cell, ",", ""), " ")
+	n, err := strconv.ParseInt(digits, 10, 64)
+	if err != nil {
+		return cell == value
+	}
+	for _, worth := range unitsOfKeys[unit] {
+		if strconv.FormatInt(n*worth, 10) == value {
+			return true
+		}
+	}
+	return false
+}
+
+func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../../../docs/limits.md")
+	require.NoError(t, err)
+	defaults := make(map[string]string)
+	for _, key := range config.Keys() {
+		defaults[key.Name] = key.Default
+	}
+	checked := 0
+	for line := range strings.Lines(string(page)) {
+		cells := strings.Split(line, "|")
+		if len(cells) < 5 || !strings.Contains(cells[3], "`") {
+			continue
+		}
+		stated, key := strings.TrimSpace(cells[2]), strings.Split(cells[3], "`")[1]
+		value, known := defaults[key]
+		switch {
+		case !known:
+			t.Errorf("limits.md names the key %s, which does not exist", key)
+		case value == "" || value == "0": // the server works the limit out, and the page says how
+		case !states(stated, value):
+			t.Errorf("limits.md gives %q for %s, whose default is %s", stated, key, value)
+		}
+		checked++
+	}
+	assert.NotEqual(t, checked, 0, "limits.md has no row with a key")
+}

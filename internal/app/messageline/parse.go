@@ -1,0 +1,146 @@
+package messageline
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/message"
+)
+
+// earliestDueMs lies in 1973. A smaller number counts seconds, or is a delay.
+const earliestDueMs = 100_000_000_000
+
+const members = "text, body, binary, topic, tags, keys, properties, liteTopic and dueMs"
+
+var (
+	errNotUTF8 = errors.New("it is not UTF-8: save the file as UTF-8")
+	errGzip    = errors.New("the file is compressed: pipe it through gzip -dc")
+	errShape   = errors.New("want one JSON object on each line, as jq -c prints it; for an array, use jq -c '.[]'")
+	errBase64  = errors.New(`"body" is base64; write text as "text"`)
+)
+
+// Parse reads a line that Of or a person has written. Its body is then in Body.
+func Parse(text []byte) (Line, error) {
+	var read struct {
+		Line
+		Binary bool `json:"binary"`
+	}
+	if bytes.HasPrefix(text, []byte("\x1f\x8b")) {
+		return Line{}, errGzip
+	}
+	if !utf8.Valid(text) || bytes.IndexByte(text, 0) >= 0 {
+		return Line{}, errNotUTF8
+	}
+	if err := plaintext.CheckEscapes(text); err != nil {
+		return Line{}, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&read); err != nil {
+		return Line{}, explain(err)
+	}
+	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
+		return Line{}, errShape
+	}
+	line := read.Line
+	switch {
+	case line.Text != "" && line.Body != nil && line.Text != string(line.Body):
+		return Line{}, errors.New(`"text" and "body" differ: remove the one that you did not edit`)
+	case line.Text != "":
+		line.Body = []byte(line.Text)
+	case !line.wasStored() && !read.Binary && line.Body != nil:
+		// Many a word is valid base64.
+		return Line{}, fmt.Errorf(`%w, or add "binary":true`, errBase64)
+	}
+	return line, line.check()
+}
+
+// explain words an error of the decoder for the author of the line.
+func explain(err error) error {
+	if _, ok := errors.AsType[base64.CorruptInputError](err); ok {
+		return errBase64
+	}
+	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
+		return fmt.Errorf("the member %.60s is unknown: want %s", name, members)
+	}
+	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
+	if !ok {
+		return fmt.Errorf("%w: %w", errShape, err)
+	}
+	if wrong.Field == "" {
+		return fmt.Errorf("it is a JSON %.40s: %w", wrong.Value, errShape)
+	}
+	name := wrong.Field[strings.LastIndex(wrong.Field, ".")+1:]
+	if name == "body" {
+		return errBase64
+	}
+	return fmt.Errorf("%q has a JSON %.40s where it needs the type %s", name, wrong.Value, wrong.Type)
+}
+
+func (l *Line) check() error {
+	switch {
+	case len(l.Body) == 0:
+		return errors.New(`it has no "text" and no "body": brokers refuse empty bodies`)
+	case l.Compressed != "":
+		return fmt.Errorf("its body is compressed with %.20s, and was too large or too damaged to decompress", l.Compressed)
+	case l.DueMs != 0 && l.DueMs < earliestDueMs:
+		return fmt.Errorf(`"dueMs" is %d: want milliseconds since 1970`, l.DueMs)
+	case hasSeparator(l.Tags + l.Keys + l.LiteTopic + l.MsgID):
+		return errors.New("its tags, keys and ID must not hold the bytes 1 and 2")
+	}
+	for name, value := range l.Properties {
+		if name == "" || hasSeparator(name+value) {
+			return fmt.Errorf("the property %.60q needs a name, and must not hold the bytes 1 and 2", name)
+		}
+	}
+	if l.wasStored() {
+		return nil // a copy keeps the slips of its original
+	}
+	return CheckTyped(l.Tags, l.Properties)
+}
+
+func hasSeparator(text string) bool { return strings.ContainsAny(text, "\x01\x02") }
+
+// wasStored reports whether a broker has had the message, and has added its own properties.
+func (l *Line) wasStored() bool { return l.StoreMs != 0 }
+
+// Redirect gives the line a topic. In another topic than its own, a stored message must not reach the original's consumers.
+func (l *Line) Redirect(topic string) {
+	if l.wasStored() && topic != l.Origin() {
+		maps.DeleteFunc(l.Properties, func(name, _ string) bool { return property.ImportElsewhere.Drops([]byte(name)) })
+	}
+	l.Topic = topic
+}
+
+// ToSend returns the message of a line that Parse has read. It waits only if the line has DueMs.
+func (l *Line) ToSend() *admin.ToSend {
+	m := &admin.ToSend{
+		Tags: cmp.Or(l.Tags, l.Properties[message.PropertyTags]), Keys: cmp.Or(l.Keys, l.Properties[message.PropertyKeys]),
+		Properties: make(map[string]string), DeliverMs: l.DueMs, QueueID: -1, Body: l.Body,
+	}
+	for name, value := range l.Properties {
+		if value != "" && !hasOwnField(name) && !(l.wasStored() && property.Import.Drops([]byte(name))) {
+			m.Properties[name] = value
+		}
+	}
+	if l.LiteTopic != "" {
+		m.Properties[lightname.PropertyLite] = l.LiteTopic
+	}
+	return m
+}
+
+func hasOwnField(name string) bool {
+	return name == message.PropertyTags || name == message.PropertyKeys || name == message.PropertyUniqKey || name == message.PropertyWait
+}

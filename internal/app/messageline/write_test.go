@@ -1,0 +1,59 @@
+package messageline
+
+import (
+	"bytes"
+	"compress/zlib"
+	"encoding/json"
+	"errors"
+	"io"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+)
+
+func TestWrite_StreamsWhatTheEncoderWouldWrite(t *testing.T) {
+	text := strings.Repeat("订单 \"😀\"\n\x00", 20_000)
+	for name, content := range map[string]string{"short": "a<b", "text": text, "cut character": text + "\xe8\xae", "binary": "\xff" + text} {
+		var packed bytes.Buffer
+		w := zlib.NewWriter(&packed)
+		assert.NoError(t, errors.Join(rig.Err(io.WriteString(w, content)), w.Close()))
+		for kind, m := range map[string]admin.Message{
+			"plain":      {Body: []byte(content)},
+			"compressed": {Body: packed.Bytes(), Compressed: "ZLIB"},
+			"corrupt":    {Body: packed.Bytes()[:packed.Len()-1], Compressed: "ZLIB"},
+		} {
+			m.Properties = map[string]string{"body": `"body":null`}
+			var got, want bytes.Buffer
+			err := Write(plaintext.JSON(&got), Line{Message: m, DueMs: 7})
+			m.Decompress()
+			whole := Of(&m)
+			whole.DueMs = 7
+			if err := errors.Join(err, newEncoder(&want).Encode(whole)); err != nil || got.String() != want.String() {
+				t.Errorf("%s, %s: got %d bytes and %v, want %d", name, kind, got.Len(), err, want.Len())
+			}
+		}
+	}
+}
+
+func TestOfPending_StartsTheRestOfASeries(t *testing.T) {
+	c, p := rig.Check(t), new(control.Pending)
+	c.Must(json.Unmarshal([]byte(`{"topic":"T","queueId":1,"queueOffset":2,"commitLogOffset":3,"offsetMsgId":"id","tags":"t","keys":"k",
+		"bornMs":4,"storeMs":5,"reconsumeTimes":6,"compressed":"ZLIB","body":"YQ==","dueMs":7,"properties":{"__LITE_TOPIC":"u"}}`), p))
+	c.Is(OfPending(p, new(control.NamedTimer)), "[{{T 1 2 3  id id u t k 4 5  6 map[__LITE_TOPIC:u] ZLIB [97]}  7}]")
+
+	p.Properties = map[string]string{"WMQ_TIMER_NAME": "n", "WMQ_TIMER_RUN": "2"}
+	timer := &control.NamedTimer{Repeat: "@every 1h", Missed: "skip", Due: time.Unix(1, 0), Until: time.Unix(86400, 0), Runs: 1, Times: 5}
+	c.Says(OfPending(p, timer), `1h WMQ_REPEAT_MISSED:skip WMQ_REPEAT_TIMES:4 WMQ_REPEAT_UNTIL:1970-01-02T00:00:00Z WMQ_TIMER_KEY:n\].*DueMs:1000}`)
+	timer.Planned = time.Unix(2, 0) // so the next run was moved
+	c.Says(OfPending(p, timer), `map\[\].*DueMs:1000}.* MsgID: .*WMQ_REPEAT_TIMES:3 .*WMQ_TIMER_KEY:n.*DueMs:3602000}`)
+	timer.Times = 2
+	c.Says(OfPending(p, timer), `map\[WMQ_TIMER_KEY:n\].*DueMs:1000}\]`)
+	timer.Paused = true
+	c.Says(OfPending(p, timer), `WMQ_REPEAT_TIMES:1 .*DueMs:1000}\]`)
+}

@@ -1,0 +1,333 @@
+package node_test
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/bulk"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/node"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// steppedWall is a wall clock that a test steps.
+type steppedWall struct{ ahead atomic.Int64 }
+
+func (w *steppedWall) now() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
+
+func (w *steppedWall) millis() int64 { return w.now().UnixMilli() }
+
+// wallClient uses a server as a client does whose clock is the server's wall clock.
+type wallClient struct {
+	*member
+	wall *steppedWall
+	sent int
+}
+
+// wantWithin fails unless a time lies between an earlier reading of the wall clock and the present one.
+func (c *wallClient) wantWithin(what string, got, since int64) {
+	c.t.Helper()
+	const rounding = 2
+	if now := c.wall.millis(); got < since-rounding || got > now+rounding {
+		c.t.Fatalf("%s is %v from the wall clock", what, time.Duration(got-now)*time.Millisecond)
+	}
+}
+
+func (c *wallClient) call(code int32, body string, fields ...string) *remoting.Command {
+	c.t.Helper()
+	header := make(map[string]string)
+	for i := 0; i < len(fields); i += 2 {
+		header[fields[i]] = fields[i+1]
+	}
+	return call(c.t, c.BrokerAddr(), code, header, body)
+}
+
+func field(reply *remoting.Command, name string) string {
+	text, _ := reply.Ext.Get(name)
+	return string(text)
+}
+
+func number(text string) int64 {
+	n, _ := strconv.ParseInt(text, 10, 64)
+	return n
+}
+
+// send stores a message with a new key, which is also its body and its ID.
+func (c *wallClient) send(topic string, properties ...string) (key string, reply *remoting.Command) {
+	c.t.Helper()
+	c.sent++
+	key = fmt.Sprint("key", c.sent)
+	props := fmt.Sprintf("KEYS\x01%s\x02UNIQ_KEY\x01%s\x02", key, key)
+	for _, p := range properties {
+		props += strings.Replace(p, "=", "\x01", 1) + "\x02"
+	}
+	return key, c.call(remoting.SendMessageV2, key,
+		"a", "P", "b", topic, "c", "TBW102", "d", "1", "e", "0", "f", "0", "g", "1", "h", "0", "i", props, "j", "0")
+}
+
+// stored waits until a topic has the message with a key.
+func (c *wallClient) stored(topic, key string) (found control.Message) {
+	c.t.Helper()
+	await.Until(c.t, key+" in "+topic, func() bool {
+		messages, _ := c.Control().Messages(topic)
+		for _, m := range messages {
+			if m.Keys == key {
+				found = m
+			}
+		}
+		return found.Keys != ""
+	})
+	return found
+}
+
+func (c *wallClient) searches() {
+	since := c.wall.millis()
+	key, sent := c.send("Plain")
+	c.wantWithin("the store timestamp", c.stored("Plain", key).StoreMs, since)
+	from, to := fmt.Sprint(since), fmt.Sprint(c.wall.millis())
+	found := c.call(remoting.SearchOffsetByTimestamp, "", "topic", "Plain", "queueId", "0", "timestamp", from)
+	got, want := number(field(found, "offset")), number(field(sent, "queueOffset"))
+	require.AtMost(c.t, got, want, "a search by time skips an offset")
+	c.call(remoting.QueryMessage, "", "topic", "Plain", "key", key, "maxNum", "1", "beginTimestamp", from, "endTimestamp", to)
+}
+
+// pops takes a message for a short time, which must neither end early nor last for the length of a step.
+func (c *wallClient) pops(order bool) {
+	const invisibleMs = 150
+	topic := fmt.Sprint("Pop", c.sent)
+	c.send(topic)
+	began, since := time.Now(), c.wall.millis()
+	pop := func(invisibleMs int) *remoting.Command {
+		return c.call(remoting.PopMessage, "", "consumerGroup", topic, "topic", topic, "queueId", "-1", "maxMsgNums", "1",
+			"invisibleTime", fmt.Sprint(invisibleMs), "pollTime", "25000", "bornTime", fmt.Sprint(time.Now().UnixMilli()),
+			"initMode", "0", "order", fmt.Sprint(order))
+	}
+	first := pop(60_000)
+	c.wantWithin("the pop time", number(field(first, "popTime")), since)
+	handle := fmt.Sprintf("0 %s 60000 %s 0 broker-a 0 0", field(first, "popTime"), field(first, "reviveQid"))
+	changed := c.call(remoting.ChangeMessageInvisibleTime, "", "consumerGroup", topic, "topic", topic, "queueId", "0",
+		"extraInfo", handle, "offset", "0", "invisibleTime", fmt.Sprint(invisibleMs))
+	c.wantWithin("the end of the invisible time",
+		number(field(changed, "popTime"))+number(field(changed, "invisibleTime"))-invisibleMs, since)
+	pop(invisibleMs)
+	pop(60_000)
+	require.AtLeast(c.t, time.Since(began), 2*(invisibleMs-1)*time.Millisecond, "two invisible times")
+}
+
+// delays sends a relative and an absolute delay, which consumers must see with their wall times.
+func (c *wallClient) delays() {
+	const delayMs = 100
+	since := c.wall.millis()
+	relative, _ := c.send("Due", fmt.Sprint("TIMER_DELAY_MS=", delayMs))
+	absolute, _ := c.send("Due", fmt.Sprint("TIMER_DELIVER_MS=", since+delayMs))
+	for _, key := range []string{relative, absolute} {
+		m := c.stored("Due", key)
+		c.wantWithin("TIMER_DELIVER_MS", number(m.Properties[message.PropertyTimerDeliverMs]), since+delayMs)
+		c.wantWithin("the timestamp of a delayed message", m.StoreMs, since+delayMs)
+	}
+}
+
+// farDelay is a message that waits for an hour, whatever happens to the wall clock.
+type farDelay struct {
+	key, recallHandle string
+	before, after     time.Time // of the send, on the machine's monotonic clock
+}
+
+func (c *wallClient) sendFar(property string) farDelay {
+	far := farDelay{before: time.Now()}
+	key, reply := c.send("Far", property)
+	far.key, far.recallHandle, far.after = key, field(reply, "recallHandle"), time.Now()
+	return far
+}
+
+// dueOf returns the listed due time, which must be an hour after the send.
+func (c *wallClient) dueOf(far farDelay) int64 {
+	c.t.Helper()
+	ahead := time.Hour + time.Duration(c.wall.ahead.Load())
+	const slack = 150 // a restart or a slave's clock may differ by less than a step
+	from, to := far.before.Add(ahead).UnixMilli()-slack, far.after.Add(ahead).UnixMilli()+slack
+	var page control.PendingPage
+	await.Until(c.t, far.key+" to be listed an hour after its send", func() bool {
+		page, _ = c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key, FromMs: from, ToMs: to})
+		return len(page.Pending) == 1
+	})
+	due := page.Pending[0].DueMs
+	preview, err := c.Control().Preview(c.t.Context(), control.Change{
+		Action: bulk.Cancel, Selection: control.Selection{Key: far.key, FromMs: due, ToMs: due + 1},
+	})
+	require.NoError(c.t, err, preview)
+	require.Equal(c.t, preview.Messages, 1, "%s: %+v", far.key, preview)
+	return due
+}
+
+// cancels removes a relative delay by its recall handle or by the time that the listing shows.
+func (c *wallClient) cancels(far farDelay, byHandle bool) {
+	if byHandle {
+		c.call(remoting.RecallMessage, "", "producerGroup", "P", "topic", "Far", "recallHandle", far.recallHandle)
+	} else {
+		c.send("Far", "TIMER_DEL_UNIQKEY="+far.key, fmt.Sprint("TIMER_DELIVER_MS=", c.dueOf(far)))
+	}
+	page := must(c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key}))(c.t)
+	require.Equal(c.t, len(page.Pending), 0, "%s after a cancel (by handle: %v)", far.key, byHandle)
+}
+
+func startWallClient(t *testing.T, wall *steppedWall, set ...string) *wallClient {
+	set = append(set, "messageDelayLevel=1h", "recallMessageEnable=true")
+	return &wallClient{member: startMemberWith(t, wall.now, set...), wall: wall}
+}
+
+// Steps of up to ten days are longer than the longest delay and than the retention.
+func TestWallClockSteps_ClientsSeeWallTime(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			t.Parallel()
+			random := rand.New(rand.NewPCG(seed, 2))
+			c := startWallClient(t, new(steppedWall))
+			level, timer := c.sendFar("DELAY=1"), c.sendFar("TIMER_DELAY_SEC=3600")
+			for round := range 6 {
+				steps := []time.Duration{20 * time.Second, 2 * time.Hour, 240 * time.Hour}
+				step := steps[random.IntN(len(steps))] * time.Duration(1-2*random.IntN(2))
+				t.Log("step", step)
+				c.wall.ahead.Add(int64(step))
+				switch random.IntN(4) {
+				case 0:
+					c.stop()
+					c.start()
+				case 1:
+					c.Crash()
+					c.start()
+				}
+				c.searches()
+				c.pops(round%2 == 0)
+				c.delays()
+				c.dueOf(level)
+				c.cancels(timer, random.IntN(2) == 0)
+				level, timer = c.sendFar("DELAY=1"), c.sendFar("TIMER_DELAY_SEC=3600")
+			}
+			messages, _ := c.Control().Messages("Far")
+			assert.Equal(t, len(messages), 0, "messages came early")
+			messages, _ = c.Control().Messages("Due")
+			assert.Equal(t, len(messages), 12, "this many of 12 short delays were delivered")
+		})
+	}
+}
+
+func TestWallClockSteps_SlaveTakesOver(t *testing.T) {
+	for _, step := range []time.Duration{2 * time.Hour, -2 * time.Hour} {
+		t.Run(step.String(), func(t *testing.T) {
+			t.Parallel()
+			wall := new(steppedWall)
+			master := startWallClient(t, wall)
+			slave := startWallClient(t, wall, "brokerRole=SLAVE", "brokerId=1", "namesrvAddr="+master.NameServerAddr())
+			slave.sent = 1000
+			early := master.sendFar("DELAY=1")
+			master.delays()
+			slave.awaitFollowing(master.member)
+			wall.ahead.Add(int64(step))
+			level, timer := master.sendFar("DELAY=1"), master.sendFar("TIMER_DELAY_SEC=3600")
+			master.delays()
+			slave.awaitFollowing(master.member)
+			require.NoError(t, slave.promote(false))
+			slave.awaitWritable()
+			for _, far := range []farDelay{early, level, timer} {
+				slave.dueOf(far)
+			}
+			slave.searches()
+			slave.pops(false)
+			slave.delays()
+			messages, _ := slave.Control().Messages("Due")
+			assert.Equal(t, len(messages), 6, "this many of 6 short delays were delivered")
+		})
+	}
+}
+
+func TestWallClockSteps_SeriesEndsAtAWallTime(t *testing.T) {
+	for _, step := range []time.Duration{240 * time.Hour, -240 * time.Hour} {
+		t.Run(step.String(), func(t *testing.T) {
+			t.Parallel()
+			c := startWallClient(t, new(steppedWall))
+			c.wall.ahead.Add(int64(step))
+			since := c.wall.millis()
+			c.send("Runs", "WMQ_TIMER_KEY=report", "WMQ_REPEAT=@every 1h", fmt.Sprint("WMQ_REPEAT_UNTIL=", c.wall.millis()+90*60_000))
+			series := must(c.Control().NamedTimer(t.Context(), "Runs", "report"))(t)
+			c.wantWithin("the next run less an hour", series.Due.Add(-time.Hour).UnixMilli(), since)
+			_, err := c.Control().ChangeNamed(t.Context(), "Runs", "report",
+				control.NamedChange{Until: new(c.wall.now().Add(30 * time.Minute))})
+			require.ErrorContains(t, err, "before its next run")
+		})
+	}
+}
+
+// TestWallClockSteps_ChangeNoDelay steps the wall clock of an instance with a pending delayed
+// message, while it runs and once more over a restart.
+func TestWallClockSteps_ChangeNoDelay(t *testing.T) {
+	t.Parallel()
+	for name, step := range map[string]time.Duration{
+		"ten minutes ahead": 10 * time.Minute, "ten minutes back": -10 * time.Minute, "a day ahead": 24 * time.Hour, "a day back": -24 * time.Hour,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var stepped atomic.Int64
+			dir := t.TempDir()
+			run := func() *node.Instance {
+				return startStepped(t, dir, func() time.Time { return time.Now().Add(time.Duration(stepped.Load())) })
+			}
+			i := run()
+			began := time.Now()
+			sendDelayed(t, i.BrokerAddr(), "1")
+			sendDelayed(t, i.BrokerAddr(), "2")
+
+			stepped.Store(int64(step))
+			awaitDelivered(t, i.BrokerAddr(), 1)
+			assert.AtLeast(t, time.Since(began), 2*time.Second, "a delay of 2 s ended after")
+			require.NoError(t, i.Close(context.Background()))
+			stepped.Store(2 * int64(step))
+			i = run()
+			awaitDelivered(t, i.BrokerAddr(), 2)
+			assert.AtLeast(t, time.Since(began), 4*time.Second, "a delay of 4 s ended after")
+			require.NoError(t, i.Close(context.Background()))
+		})
+	}
+}
+
+func startStepped(t *testing.T, dir string, wall func() time.Time) *node.Instance {
+	t.Helper()
+	cfg := config.Default()
+	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
+	cfg.MessageDelayLevel = "2s 4s"
+	start := node.Config{Config: cfg, Log: testlog.Quiet()}
+	start.SetWall(wall)
+	return must(node.Start(t.Context(), start))(t)
+}
+
+func sendDelayed(t *testing.T, addr, level string) {
+	t.Helper()
+	reply := call(t, addr, remoting.SendMessageV2, map[string]string{
+		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "DELAY\x01" + level + "\x02", "j": "0", "k": "false", "m": "false",
+	}, "level "+level)
+	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
+}
+
+// awaitDelivered waits until queue 0 of topic T ends at end. The limit is far from any delay and
+// nearer than any step.
+func awaitDelivered(t *testing.T, addr string, end int) {
+	t.Helper()
+	await.Until(t, fmt.Sprintf("%d messages are delivered", end), func() bool {
+		reply := call(t, addr, remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
+		got, _ := reply.Ext.Get("offset")
+		return string(got) == string(rune('0'+end))
+	})
+}

@@ -1,0 +1,70 @@
+package node_test
+
+import (
+	"bytes"
+	"net/http"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// page returns the answer to a GET.
+func (o operated) page(path string) string {
+	status, page := ask(o.HTTPAddr(), path)
+	require.Equal(o, status, http.StatusOK, page)
+	return page
+}
+
+// The test is not parallel, because it counts the allocations of the process.
+func TestLists_DecompressWithinABound(t *testing.T) {
+	const messages, bodyBytes = 40, 3_900_000
+	calllimit.Raise(await.Request) // a search that runs out of time shows fewer rows
+	defer calllimit.Raise(0)
+	o := operate(t)
+	encoder := must(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
+	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
+	for range messages {
+		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
+			fields := map[string]string{
+				"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties,
+			}
+			reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body))
+			require.Equal(t, reply.Code, remoting.Success, reply.Remark)
+		}
+	}
+	for _, query := range []string{"", "&key=k", "&text=last"} {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		rows := strings.Count(o.page("/console/topic?topic=T"+query), `"excerpt">order order`)
+		runtime.ReadMemStats(&after)
+		if allocated := after.TotalAlloc - before.TotalAlloc; rows != messages || allocated > uint64(rows+1)*bodyBytes/2 {
+			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
+		}
+	}
+	assert.Equal(t, strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`), control.MaxPageBytes/bodyBytes+1)
+
+	const fitting = 32 << 20 / bodyBytes
+	found := must(o.admin.WithKey(t.Context(), "T", "k"))(o)
+	stored := must(o.Control().Messages("T"))(o)
+	pending := must(o.Control().Pending(t.Context()))(o)
+	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
+		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
+			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
+		}
+	}
+	_, err := o.admin.Last(t.Context(), &admin.Tail{Topic: "T", Last: 2 * fitting}, func(m *admin.Message) error {
+		assert.True(t, bytes.HasSuffix(m.Body, []byte("order last")), "the tail shows %d bytes of %s", len(m.Body), m.Compressed)
+		return nil
+	})
+	require.NoError(o, err)
+}

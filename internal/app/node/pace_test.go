@@ -1,0 +1,341 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const long = 60_000
+
+// ways start the polls of a member in a topic of two queues.
+var ways = map[string]func(p *poller){
+	"pull":              func(p *poller) { p.pull(remoting.PullMessage, 0, long).pull(remoting.PullMessage, 1, long) },
+	"lite pull":         func(p *poller) { p.pull(remoting.LitePullMessage, 0, long).pull(remoting.LitePullMessage, 1, long) },
+	"pull without wait": func(p *poller) { p.pull(remoting.PullMessage, 0, 0).pull(remoting.PullMessage, 1, 0) },
+	"pop":               func(p *poller) { p.pop(long, neverAgain) },
+	"pop without wait":  func(p *poller) { p.pop(0, neverAgain) },
+	"ordered pop":       func(p *poller) { p.popInOrder() },
+}
+
+// At 100 a second an idle group has saved 9 messages, and a turn has 2.
+func TestLimit_HoldsForEveryWayToConsume(t *testing.T) {
+	t.Parallel()
+	for name, start := range ways {
+		for _, flush := range []string{"ASYNC_FLUSH", "SYNC_FLUSH"} {
+			t.Run(name+" "+flush, func(t *testing.T) {
+				g := startPaced(t, 2, "flushDiskType="+flush)
+				g.setGroup("max.receive.tps=100")
+				g.fill(800)
+				p := g.newPoller("a")
+				start(p)
+				g.awaitHeld(1)
+				awaitGot(t, 8, 9, p)
+				g.advance(time.Second)
+				awaitGot(t, 108, 109, p)
+				g.advance(2 * time.Second)
+				awaitGot(t, 308, 309, p)
+				g.setGroup("max.receive.tps=")
+				awaitGot(t, 800, 800, p)
+			})
+		}
+	}
+}
+
+func TestPause_HoldsEveryWayToConsumeUntilItsEnd(t *testing.T) {
+	t.Parallel()
+	for name, start := range ways {
+		t.Run(name, func(t *testing.T) {
+			g := startPaced(t, 2)
+			g.setGroup(fmt.Sprint("paused=", g.Control().Broker().NowMillis()+3_600_000))
+			g.fill(10)
+			began, p := time.Now(), g.newPoller("a")
+			start(p)
+			g.awaitHeld(1)
+			g.advance(time.Hour - time.Millisecond)
+			if n, most := p.answers.Load(), 2*time.Since(began).Milliseconds()/249; n > most || sum(p) > 0 || g.groupMetric("paused") != 1 {
+				t.Fatalf("during the pause: %d messages in %d answers, want none in at most %d", sum(p), n, most)
+			}
+			g.advance(time.Millisecond)
+			awaitGot(t, 10, 10, p)
+		})
+	}
+}
+
+func TestPause_ReachesPollsThatAreHeld(t *testing.T) {
+	g := startPaced(t, 1)
+	puller := g.newPoller("a").pull(remoting.PullMessage, 0, long)
+	g.fill(1)
+	awaitGot(t, 1, 1, puller)
+	g.setGroup("paused=true")
+	g.fill(5)
+	g.awaitHeld(1)
+	awaitGot(t, 1, 1, puller)
+	g.setGroup("paused=false")
+	awaitGot(t, 6, 6, puller)
+}
+
+// A gRPC consumer begins at the end of the queues.
+func TestPause_KeepsWhatIsSentAfterTheFirstPop(t *testing.T) {
+	g := startPaced(t, 1, "initPopOffsetByCheckMsgInMem=false")
+	g.setGroup("paused=true")
+	p := g.newPoller("a")
+	p.ask(remoting.PopMessage, anyQueuePop(0, "invisibleTime=60000 initMode=1"), "")
+	g.fill(5)
+	g.setGroup("paused=")
+	awaitGot(t, 5, 5, p.pop(long, "invisibleTime=60000 initMode=1"))
+}
+
+func TestPause_HoldsNotifications(t *testing.T) {
+	g := startPaced(t, 1)
+	g.setGroup("paused=true")
+	g.fill(1)
+	p := g.newPoller("a")
+	assert.Equal(t, fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg"), "false", "a paused group is told hasMsg")
+	answer := make(chan *remoting.Command)
+	go func() { answer <- p.ask(remoting.Notification, anyQueuePop(10*long, ""), "") }()
+	g.awaitHeld(2)
+	g.setGroup("paused=")
+	assert.Equal(t, fieldOf(<-answer, "hasMsg"), "true", "a resumed group is told hasMsg")
+}
+
+func TestLimit_LetsQueuesTakeTurns(t *testing.T) {
+	const queues = 5
+	g := startPaced(t, queues)
+	g.setGroup("max.receive.tps=1", "paused=true")
+	g.fill(10 * queues)
+	var pollers []*poller
+	for id := range queues {
+		pollers = append(pollers, g.newPoller("a").pull(remoting.PullMessage, id, long))
+	}
+	g.awaitHeld(queues)
+	g.setGroup("paused=")
+	for n := 1; n < 3*queues; n++ {
+		awaitGot(t, n, n, pollers...)
+		await.Until(t, "all polls to wait", func() bool { return g.groupMetric("waiting_polls") == queues })
+		g.advance(time.Second)
+	}
+	for _, p := range pollers {
+		awaitGot(t, 3, 3, p)
+	}
+}
+
+func TestLimit_CountsRetriesAndStartsInvisibleTimesAtTheHandOut(t *testing.T) {
+	g := startPaced(t, 1)
+	g.setGroup("max.receive.tps=1")
+	g.fill(2)
+	p, began := g.newPoller("a"), g.Control().Broker().NowMillis()
+	const fields = "invisibleTime=100 initMode=0"
+	p.ask(remoting.PopMessage, anyQueuePop(long, fields), "")
+	for second := 1; second <= 4; second++ {
+		answer := make(chan *remoting.Command)
+		go func() { answer <- p.ask(remoting.PopMessage, anyQueuePop(10*long, fields), "") }()
+		g.advance(500 * time.Millisecond)
+		await.Until(t, "the pop to wait", func() bool { return g.groupMetric("waiting_polls") == 1 })
+		handOut := began + int64(second)*1000 - 80
+		g.advance(time.Duration(handOut-g.Control().Broker().NowMillis()) * time.Millisecond)
+		if reply := <-answer; countRecords(reply.Body) != 1 || fieldOf(reply, "popTime") != fmt.Sprint(handOut) {
+			t.Fatalf("second %d: %d messages at %s, want 1 at %d", second, countRecords(reply.Body), fieldOf(reply, "popTime"), handOut)
+		}
+	}
+}
+
+func TestPausedMember_LosesItsQueues(t *testing.T) {
+	g := startPaced(t, 2)
+	a, b := g.newPoller("A@1").join("CLUSTERING"), g.newPoller("B@2").join("CLUSTERING")
+	notified := make(chan bool, 100)
+	b.conn.Represent(0, func(request *remoting.Command) { notified <- request.Code == remoting.NotifyConsumerIDsChanged })
+	wantShares := func(members string, ofA, ofB int) {
+		t.Helper()
+		assert.Contains(t, string(a.ask(remoting.GetConsumerListByGroup, "consumerGroup=G", "").Body), members, "the members")
+		for p, want := range map[*poller]int{a: ofA, b: ofB} {
+			got := string(p.ask(remoting.QueryAssignment, "",
+				fmt.Sprintf(`{"clientId":%q,"consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`, p.id)).Body)
+			assert.Equal(t, strings.Count(got, `"messageQueue":`), want, p.id)
+			assert.Contains(t, got, "[", p.id)
+		}
+	}
+	wantShares(`["A@1","B@2"]`, 1, 1)
+	g.setGroup(fmt.Sprint("paused.member.A@1=", g.Control().Broker().NowMillis()+60_000))
+	<-notified
+	wantShares(`["B@2"]`, 0, 2)
+	g.want(0, "", remoting.SetMessageRequestMode, "", `{"topic":"T","consumerGroup":"G","mode":"POP"}`)
+	wantShares(`["B@2"]`, 0, 1)
+
+	// The paused member's pops come first, and must pass their wake-ups on.
+	a.pop(long, neverAgain).pop(long, neverAgain)
+	await.Until(t, "the held pops", func() bool {
+		return fieldOf(b.ask(remoting.PollingInfo, "consumerGroup=G topic=T queueId=-1", ""), "pollingNum") == "2"
+	})
+	b.pop(10*long, neverAgain)
+	for n := 1; n <= 3; n++ {
+		g.fill(1)
+		awaitGot(t, n, n, b)
+	}
+
+	g.setGroup("paused.member.B@2=true")
+	<-notified
+	wantShares(`["A@1","B@2"]`, 1, 1)
+	g.fill(4)
+	if g.groupMetric("paused") != 1 || g.groupMetric("paused_members") != 2 || sum(a) > 0 {
+		t.Errorf("all members are paused, but not the group, or one has %d messages", sum(a))
+	}
+	g.advance(time.Minute)
+	<-notified
+	wantShares(`["A@1"]`, 1, 0)
+	awaitGot(t, 4, 4, a)
+}
+
+func TestLimitAndPause_OfALiteGroup(t *testing.T) {
+	g := startPaced(t, 1)
+	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "P", 1, "LITE"))
+	g.setGroup("lite.bind.topic=P", "lite.sub.wildcard=true")
+	for i := range 40 {
+		_, err := g.Control().Produce(t.Context(), control.Produce{
+			Topic: "P", Body: []byte("x"), Properties: map[string]string{"__LITE_TOPIC": fmt.Sprint("chat", i)},
+		})
+		require.NoError(t, err)
+	}
+	g.setGroup("max.receive.tps=10", "paused.member.a=true")
+	a, b := g.newPoller("a"), g.newPoller("b")
+	for _, p := range []*poller{a, b} {
+		p.repeat(func() *remoting.Command {
+			return p.ask(remoting.PopLiteMessage, "consumerGroup=G topic=P maxMsgNum=32 invisibleTime=86400000 pollTime=60000 clientId="+p.id, "")
+		})
+	}
+	awaitGot(t, 1, 1, b)
+	await.Until(t, "both members to wait", func() bool { return g.groupMetric("waiting_polls") == 2 })
+	g.advance(time.Second)
+	awaitGot(t, 11, 11, b)
+	const notification = "consumerGroup=G topic=P queueId=-1 pollTime=0 bornTime=0 isLiteConsumer=true clientId="
+	assert.Equal(t, fieldOf(a.ask(remoting.Notification, notification+"a", ""), "hasMsg"), "false", "the paused member is notified")
+	assert.AtMost(t, sum(a), 0)
+	g.setGroup("max.receive.tps=")
+	awaitGot(t, 40, 40, b)
+}
+
+func TestAdvanceUntil_StepsThroughALimitAndAPause(t *testing.T) {
+	g := startPaced(t, 2)
+	began := g.Control().Broker().NowMillis()
+	g.setGroup("max.receive.tps=10", fmt.Sprint("paused=", began+60_000))
+	g.fill(21)
+	p := g.newPoller("a").join("CLUSTERING")
+	ways["pull"](p)
+	must(g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour))(t)
+	const earliest, tick = 60_000 + 2000 - 80, 50
+	if took := g.Control().Broker().NowMillis() - began; took < earliest || took >= earliest+tick {
+		t.Errorf("the messages took %d ms", took)
+	}
+	if next, err := g.Control().Broker().Settle(t.Context()); err != nil || next != clock.Never {
+		t.Errorf("something is still due at %d: %v", next, err)
+	}
+}
+
+func TestPace_RefusesWhatItCannotKeep(t *testing.T) {
+	g := startPaced(t, 1)
+	many := make([]string, 257)
+	for i := range many {
+		many[i] = fmt.Sprintf(`"+paused.member.%d":"true"`, i)
+	}
+	for edit, want := range map[string]string{
+		`"G","attributes":{"+max.receive.tps":"0"}`:                "not in range",
+		`"G","attributes":{"+paused":"+2h"}`:                       "with its date and zone",
+		`"G","attributes":{"+paused":"2030-01-31 09:00"}`:          "with its date and zone",
+		`"G","attributes":{"+paused.member.":"true"}`:              "unsupported key",
+		`"G","attributes":{` + strings.Join(many, ",") + `}`:       "256 paused members",
+		`"TOOLS_CONSUMER","attributes":{"+max.receive.tps":"100"}`: "the group of the tools",
+	} {
+		reply := g.callAt(g.BrokerAddr(), "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":`+edit+`}`)
+		assert.Contains(t, reply.Remark, want, "%.60s", edit)
+	}
+}
+
+// awaitAtMost waits until pollers have n messages, and fails if they have come faster than a limit that began at since.
+func awaitAtMost(t *testing.T, n, perSecond int, since time.Time, pollers ...*poller) {
+	t.Helper()
+	await.Until(t, fmt.Sprint(n, " messages"), func() bool {
+		got := sum(pollers...)
+		most := 3 + perSecond*int(time.Since(since).Milliseconds()+100)/1000
+		require.AtMost(t, got, most, "messages under the limit")
+		return got >= n
+	})
+}
+
+func TestLimit_IsSharedByBrokerGroups(t *testing.T) {
+	l, a, b := startTwoGroups(t)
+	a.fill(1200)
+	b.fill(200)
+	since := time.Now()
+	var pollers []*poller
+	for _, g := range l.all {
+		require.NoError(t, g.Control().CreateGroup(t.Context(), "G", 16))
+		g.setGroup("max.receive.tps=1000")
+		pollers = append(pollers, g.newPoller("a").pop(long, neverAgain))
+	}
+	awaitAtMost(t, 1400, 1000, since, pollers...)
+	await.Until(t, "the idle broker to lend", func() bool {
+		a.fill(100)
+		return a.groupMetric("borrowed_messages_total") > 0
+	})
+	await.Until(t, "the rest", func() bool { return sum(pollers[0]) == len(a.bodies()) })
+
+	// The part of a group that is down is not taken over while clients may still reach it.
+	_ = pollers[1].conn.Close() // or it would meet the stop
+	b.stop()
+	a.setGroup("paused=true")
+	a.fill(400)
+	pollers[0].got.Store(0)
+	since = time.Now().Add(-100 * time.Millisecond) // it may have saved what it had borrowed
+	a.setGroup("paused=")
+	awaitAtMost(t, 400, 500, since, pollers[0])
+}
+
+func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
+	master := startFirstMember(t, "slaveReadEnable=true")
+	require.NoError(t, master.Control().CreateTopic(t.Context(), "T", 2))
+	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
+	slave := master.startSlave(1, "slaveReadEnable=true")
+	master.fill(600)
+	since := time.Now()
+	master.setGroup("max.receive.tps=1000", "paused.member.out=true")
+	slave.awaitFollowing(master)
+	await.Until(t, "the limit on the slave", func() bool { return slave.groupMetric("max_receive_tps") == 1000 })
+	atMaster, atSlave := master.newPoller("a"), slave.newPoller("a")
+	awaitAtMost(t, 600, 1000, since, atMaster.pull(remoting.PullMessage, 0, long), atSlave.pull(remoting.PullMessage, 1, long))
+	require.NoError(t, errors.Join(atMaster.conn.Close(), atSlave.conn.Close()))
+
+	master.setGroup(fmt.Sprint("paused=", time.Now().Add(time.Hour).UnixMilli()))
+	require.NoError(t, slave.promote(false))
+	slave.awaitWritable()
+	require.NoError(t, slave.Kill(t.Context()))
+	slave.awaitWritable()
+	p := slave.newPoller("a").pull(remoting.PullMessage, 0, long)
+	slave.awaitHeld(1)
+	assert.Equal(t, sum(p), 0, "after a failover and a kill")
+	assert.Equal(t, slave.groupMetric("paused_members"), 1)
+	slave.setGroup("paused=")
+	awaitGot(t, 300, 300, p)
+}
+
+func TestLimit_LetsASlaveServeWithoutItsMaster(t *testing.T) {
+	l := startGroups(t, 1)
+	master := l.all[0]
+	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
+	master.setGroup("max.receive.tps=1000")
+	master.fill(400)
+	slave := l.start("broker-a", "brokerRole=SLAVE", "brokerId=1", "slaveReadEnable=true")
+	slave.awaitFollowing(master.member)
+	await.Until(t, "the limit on the slave", func() bool { return slave.groupMetric("max_receive_tps") == 1000 })
+	master.stop()
+	since := time.Now()
+	awaitAtMost(t, 200, 1000, since, slave.newPoller("a").pull(remoting.PullMessage, 0, long))
+}

@@ -1,0 +1,196 @@
+package node_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/app/node"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func startController(t *testing.T, addr string) guarded {
+	return startGuarded(t, node.Config{WithController: true, WithoutBroker: true, WithoutNameServer: true},
+		"controllerDLegerPeers=n0-"+addr, "controllerDLegerSelfId=n0", "controllerStorePath="+t.TempDir())
+}
+
+// joining returns the settings of a member whose timeouts a slow machine does not reach.
+func joining(controller string) []string {
+	return []string{
+		"enableControllerMode=true", "controllerAddr=" + controller, "brokerHeartbeatInterval=100",
+		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000",
+	}
+}
+
+// shortLease is for a test that waits for its end.
+var shortLease = fmt.Sprint("controllerHeartBeatTimeoutMills=", max(3000, await.Scaled(3*time.Second).Milliseconds()))
+
+func join(t *testing.T, controller string, set ...string) *member {
+	return startMember(t, append(joining(controller), set...)...)
+}
+
+func startElectedPair(t *testing.T, masterSet ...string) (controller guarded, master, slave *member) {
+	t.Parallel()
+	controller = startController(t, freeport.Addr(t))
+	master = join(t, controller.ControllerAddr(), masterSet...)
+	master.awaitWritable()
+	master.send("first")
+	slave = join(t, controller.ControllerAddr())
+	slave.awaitFollowing(master)
+	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	// A joining slave counts as a copy before the controller has made it a successor.
+	await.Until(t, "the in-sync set", func() bool { return master.logged("the in-sync set changed") > 0 })
+	return controller, master, slave
+}
+
+func TestElected_ChangesTheMasterWithoutLoss(t *testing.T) {
+	_, master, slave := startElectedPair(t)
+	for _, change := range []func(){
+		func() { master.Crash(); slave.awaitWritable(); master.start() },
+		func() { master.stop(); slave.awaitWritable(); master.start() },
+		func() { require.NoError(t, slave.promote(false)) },
+		func() { master.want(0, "", remoting.DemoteBroker, "", "") },
+	} {
+		underTraffic(t, []*member{master, slave}, func() *member {
+			change()
+			return slave
+		})
+		master, slave = slave, master
+		slave.awaitFollowing(master)
+		master.awaitRoute(master)
+	}
+	slave.awaitBodies(master.bodies()...)
+	slave.wantBody(remoting.GetBrokerEpochCache, `"epoch":5`, `"brokerId":2`)
+	text, _ := os.ReadFile(filepath.Join(slave.dir, "brokerIdentity"))
+	assert.Equal(t, string(text), "DefaultCluster#broker-a#2", "brokerIdentity")
+}
+
+func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
+	controller, a, b := startElectedPair(t)
+	c := join(t, controller.ControllerAddr())
+	c.awaitFollowing(a)
+	b.stop()
+	a.send("second")
+	c.stop()
+	a.awaitProblem("1 of the required 2")
+	a.want(remoting.SystemError, "", remoting.SendMessageV2, sendFields("T"), "refused")
+	a.Crash()
+	b.start()
+	b.awaitProblem("the group has no master")
+	require.ErrorContains(t, b.promote(false), "does not elect")
+	a.start()
+	a.awaitWritable()
+	b.awaitBodies("first", "second")
+}
+
+func TestElected_WithoutItsController(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	require.NoError(t, controller.Close(t.Context()))
+	master.await("no controller", func(s replica.Status) bool { return s.Controller == "" })
+	master.send("confirmed by every broker that could be elected")
+	slave.stop()
+	master.awaitProblem("another master may exist")
+	master.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
+}
+
+// Without allAckInSyncStateSet only the lease stops the old master.
+func TestElected_LeaseEndsBeforeTheNextMasterBegins(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	cable := newCable(t, controller)
+	a := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease)
+	a.awaitWritable()
+	b := join(t, controller)
+	b.awaitFollowing(a)
+	await.Until(t, "the controller knows the successor", func() bool { return a.logged("the in-sync set changed") > 0 })
+	cable.silent.Store(true)
+	b.awaitWritable()
+	a.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
+	b.send("accepted")
+	cable.silent.Store(false)
+	a.awaitBodies("accepted")
+}
+
+func TestElected_MasterWithABadDiskIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, rule := range map[string]fault.Rule{"broken": {FsyncFails: true}, "full": {DiskFull: true}} {
+		t.Run(name, func(t *testing.T) {
+			_, master, slave := startElectedPair(t, shortLease)
+			_, err := master.Control().AddFault(rule)
+			require.NoError(t, err)
+			// The send gives the disk something to sync. It may be refused already.
+			_, _ = master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
+			slave.awaitWritable()
+			master.Crash()
+		})
+	}
+}
+
+func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
+	controller, master, slave := startElectedPair(t)
+	require.NoError(t, controller.Close(t.Context()))
+	startController(t, controller.ControllerAddr())
+	master.awaitProblem("lost their state")
+	for _, m := range []*member{master, slave} {
+		m.stop()
+		for _, name := range []string{"brokerIdentity", "epochFileCheckpoint", "epochFileCheckpoint.bak"} {
+			require.NoError(t, os.RemoveAll(filepath.Join(m.dir, name)))
+		}
+	}
+	master.start()
+	master.awaitWritable()
+	master.send("second")
+	slave.start()
+	slave.awaitBodies("first", "second")
+}
+
+// joinAsFirst starts a member with the identity of the first one.
+func joinAsFirst(t *testing.T, controller string) *member {
+	dir := t.TempDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
+	return join(t, controller, "storePathRootDir="+dir)
+}
+
+func TestElected_CopiedStoreDoesNotTakeTheId(t *testing.T) {
+	controller, master, _ := startElectedPair(t)
+	joinAsFirst(t, controller.ControllerAddr()).awaitProblem("has this broker's id 1")
+	master.send("second")
+}
+
+// The slave's last heartbeat is from before it copied the log.
+func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
+	t.Parallel()
+	server := startController(t, freeport.Addr(t))
+	controller := server.ControllerAddr()
+	master := join(t, controller)
+	master.awaitWritable()
+	slave := join(t, controller, "brokerHeartbeatInterval=2000")
+	slave.awaitFollowing(master)
+	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	await.Until(t, "the slave's first heartbeat", func() bool {
+		state := master.callAt(controller, "", remoting.ControllerGetSyncStateData, "", `["broker-a"]`)
+		return state.Code == remoting.Success && !strings.Contains(string(state.Body), `"alive":false`)
+	})
+	master.send("first")
+	time.Sleep(300 * time.Millisecond) // for the master's heartbeat; without it the test passes too
+	await.Until(t, "the hand-over", func() bool {
+		reply := master.callAt(master.BrokerAddr(), "", remoting.DemoteBroker, "", "")
+		// On a slow machine the controller may give up waiting for the slave's answer.
+		if reply.Code != remoting.Success && server.logged("a candidate does not answer") == 0 {
+			t.Fatalf("the demotion: %d %s", reply.Code, reply.Remark)
+		}
+		return reply.Code == remoting.Success
+	})
+	slave.awaitWritable()
+	slave.awaitBodies("first")
+}

@@ -1,0 +1,164 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+func TestElected_MasterYieldsToACopyThatTookItsId(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	cable := newCable(t, controller)
+	original := join(t, cable.addr, shortLease)
+	original.awaitWritable()
+	cable.silent.Store(true)
+	twin := joinAsFirst(t, controller)
+	twin.awaitWritable()
+	cable.silent.Store(false)
+	original.awaitProblem("has this broker's id 1")
+	original.await("a slave", func(s replica.Status) bool { return s.Role == replica.Slave })
+	twin.send("accepted")
+}
+
+func TestElected_ReplacedDiskIsNoThirdBroker(t *testing.T) {
+	_, master, slave := startElectedPair(t)
+	slave.stop()
+	slave.start("storePathRootDir=" + t.TempDir())
+	slave.awaitFollowing(master)
+	slave.stop()
+	master.await("one copy", func(s replica.Status) bool { return s.Copies == 1 })
+	master.send("second")
+}
+
+func TestElected_SlaveReportsATakenHAPort(t *testing.T) {
+	_, _, slave := startElectedPair(t)
+	slave.stop()
+	other, err := net.Listen("tcp", slave.haAddr)
+	require.NoError(t, err)
+	slave.start()
+	slave.awaitProblem("could not become the master")
+	require.NoError(t, other.Close())
+	slave.await("health", func(s replica.Status) bool { return len(s.Problems) == 0 })
+}
+
+// The offsets of a former master may rely on retries that the cut removes.
+func TestElected_CutBrokerCopiesTheTablesBeforeItCounts(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	cable := newCable(t, controller)
+	former := join(t, cable.addr, "allAckInSyncStateSet=false")
+	former.awaitWritable()
+	former.send("first")
+	next := join(t, controller)
+	next.awaitFollowing(former)
+	cable.silent.Store(true)
+	next.callAt(controller, "", remoting.ControllerElectMaster,
+		"clusterName=DefaultCluster brokerName=broker-a brokerId=2 designateElect=true", "")
+	next.awaitWritable()
+	former.send("cut")
+	cable.silent.Store(false)
+	former.awaitFollowing(next)
+	for _, line := range next.lines.AllEntries() {
+		if line.Data["learner"] == true {
+			return
+		}
+	}
+	t.Error("the former master has counted from its first connection on")
+}
+
+func TestSyncMaster_RecallWithoutItsSlaveFails(t *testing.T) {
+	t.Parallel()
+	master := startMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
+	_, err := master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
+	assert.ErrorIs(t, err, control.ErrRefused, "a send over HTTP")
+	handle := message.AppendRecallHandle(nil, "T", "broker-a", time.Now().Add(time.Hour).UnixMilli(), []byte("K"))
+	master.want(remoting.FlushSlaveTimeout, "", remoting.RecallMessage, "topic=T recallHandle="+string(handle), "")
+}
+
+const sendBackFirst = "group=G offset=0 delayLevel=-1 maxReconsumeTimes=16"
+
+func TestSlave_ForwardsASendBack(t *testing.T) {
+	master, slave := startPair(t)
+	slave.want(0, "", remoting.ConsumerSendMsgBack, sendBackFirst, "")
+	assert.Equal(t, master.Control().Stored("%DLQ%G"), 1, "dead letters")
+}
+
+func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {
+	master, slave := startPair(t)
+	unanswered := func(m *member) {
+		t.Helper()
+		conn, err := client.Dial(t.Context(), m.BrokerAddr())
+		require.NoError(t, err)
+		defer conn.Close()
+		conn.Represent(remoting.LanguageGo, func(*remoting.Command) {})
+		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than a slave holds it
+		defer cancel()
+		if reply, err := conn.Exchange(ctx, remoting.ConsumerSendMsgBack, extOf(sendBackFirst), nil); err == nil {
+			t.Errorf("the answer %d passes for a success", reply.Code)
+		}
+		m.want(remoting.ServiceNotAvailable, "", remoting.ConsumerSendMsgBack, sendBackFirst, "")
+	}
+	master.store().Seal(errors.New("handing over"))
+	unanswered(master)
+	master.Crash()
+	unanswered(slave)
+}
+
+// Brokers that began behind a RocketMQ master share a log, but not the store's epoch.
+func TestSlave_WithItsOwnEpochTakesOverTheMessageClock(t *testing.T) {
+	master, slave := startPair(t)
+	slave.stop()
+	require.NoError(t, os.Remove(filepath.Join(slave.dir, store.MetaFile)))
+	slave.setClockAhead()
+	slave.start()
+	slave.awaitFollowing(master)
+	slave.wantClockSetBack()
+}
+
+func TestControl_ReadsWhileTheBrokerReopens(t *testing.T) {
+	master, slave := startPair(t)
+	for i := range 50 {
+		master.sendFar(fmt.Sprint(i))
+	}
+	ctx, stop := context.WithCancel(t.Context())
+	var readers sync.WaitGroup
+	defer readers.Wait()
+	defer stop()
+	for _, c := range []*control.Control{master.Control(), slave.Control()} {
+		// A read may fail, but it must neither hang nor touch a file that is no longer mapped.
+		for _, read := range []func(){
+			func() { _, _ = c.Pending(context.Background()) },
+			func() { _, _ = c.Messages("T") },
+			func() { _, _ = c.Preview(context.Background(), control.Change{Action: "cancel", All: true}) },
+			func() { _, _ = c.CountPending(context.Background(), control.PendingFilter{}, time.Hour) },
+		} {
+			readers.Go(func() {
+				for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+					read()
+				}
+			})
+		}
+	}
+	for range 3 {
+		require.NoError(t, slave.promote(false))
+		master, slave = slave, master
+		slave.awaitFollowing(master)
+	}
+}

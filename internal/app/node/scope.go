@@ -1,0 +1,55 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/server"
+)
+
+// A scope holds the parts that stop together, with their health checks and metrics.
+type scope struct {
+	health  *health.Registry
+	metrics *scrape.Registry
+	servers []*server.Server
+	closers []closer // in start order
+}
+
+type closer struct {
+	what  string
+	close func(context.Context) error
+}
+
+func newScope() scope { return scope{health: health.NewRegistry(), metrics: scrape.NewRegistry()} }
+
+func (s *scope) onClose(what string, f func(context.Context) error) {
+	s.closers = append(s.closers, closer{what, f})
+}
+
+// closeParts stops the parts in reverse order.
+func (s *scope) closeParts(ctx context.Context) error {
+	var all []error
+	for _, c := range slices.Backward(s.closers) {
+		if err := c.close(ctx); err != nil {
+			all = append(all, fmt.Errorf("close %s: %w", c.what, err))
+		}
+	}
+	s.closers = nil
+	return errors.Join(all...)
+}
+
+// hasClients reports whether any port has a connection.
+func (s *scope) hasClients() bool {
+	return slices.ContainsFunc(s.servers, func(s *server.Server) bool { return s.Connections() > 0 })
+}
+
+// abortServers closes all connections without answering.
+func (s *scope) abortServers() {
+	for _, s := range s.servers {
+		s.Abort()
+	}
+}

@@ -1,0 +1,188 @@
+package node_test
+
+import (
+	"crypto/tls"
+	"fmt"
+	"net"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/doctor"
+	"github.com/wheelmq/wheelmq/internal/app/node"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testcert"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/signature"
+	"github.com/wheelmq/wheelmq/transport"
+)
+
+func withHost(host, addr string) string {
+	_, port, _ := net.SplitHostPort(addr)
+	return net.JoinHostPort(host, port)
+}
+
+func TestEveryPortServesIPv4AndIPv6(t *testing.T) {
+	t.Parallel()
+	probe, err := net.Listen("tcp", "[::1]:0")
+	if err != nil {
+		t.Skip("no IPv6:", err)
+	}
+	probe.Close()
+	for _, bind := range []string{"0.0.0.0", "::"} {
+		g := startGuarded(t, node.Config{}, "bindAddress="+bind)
+		for _, addr := range []string{g.NameServerAddr(), g.BrokerAddr(), g.GRPCAddr(), g.HTTPAddr()} {
+			for _, host := range []string{"127.0.0.1", "::1"} {
+				c := admin.New(admin.Options{NameServers: []string{withHost(host, addr)}, Timeout: await.Patience})
+				brokers, err := c.Brokers(t.Context())
+				c.Close()
+				if want := withHost(host, g.BrokerAddr()); err != nil || len(brokers) != 1 || brokers[0].Addr != want {
+					t.Fatalf("bound to %s, the routes at %s have %v, %v; want %s", bind, withHost(host, addr), brokers, err, want)
+				}
+				reply := g.callAt(brokers[0].Addr, "", remoting.SendMessageV2, sendFields("orders"), "x")
+				assert.Equal(t, reply.Code, 0, "%s: %s", brokers[0].Addr, reply.Remark)
+			}
+		}
+	}
+}
+
+func TestACertificateForTheNameServersNameFitsItsBrokers(t *testing.T) {
+	t.Parallel()
+	ca := testcert.NewCA(t)
+	pair := ca.Issue(t, "localhost")
+	g := startGuarded(t, node.Config{}, "tls.server.mode=enforcing", "tls.server.certPath="+pair.CertPath, "tls.server.keyPath="+pair.KeyPath)
+	for _, c := range []struct {
+		nameServer string
+		trusted    *testcert.Pair
+		want       bool
+	}{{"localhost:1", ca, true}, {"other.example:1", ca, false}, {"127.0.0.1:1", ca, false}, {"localhost:1", testcert.NewCA(t), false}} {
+		keys := must(transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil))(t)
+		dialer := client.Dialer{TLS: func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }}
+		queries := admin.New(admin.Options{NameServers: []string{c.nameServer}, Timeout: await.Patience, Dialer: dialer})
+		_, err := queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
+		queries.Close()
+		assert.Equal(t, err == nil, c.want, "by way of %s: %v", c.nameServer, err)
+	}
+}
+
+func TestDeleteLists(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	for _, name := range []string{"C", "A", "B"} {
+		g.want(0, "", remoting.SendMessageV2, sendFields(name), "x")
+		g.want(0, "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"`+name+`"}`)
+		g.want(0, "", remoting.UpdateConsumerOffset, "topic=C queueId=0 commitOffset=1 consumerGroup="+name, "")
+	}
+	for _, refused := range []string{"", "{}", `{"topicList":["C"," "]}`, `{"topicList":["C","TBW102"]}`} {
+		g.want(remoting.InvalidParameter, "", remoting.DeleteTopicInBrokerList, "", refused)
+	}
+	for _, refused := range []string{"", `{"groupNameList":["C",""],"cleanOffset":true}`} {
+		g.want(remoting.InvalidParameter, "", remoting.DeleteSubscriptionGroupList, "", refused)
+	}
+	g.want(0, "", remoting.DeleteTopicInBrokerList, "", `{"topicList":["A","B","A","unknown"]}`)
+	g.want(0, "", remoting.DeleteSubscriptionGroupList, "", `{"groupNameList":["A"],"cleanOffset":true}`)
+	g.want(0, "", remoting.DeleteSubscriptionGroupList, "", `{"groupNameList":["B","unknown"]}`)
+	for code, kept := range map[int32]map[string]bool{
+		remoting.GetAllTopicConfig:             {`"A"`: false, `"B"`: false, `"C"`: true},
+		remoting.GetAllSubscriptionGroupConfig: {`"A"`: false, `"B"`: false, `"C"`: true},
+		remoting.GetAllConsumerOffset:          {"C@A": false, "C@B": true, "C@C": true},
+	} {
+		table := string(g.want(0, "", code, "", "").Body)
+		for name, want := range kept {
+			assert.Equal(t, strings.Contains(table, name), want, "the answer to %d has %s", code, name)
+		}
+	}
+}
+
+func TestBatchCQIsServedByOrdinaryQueues(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	g.want(0, "", remoting.UpdateAndCreateTopic, "topic=T readQueueNums=1 writeQueueNums=1 perm=6 attributes=+queue.type=BatchCQ", "")
+	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
+	assert.Contains(t, string(g.want(0, "", remoting.GetTopicConfig, "topic=T", "").Body), `"queue.type":"SimpleCQ"`, "the topic")
+}
+
+func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
+	t.Parallel()
+	const namespace, delay = `namespace "prod", which does not isolate`, "set startDeliverTimeEnable=true"
+	const slip = `which has no effect: the broker reads only "WMQ_TTL"`
+	const empty = "has an empty WMQ_"
+	delayed := sendFields("T i=__STARTDELIVERTIME\x011\x02")
+	client := []string{"x-mq-client-id", "c", "x-mq-namespace", "prod"}
+	for name, c := range map[string]struct {
+		act  func(guarded)
+		want string
+	}{
+		"plain":              {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("prod%T"), "x") }, ""},
+		"namespaceV2":        {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T ns=prod nsd=true"), "x") }, namespace},
+		"gRPC":               {func(g guarded) { g.rpc("QueryRoute", `topic{resource_namespace:"prod" name:"T"}`, client) }, namespace},
+		"__STARTDELIVERTIME": {func(g guarded) { g.want(0, "", remoting.SendMessageV2, delayed, "x") }, delay},
+		"WMQ_TTL":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_TTL\x011h\x02"), "x") }, ""},
+		"wmq-ttl":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=wmq-ttl\x011h\x02"), "x") }, slip},
+		"an empty key":       {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_DEDUP_KEY\x01\x02"), "x") }, empty},
+		"an empty key over gRPC": {func(g guarded) {
+			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TIMER_KEY" value:""}
+				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
+		}, empty},
+		"names that only begin alike": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_SPREADSHEET\x015\x02WMQ_TTL_SECONDS\x015\x02WMQ_DEDUP_ID\x015\x02"), "x")
+		}, slip},
+		"a second slip": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_CRON\x01@daily\x02"), "x")
+			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_EXPIRE\x011h\x02"), "x")
+		}, slip},
+		"WMQ_TLL over gRPC": {func(g guarded) {
+			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TLL" value:"1h"}
+				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
+		}, slip},
+		"a proxy alone": {func(g guarded) {
+			g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
+			g.startProxy().rpc("Telemetry", `settings{client_type:PRODUCER publishing{topics{name:"T"}}}`, client)
+			await.Until(g.t, "the proxy's heartbeat", func() bool { return g.logged(namespace) > 0 })
+		}, namespace},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := startGuarded(t, node.Config{})
+			examine := func() string {
+				return fmt.Sprint(doctor.Examine(t.Context(), doctor.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience}))
+			}
+			c.act(g)
+			c.act(g)
+			for _, text := range []string{namespace, delay, slip, empty} {
+				if want := text == c.want; strings.Contains(examine(), text) != want || (g.logged(text) == 1) != want {
+					t.Errorf("%d log lines have %q; doctor says %s", g.logged(text), text, examine())
+				}
+			}
+			g.want(0, "", remoting.UpdateBrokerConfig, "", "startDeliverTimeEnable=true")
+			g.want(0, "", remoting.SendMessageV2, delayed, "x")
+			assert.False(t, strings.Contains(examine(), delay), "doctor still asks for the key")
+		})
+	}
+}
+
+// The requests are those of rocketmq-dashboard's message pages and of rocketmq-exporter's offset metrics.
+func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{}, protection...)
+	g.addUser("dashboard")
+	dialer := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}
+	root := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
+	defer root.Close()
+	users := must(root.Users(t.Context(), "", nil))(t)
+	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
+	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
+	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +
+		"suspendTimeoutMillis=0 subscription=* subVersion=0 timestamp=0 offset=0 clientID=c"
+	for _, code := range []int32{
+		remoting.GetBrokerRuntimeInfo, remoting.GetTopicStatsInfo, remoting.GetTopicConfig, remoting.GetConsumeStats,
+		remoting.QueryTopicConsumeByWho, remoting.SearchOffsetByTimestamp, remoting.PullMessage, remoting.ViewMessageByID,
+		remoting.GetAllSubscriptionGroupConfig, remoting.UnregisterClient,
+	} {
+		g.want(0, "dashboard", code, fields, "")
+	}
+	g.want(0, "dashboard", remoting.HeartBeat, "", `{"clientID":"c","consumerDataSet":[{"groupName":"TOOLS_CONSUMER","subscriptionDataSet":[{"topic":"T"}]}]}`)
+	g.want(remoting.NoPermission, "dashboard", remoting.SendMessageV2, sendFields("T"), "x")
+}

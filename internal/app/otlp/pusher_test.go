@@ -1,0 +1,118 @@
+package otlp
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	dto "github.com/prometheus/client_model/go"
+	logtest "github.com/sirupsen/logrus/hooks/test"
+	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/encoding/prototext"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
+	const series = 30_000 // 6 MB, where a server takes 4 MiB
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	var points atomic.Int64
+	var rejects atomic.Bool
+	collector := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		var request metrics.MetricsData
+		if err := stream.RecvMsg(&request); err != nil {
+			return err
+		}
+		assert.EqualSlices(t, metadata.ValueFromIncomingContext(stream.Context(), "tenant"), []string{"shop"})
+		if rejects.Load() {
+			return stream.SendMsg(wrapperspb.Bytes([]byte("\x08\x07\x12\x02no")))
+		}
+		for _, scope := range request.ResourceMetrics[0].ScopeMetrics {
+			points.Add(int64(len(scope.Metrics[0].GetGauge().DataPoints)))
+		}
+		return stream.SendMsg(wrapperspb.Bytes(nil))
+	}))
+	go func() { _ = collector.Serve(listener) }() // it ends with Stop
+	defer collector.Stop()
+	registry, gauges := prometheus.NewRegistry(), prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "g"}, []string{"topic"})
+	registry.MustRegister(gauges)
+	for i := range series {
+		gauges.WithLabelValues(fmt.Sprintf("%0170d", i))
+	}
+	pushUntil := func(scheme, what string, holds func(logged string) bool) {
+		log, lines := logtest.NewNullLogger()
+		p, err := Start(Options{
+			Target: scheme + listener.Addr().String(), Interval: time.Hour, Timeout: await.Patience, Metrics: registry, WireClock: clock.Real{}, Log: log,
+			Headers: map[string]string{"tenant": "shop"},
+		})
+		require.NoError(t, err)
+		defer p.Close()
+		await.Until(t, what, func() bool { return holds(fmt.Sprint(lines.LastEntry())) })
+	}
+	pushUntil("http://", "all series", func(string) bool { return points.Load() == series })
+	pushUntil("", "the hint", func(logged string) bool { return strings.Contains(logged, "begins with http://") })
+	rejects.Store(true)
+	pushUntil("HTTP://", "the rejection", func(logged string) bool { return strings.Contains(logged, "rejected 7 data points") })
+}
+
+func TestPusher_TriesAtEachIntervalAndWarnsOnce(t *testing.T) {
+	var pushes atomic.Int64
+	log, lines := logtest.NewNullLogger()
+	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, fmt.Errorf("push %d", pushes.Add(1)) })
+	p := Pusher{opts: Options{Interval: time.Millisecond, Metrics: broken, WireClock: clock.Real{}, Log: log}}
+	running := tasks.New(clock.Real{})
+	defer running.Stop()
+	running.NewLoop(p.step).Start()
+	await.Until(t, "the third push", func() bool { return pushes.Load() >= 3 })
+	assert.Len(t, lines.AllEntries(), 1)
+}
+
+func TestParseTarget(t *testing.T) {
+	for target, want := range map[string]string{"host": "host:443", "http://host": "host:80", "ftp://host": "", ":1": "", "a b": ""} {
+		got, _, _ := parseTarget(target)
+		assert.Equal(t, got, want, target)
+	}
+}
+
+func TestConvert_KeepsEveryFigure(t *testing.T) {
+	const point = `data_points{start_time_unix_nano:1 time_unix_nano:2 `
+	for _, c := range []struct{ family, scope, want string }{{
+		`name:"own_milliseconds" help:"h" type:COUNTER metric{counter{value:3}}`, "wheelmq",
+		`name:"own_milliseconds" description:"h" sum{aggregation_temporality:2 is_monotonic:true ` + point + `as_double:3}}`,
+	}, {
+		`name:"rocketmq_storage_size_bytes" type:GAUGE metric{gauge{value:3} label{name:"otel_scope_name" value:"store"}
+			label{name:"is_a" value:"true"} label{name:"is_b" value:"false"} label{name:"c" value:"true"}}`, "store",
+		`name:"rocketmq_storage_size" unit:"bytes" gauge{` + point + `as_double:3 attributes{key:"is_a" value{bool_value:true}}
+			attributes{key:"is_b" value{bool_value:false}} attributes{key:"c" value{string_value:"true"}}}}`,
+	}, {
+		`name:"rocketmq_rpc_milliseconds" type:HISTOGRAM metric{label{name:"a"} histogram{sample_count:15 sample_sum:50
+			bucket{upper_bound:1 cumulative_count:1} bucket{upper_bound:2 cumulative_count:3}
+			bucket{upper_bound:3 cumulative_count:7} bucket{upper_bound:inf cumulative_count:15}}}`, "wheelmq",
+		`name:"rocketmq_rpc" unit:"milliseconds" histogram{aggregation_temporality:2 ` + point + `count:15 sum:50
+			explicit_bounds:[1,2,3] bucket_counts:[1,2,4,8] attributes{key:"a" value{string_value:""}}}}`,
+	}, {
+		`name:"rocketmq_delay_message_latency_seconds" type:SUMMARY
+			metric{summary{sample_count:3 sample_sum:4 quantile{quantile:1 value:5}}}`, "wheelmq",
+		`name:"rocketmq_delay_message_latency" unit:"seconds" summary{` + point + `count:3 sum:4 quantile_values{quantile:1 value:5}}}`,
+	}} {
+		family, want := new(dto.MetricFamily), new(metrics.Metric)
+		require.NoError(t, errors.Join(prototext.Unmarshal([]byte(c.family), family), prototext.Unmarshal([]byte(c.want), want)))
+		got := period{1, 2}.convert(family, family.Metric)
+		assert.Equal(t, got.Scope.Name, c.scope)
+		assert.True(t, proto.Equal(got.Metrics[0], want), "got %v, want %v", got.Metrics[0], want)
+	}
+}

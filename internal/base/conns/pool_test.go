@@ -1,0 +1,101 @@
+package conns
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+)
+
+func TestPool_ReplacesAConnectionByItsPolicy(t *testing.T) {
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	for _, test := range []struct {
+		policy   Policy
+		answered bool
+		timeouts int
+		kept     bool
+	}{
+		{Keep, false, maxTimeouts, true}, {Redial, true, 0, true}, {Redial, true, 1, false},
+		{RedialIfMute, false, maxTimeouts - 1, true}, {RedialIfMute, false, maxTimeouts, false}, {RedialIfMute, true, maxTimeouts, true},
+	} {
+		p := Pool{AtTimeout: test.policy}
+		first := rig.Made(p.Get(t.Context(), addr, client.Dial))
+		if test.answered {
+			rig.Made(first.Call(t.Context(), remoting.HeartBeat, nil, nil))
+		}
+		for range test.timeouts {
+			c.Is(rig.Err(first.judge(nil, context.DeadlineExceeded)), context.DeadlineExceeded)
+		}
+		p.Retain([]string{addr})
+		second := rig.Made(p.Get(t.Context(), addr, client.Dial))
+		c.Is(second == first, test.kept)
+		p.Close()
+		c.Is(second.Err(), client.ErrClosed)
+		c.Is(rig.Err(p.Get(t.Context(), addr, client.Dial)), client.ErrClosed)
+	}
+}
+
+func TestPool_SharesADialButNotItsCallersTimeout(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p Pool
+		c, dials, results := rig.Check(t), 0, make(chan error)
+		dial := func(ctx context.Context, _ string) (*client.Conn, error) {
+			dials++
+			tasks.Pause(ctx, time.Minute)
+			return nil, cmp.Or(ctx.Err(), net.ErrClosed)
+		}
+		impatient, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		for _, ctx := range []context.Context{impatient, t.Context(), t.Context()} {
+			go func() { results <- rig.Err(p.Get(ctx, "server", dial)) }()
+			synctest.Wait()
+		}
+		c.Is([]error{<-results, <-results, <-results}, []error{context.DeadlineExceeded, net.ErrClosed, net.ErrClosed})
+		c.Is(dials, 2)
+	})
+}
+
+func TestPool_RedialOvertakesADialThatHangs(t *testing.T) {
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
+	defer cancel()
+	for _, lateAddr := range []string{addr, "no port"} {
+		p := Pool{AtTimeout: Redial}
+		var quick *Conn
+		var spare *client.Conn
+		late, err := p.Get(ctx, addr, func(context.Context, string) (_ *client.Conn, err error) {
+			quick, err = p.Get(ctx, addr, client.Dial)
+			c.Must(err)
+			spare, err = client.Dial(ctx, lateAddr)
+			return spare, err
+		})
+		c.Must(err)
+		c.Is(late == quick, true)
+		c.Is(spare == nil || spare.Err() != nil, true)
+		p.Close()
+		c.Is(quick.Err(), client.ErrClosed)
+	}
+}
+
+func TestPool_ALateCallerSendsNothing(t *testing.T) {
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	late, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	var p Pool
+	defer p.Close()
+	rig.Made(p.Get(t.Context(), addr, func(ctx context.Context, _ string) (*client.Conn, error) {
+		failed, _ := errors.AsType[*net.OpError](rig.Err(p.Get(late, addr, client.Dial)))
+		c.Is(failed != nil && failed.Op == "dial", true)
+		return client.Dial(ctx, addr)
+	}))
+	c.Is(rig.Err(p.Get(late, addr, client.Dial)), context.DeadlineExceeded)
+}

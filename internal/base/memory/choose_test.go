@@ -1,0 +1,21 @@
+package memory
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
+
+func TestChoose_NeverRaisesTheLimit(t *testing.T) {
+	detected := Detect()
+	assert.Equal(t, Choose(2*detected.Bytes), detected)
+	got := Choose(detected.Bytes / 2)
+	assert.True(t, got.Bytes == detected.Bytes/2, "got %v, want half of %v", got, detected)
+}
+
+func TestLimit_AResourceLimitCountsHalf(t *testing.T) {
+	cgroup, data := Limit{600 << 20, "cgroup"}, Limit{1000 << 20, "RLIMIT_DATA"}
+	assert.Equal(t, cgroup.lower(data), data, "the lower limit")
+	got := New(data, nil).Size()
+	assert.Equal(t, got, 100<<20, "the budget has %d MiB, want 100", got>>20)
+}

@@ -1,0 +1,136 @@
+// Package require has the comparisons of package assert, and stops the test at a mismatch.
+// The cheap ones call Helper only then, because tests use them in long loops.
+package require
+
+import (
+	"cmp"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
+
+// T is implemented by testing.TB and *rapid.T.
+type T interface {
+	assert.T
+	FailNow()
+}
+
+// NoError wants err to be nil.
+func NoError(t T, err error, about ...any) {
+	if err != nil {
+		t.Helper()
+		assert.NoError(t, err, about...)
+		t.FailNow()
+	}
+}
+
+// ErrorIs wants err to be or to wrap want.
+func ErrorIs(t T, err, want error, about ...any) {
+	t.Helper()
+	if !assert.ErrorIs(t, err, want, about...) {
+		t.FailNow()
+	}
+}
+
+// ErrorContains wants an error whose text contains part.
+func ErrorContains(t T, err error, part string, about ...any) {
+	t.Helper()
+	if !assert.ErrorContains(t, err, part, about...) {
+		t.FailNow()
+	}
+}
+
+// Error wants any error.
+func Error(t T, err error, about ...any) {
+	if err == nil {
+		t.Helper()
+		assert.Error(t, err, about...)
+		t.FailNow()
+	}
+}
+
+// True wants a condition to hold.
+func True(t T, got bool, about ...any) {
+	if !got {
+		t.Helper()
+		assert.True(t, got, about...)
+		t.FailNow()
+	}
+}
+
+// False wants a condition not to hold.
+func False(t T, got bool, about ...any) {
+	if got {
+		t.Helper()
+		assert.False(t, got, about...)
+		t.FailNow()
+	}
+}
+
+// AtLeast wants got >= limit.
+func AtLeast[V cmp.Ordered](t T, got, limit V, about ...any) {
+	if got < limit {
+		t.Helper()
+		assert.AtLeast(t, got, limit, about...)
+		t.FailNow()
+	}
+}
+
+// AtMost wants got <= limit.
+func AtMost[V cmp.Ordered](t T, got, limit V, about ...any) {
+	if got > limit {
+		t.Helper()
+		assert.AtMost(t, got, limit, about...)
+		t.FailNow()
+	}
+}
+
+// Equal compares with ==.
+func Equal[V comparable](t T, got, want V, about ...any) {
+	if got != want {
+		t.Helper()
+		assert.Equal(t, got, want, about...)
+		t.FailNow()
+	}
+}
+
+// NotEqual compares with !=.
+func NotEqual[V comparable](t T, got, other V, about ...any) {
+	if got == other {
+		t.Helper()
+		assert.NotEqual(t, got, other, about...)
+		t.FailNow()
+	}
+}
+
+// EqualSlices compares element by element, so a nil slice equals an empty one.
+func EqualSlices[V comparable](t T, got, want []V, about ...any) {
+	t.Helper()
+	if !assert.EqualSlices(t, got, want, about...) {
+		t.FailNow()
+	}
+}
+
+// DeepEqual compares with reflect.DeepEqual.
+func DeepEqual[V any](t T, got, want V, about ...any) {
+	t.Helper()
+	if !assert.DeepEqual(t, got, want, about...) {
+		t.FailNow()
+	}
+}
+
+// Len wants a number of elements.
+func Len[V any](t T, got []V, want int, about ...any) {
+	if len(got) != want {
+		t.Helper()
+		assert.Len(t, got, want, about...)
+		t.FailNow()
+	}
+}
+
+// Contains wants part within text.
+func Contains(t T, text, part string, about ...any) {
+	t.Helper()
+	if !assert.Contains(t, text, part, about...) {
+		t.FailNow()
+	}
+}

@@ -1,0 +1,53 @@
+package duration
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
+
+var valid = map[string]string{
+	"2h": "2h", "+2d": "48h", "1d12h": "36h", "-0d12h": "-12h", " -1 d 12h": "-36h", "0": "0s", "90 s": "90s",
+	"1.5h": "90m", "1.5d": "36h", "2H": "2h", "5min": "5m", "１０s": "10s", "１．５ｈ": "90m", "1H30M": "90m", "1w": "168h",
+	"1 Day, 2 hours and 3 minutes": "26h3m", "PT15M": "15m", "P1DT2H": "26h", "-PT0.5S": "-500ms", "01:30:00": "90m",
+	"1小时30分钟": "90m", "2天": "48h", "\ufeff2\u00a0h\r\n": "2h", "−5m": "-5m", "010s": "10s", "250MS": "250ms", "0.1d": "2h24m",
+}
+
+var invalid = map[string]string{
+	"": "want", "5": "want", "d": "want", "1d5": "want", "1d-1h": "want", "--1d": "want", "1 30m": "want", "1,5h": "want",
+	"P": "want", "1e3s": "want", "1.2.3s": "want", "999999d": "292 years", "5M": "minutes or months", "1:30": "hours and minutes",
+	"1mo": "no fixed length", "1y": "no fixed length", "P1M": "no fixed length", "3个月": "no fixed length",
+	strings.Repeat("1s", 60): "limit",
+}
+
+func TestParse(t *testing.T) {
+	for text, same := range valid {
+		want, _ := time.ParseDuration(same)
+		if got, err := Parse(text); err != nil || got != want {
+			t.Errorf("%q: got %v, %v; want %v", text, got, err, want)
+		}
+	}
+	for text, cause := range invalid {
+		_, err := Parse(text)
+		assert.ErrorContains(t, err, cause, text)
+	}
+}
+
+func FuzzParse(f *testing.F) {
+	for text := range valid {
+		f.Add(text)
+	}
+	f.Fuzz(func(t *testing.T, text string) {
+		got, err := Parse(text)
+		if again, err := Parse(got.String()); err != nil || again != got {
+			t.Errorf("%v is read as %v, %v", got, again, err)
+		}
+		// Go rounds each fraction by itself.
+		want, goErr := time.ParseDuration(text)
+		if goErr == nil && len(text) < 20 && (err != nil || (got-want).Abs() > 10) {
+			t.Errorf("%q: got %v, %v; Go reads %v", text, got, err, want)
+		}
+	})
+}
