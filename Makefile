@@ -128,7 +128,7 @@ test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both ser
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
 
-release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/install.md)
+release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/start/install.md)
 	tools/release/build.sh
 
 test-release: release ## install, upgrade and remove each of them; needs root on Debian
@@ -154,20 +154,20 @@ simulate: ## 100,000 simulated schedules of faults against the rules of controll
 
 BENCH = cd test && WHEELMQ_BENCH=1 WHEELMQ_BENCH_QUICK=$(QUICK) WHEELMQ_BIN=$(BIN) go test -C bench -timeout 120m
 
-bench: deps build ## the table of docs/benchmarks.md, beside a warmed-up RocketMQ; QUICK=1 for a rough one
+bench: deps build ## the table of docs/internals/benchmarks.md, beside a warmed-up RocketMQ; QUICK=1 for a rough one
 	$(BENCH) -run '^TestTable$$'
 
 bench-more: deps build ## all other benchmarks
 	go test -run xxx -bench . -benchmem ./remoting ./store ./broker/... ./server
 	$(BENCH) -v -skip '^TestTable$$'
 
-soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour and 40 GB of disk (see docs/benchmarks.md)
+soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour and 40 GB of disk (see docs/internals/benchmarks.md)
 	cd test && WHEELMQ_SOAK=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 12h -v -run TestSoakTimer ./bench
 
 fuzz: ## each fuzz target for FUZZTIME (5m), two at a time
 	@tools/fuzz.sh $(FUZZTIME) $(FUZZED)
 
-docs: ## regenerate docs/differences.md, docs/compat.md, docs/properties.md and docs/configuration.md
+docs: ## regenerate docs/reference/differences.md, docs/reference/requests.md, docs/reference/properties.md and docs/reference/configuration.md
 	go run ./tools/docs
 
 clean: ## remove build output and the default store directory

@@ -174,7 +174,7 @@ type Lag struct {
 
 // Difference is something that clients relied on and the real broker lacks.
 type Difference struct {
-	Name  string `json:"name"` // as in docs/differences.md
+	Name  string `json:"name"` // as in docs/reference/differences.md
 	Count int64  `json:"count"`
 	Real  string `json:"real"` // what the real 5.5.0 does
 	Ours  string `json:"ours"`

@@ -11,7 +11,7 @@ import (
 // ID names a difference.
 type ID int
 
-// Difference describes one entry of docs/differences.md.
+// Difference describes one entry of docs/reference/differences.md.
 type Difference struct {
 	Name  string // kebab-case, stable
 	Real  string // what the real 5.5.0 does

@@ -1,6 +1,6 @@
 package difference
 
-// The differences, in the order of docs/differences.md. To add one: a constant here, its
+// The differences, in the order of docs/reference/differences.md. To add one: a constant here, its
 // row in the register below, and the place that calls Use.
 const (
 	EmptyBodyIllegal ID = iota

@@ -6,7 +6,7 @@
 // A slave's [Client] connects to the master's [Server] and reports the end of its log. The master sends raw log from
 // there, and every later report acknowledges it. RocketMQ has two encodings: the plain one, and one with epochs and a
 // confirm offset for controller mode. Either end may be a RocketMQ broker. Two WheelMQ brokers first exchange a
-// preface that adds TLS, credentials and the store's identity. docs/formats.md has the bytes.
+// preface that adds TLS, credentials and the store's identity. docs/internals/formats.md has the bytes.
 //
 // # Equal logs
 //

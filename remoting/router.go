@@ -54,7 +54,7 @@ type Route struct {
 // Support says how much of a request code is served.
 type Support uint8
 
-// Degrees of support, as docs/compat.md lists them.
+// Degrees of support, as docs/reference/requests.md lists them.
 const (
 	Full Support = iota
 	Partial

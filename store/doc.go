@@ -61,7 +61,7 @@
 // after its last intact one.
 //
 // If RocketMQ wrote to the directory last, recovery follows RocketMQ's rules: it trusts the queues, dispatches the
-// records after their ends, and trusts the log up to the checkpoint's timestamps. See docs/interchange.md.
+// records after their ends, and trusts the log up to the checkpoint's timestamps. See docs/run/migrate.md.
 //
 // # Files and space
 //

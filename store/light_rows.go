@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 )
 
-// The first byte of a key in the table of light queues. docs/formats.md describes the rows.
+// The first byte of a key in the table of light queues. docs/internals/formats.md describes the rows.
 const (
 	keyOfDeleted = 'd' // the log offset of the deletion, the name: the queue's last row
 	keyOfQueue   = 'n' // the name: a lightRow

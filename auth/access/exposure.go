@@ -18,7 +18,7 @@ func (c *Control) LogExposure() {
 	}
 	const (
 		open   = " may send, consume and administer"
-		remedy = "; set bindAddress=127.0.0.1 or see docs/security.md"
+		remedy = "; set bindAddress=127.0.0.1 or see docs/run/security.md"
 	)
 	switch addr, _ := netip.ParseAddr(bind); {
 	case s.plain():

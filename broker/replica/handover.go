@@ -191,7 +191,7 @@ func (m *Member) takeOver(ctx context.Context, master *peer) error {
 	case !master.native:
 		// No setting stops all of its writes: brokerPermission only changes the routes.
 		return fmt.Errorf("the master %s is a RocketMQ broker, which cannot hand over: stop it first, "+
-			"see \"Moving while it runs\" in docs/interchange.md", master.addr)
+			"see \"Moving while it runs\" in docs/run/migrate.md", master.addr)
 	}
 	_, err := m.peers.command(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
 	return err

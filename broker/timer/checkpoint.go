@@ -378,7 +378,7 @@ var (
 	errCheckpoint = errors.New("timer: the checkpoint is damaged")
 )
 
-// encode returns the file content; docs/formats.md has the layout.
+// encode returns the file content; docs/internals/formats.md has the layout.
 func (c *checkpoint) encode() ([]byte, error) {
 	b := append([]byte(checkpointMagic), checkpointVersion)
 	b = binary.BigEndian.AppendUint64(b, c.epoch)

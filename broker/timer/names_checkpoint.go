@@ -159,7 +159,7 @@ func (s *savedNames) version() byte {
 	return tableVersion
 }
 
-// append encodes the part; docs/formats.md has the layout.
+// append encodes the part; docs/internals/formats.md has the layout.
 func (s *savedNames) append(b []byte) []byte {
 	if s.list != nil {
 		b = append(b, s.list...)

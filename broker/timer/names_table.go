@@ -18,7 +18,7 @@ const (
 	namesFilterBytes = 8 << 20
 )
 
-// The first byte of a key is the kind of its row; docs/formats.md has the layouts.
+// The first byte of a key is the kind of its row; docs/internals/formats.md has the layouts.
 const (
 	rowName = 'n' // by name: the latest record
 	rowRule = 'r' // by name: marks a pending series

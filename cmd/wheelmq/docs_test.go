@@ -56,7 +56,7 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 	for _, wrong := range []string{"timer list", "timers lists", "timers list --kyes k", "drain b --stop", "lag -z", "cluster forgot b"} {
 		assert.Error(t, checkLine(root, wrong), "wheelmq %s passes", wrong)
 	}
-	pages, _ := filepath.Glob("../../docs/*.md") // the pattern is valid
+	pages, _ := filepath.Glob("../../docs/*/*.md") // the pattern is valid
 	checked := 0
 	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md") {
 		text := must(os.ReadFile(page))(t)

@@ -140,7 +140,7 @@ groups:
           severity: info
         annotations:
           summary: 'The wall clock of {{ $labels.node_id }} was stepped'
-          description: 'Relative delays are not affected. See docs/timers.md for absolute times.'
+          description: 'Relative delays are not affected. See docs/build/delays.md for absolute times.'
   - name: wheelmq-broker
     rules:
       - alert: WheelMQ_ServerDown

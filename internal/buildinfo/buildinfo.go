@@ -10,7 +10,7 @@ import (
 
 const module = "github.com/wheelmq/wheelmq"
 
-// StoreFormat is the version of the store format that this code writes; see docs/formats.md.
+// StoreFormat is the version of the store format that this code writes; see docs/internals/formats.md.
 const StoreFormat = 1
 
 // The linker sets these. They override what the go command recorded.

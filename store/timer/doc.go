@@ -1,5 +1,5 @@
 // Package timer (internal to WheelMQ) stores timer messages by the second they are due in. It has formats and data
-// structures only: no background goroutine, clock or topic. docs/formats.md draws the files.
+// structures only: no background goroutine, clock or topic. docs/internals/formats.md draws the files.
 //
 // A [Timeline] is split at a whole hour one to two hours ahead.
 //

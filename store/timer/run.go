@@ -96,7 +96,7 @@ func (r *run) rest() source {
 }
 
 // A run's index is a small file written after the run is durable; a run without one is incomplete. Numbers are
-// varints, and parts are contiguous. docs/formats.md has the layout.
+// varints, and parts are contiguous. docs/internals/formats.md has the layout.
 const (
 	indexMagic   = "WMQR"
 	indexVersion = 1

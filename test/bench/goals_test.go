@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
-// TestTable prints the table of docs/benchmarks.md. Each part starts and stops its own servers.
+// TestTable prints the table of docs/internals/benchmarks.md. Each part starts and stops its own servers.
 func TestTable(t *testing.T) {
 	requireBench(t)
 	var rows []row

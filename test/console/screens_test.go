@@ -52,7 +52,7 @@ func screens(p control.Produce, id string) []screen {
 		{"letters", "dead?group=billing", keys},
 		{"parked", "parked", keys},
 		{"transactions", "transactions", keys},
-		{"replicas", "replicas", "docs/replication.md"},
+		{"replicas", "replicas", "docs/run/replication.md"},
 		{"connections", "connections", tag},
 		{"users", "users", "keeps no users"},
 		{"config", "config", "shop.conf"},

@@ -59,8 +59,8 @@ func TestCommands(t *testing.T) {
 	for _, c := range []struct{ page, until, prints string }{
 		{"README.md", "## Beside RocketMQ", `(?s)hello.*"text":"hello, over HTTP".*{"acknowledged":1}`},
 		{"README.zh-CN.md", "## 文档", "hello"},
-		{"docs/http.md", "## Receive", `{"acknowledged":1}`},
-		{"docs/guide.zh-CN.md", "| 现象", "关闭未支付的订单"},
+		{"docs/build/http.md", "## Receive", `{"acknowledged":1}`},
+		{"docs/start/tutorial.zh-CN.md", "| 现象", "关闭未支付的订单"},
 	} {
 		t.Run(c.page, func(t *testing.T) {
 			t.Parallel()

@@ -22,15 +22,15 @@ import (
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
-// blocks are the code blocks of a language in docs/testing.md.
+// blocks are the code blocks of a language in docs/build/testing.md.
 func blocks(t *testing.T, language string) (list []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/testing.md")
+	text, err := os.ReadFile("../../docs/build/testing.md")
 	require.NoError(t, err)
 	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
 		list = append(list, m[1])
 	}
-	require.AtLeast(t, len(list), 5, "docs/testing.md has only this many blocks of %s", language)
+	require.AtLeast(t, len(list), 5, "docs/build/testing.md has only this many blocks of %s", language)
 	return list
 }
 

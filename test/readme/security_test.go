@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// openServer is what the reader of docs/security.md begins with.
+	// openServer is what the reader of docs/run/security.md begins with.
 	openServer = `
 wheelmq serve -c broker.conf
 wheelmq topics create earlier
@@ -33,7 +33,7 @@ func TestSecurity_LeadsFromAnOpenServerToAProtectedOne(t *testing.T) {
 	peer.RequireTools(t, "openssl", "curl")
 	bin, err := peer.Binary()
 	require.NoError(t, err)
-	page, err := os.ReadFile("../../docs/security.md")
+	page, err := os.ReadFile("../../docs/run/security.md")
 	require.NoError(t, err)
 	script := reader + openServer
 	for _, block := range shellBlock.FindAllStringSubmatch(string(page), -1) {

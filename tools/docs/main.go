@@ -1,4 +1,4 @@
-// Command docs writes docs/differences.md, docs/compat.md, docs/properties.md and docs/configuration.md from the code.
+// Command docs writes docs/reference/differences.md, docs/reference/requests.md, docs/reference/properties.md and docs/reference/configuration.md from the code.
 package main
 
 import (
@@ -13,16 +13,16 @@ import (
 func main() {
 	tables, err := docs.Tables()
 	if err == nil {
-		err = os.WriteFile("docs/compat.md", []byte(docs.Compat(tables)), 0o644)
+		err = os.WriteFile("docs/reference/requests.md", []byte(docs.Compat(tables)), 0o644)
 	}
 	if err == nil {
-		err = os.WriteFile("docs/differences.md", []byte(docs.Differences(difference.All())), 0o644)
+		err = os.WriteFile("docs/reference/differences.md", []byte(docs.Differences(difference.All())), 0o644)
 	}
 	if err == nil {
-		err = os.WriteFile("docs/configuration.md", []byte(docs.Configuration(config.Keys())), 0o644)
+		err = os.WriteFile("docs/reference/configuration.md", []byte(docs.Configuration(config.Keys())), 0o644)
 	}
 	if err == nil {
-		err = os.WriteFile("docs/properties.md", []byte(docs.Properties()), 0o644)
+		err = os.WriteFile("docs/reference/properties.md", []byte(docs.Properties()), 0o644)
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

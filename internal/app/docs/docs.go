@@ -67,7 +67,7 @@ func Tables() (tables []Table, err error) {
 	}, nil
 }
 
-// Compat renders docs/compat.md.
+// Compat renders docs/reference/requests.md.
 func Compat(tables []Table) string {
 	var s strings.Builder
 	s.WriteString("# Request codes\n\nGenerated from the router tables by `make docs`. " +
@@ -130,7 +130,7 @@ A request that needs one of these is refused with a remark that names it; nothin
 |---|---|---|
 | compaction topics | the topic attribute cleanup.policy=COMPACTION | 1, "value COMPACTION of attribute cleanup.policy is not supported" |
 | RocksDB queues | the topic attribute queue.type=RocksDBCQ | 1, "value RocksDBCQ of attribute queue.type is not supported" |
-| a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](replication.md#controllers) |
+| a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](../run/replication.md#controllers) |
 | queues and tables in RocksDB | 354, 355 | see the table above |
 | containers of brokers | 902, 903 | see the table above |
 `
@@ -146,7 +146,7 @@ func status(r *remoting.Route) string {
 	}
 }
 
-// Differences renders docs/differences.md.
+// Differences renders docs/reference/differences.md.
 func Differences(list []difference.Difference) string {
 	var s strings.Builder
 	s.WriteString("# Differences from the real RocketMQ 5.5.0\n\n" +
@@ -172,7 +172,7 @@ func Differences(list []difference.Difference) string {
 	return s.String()
 }
 
-// Configuration renders docs/configuration.md.
+// Configuration renders docs/reference/configuration.md.
 func Configuration(keys []config.Key) string {
 	var s strings.Builder
 	s.WriteString(configuration)

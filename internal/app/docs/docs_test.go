@@ -18,10 +18,10 @@ func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
 	tables, err := docs.Tables()
 	require.NoError(t, err)
 	for file, want := range map[string]string{
-		"../../../docs/compat.md":        docs.Compat(tables),
-		"../../../docs/differences.md":   docs.Differences(difference.All()),
-		"../../../docs/properties.md":    docs.Properties(),
-		"../../../docs/configuration.md": docs.Configuration(config.Keys()),
+		"../../../docs/reference/requests.md":        docs.Compat(tables),
+		"../../../docs/reference/differences.md":   docs.Differences(difference.All()),
+		"../../../docs/reference/properties.md":    docs.Properties(),
+		"../../../docs/reference/configuration.md": docs.Configuration(config.Keys()),
 	} {
 		got, err := os.ReadFile(file)
 		require.NoError(t, err)
@@ -68,7 +68,7 @@ func states(cell, value string) bool {
 
 func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/limits.md")
+	page, err := os.ReadFile("../../../docs/reference/limits.md")
 	require.NoError(t, err)
 	defaults := make(map[string]string)
 	for _, key := range config.Keys() {

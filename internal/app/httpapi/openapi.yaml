@@ -2022,7 +2022,7 @@ components:
       additionalProperties: false
       required: [name, count, real, ours]
       properties:
-        name: {type: string, description: As in docs/differences.md}
+        name: {type: string, description: As in docs/reference/differences.md}
         count: {type: integer, format: int64}
         real: {type: string, description: What the real 5.5.0 does}
         ours: {type: string}

@@ -91,7 +91,7 @@ func metrics(t *testing.T, addr string) map[string]float64 {
 	return all
 }
 
-// The figures of docs/benchmarks.md mean nothing if the fast path saves a hook or a counter:
+// The figures of docs/internals/benchmarks.md mean nothing if the fast path saves a hook or a counter:
 // every message of a pipelined load meets every hook and is counted exactly once.
 func TestHotPath_SkipsNothing(t *testing.T) {
 	const n, inBatch = 200, 5

@@ -2,7 +2,7 @@
 //
 // A file never changes. It holds unchanged copies of the kept records of one range of the log. Tables at the start of the
 // file find a record by log offset or by key. The consume queues keep pointing to log offsets, so the number of files
-// depends on the bytes kept, not on the number of queues. docs/formats.md has the layout.
+// depends on the bytes kept, not on the number of queues. docs/internals/formats.md has the layout.
 package carried
 
 import (

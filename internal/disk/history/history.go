@@ -2,7 +2,7 @@
 //
 // The file is a set of rings, one row for each step of time. A row holds a hundred series side by side, so a sample
 // writes few pages, and a query reads only the cells of its own series. Nothing is synced: a crash may cost the last
-// samples, and nothing else depends on them. docs/formats.md has the layout.
+// samples, and nothing else depends on them. docs/internals/formats.md has the layout.
 package history
 
 import (

@@ -3,7 +3,7 @@
 //
 // Changes go into a memtable, a table in memory. When the memtable is large, or the owner takes a checkpoint, the
 // memtable becomes a run: an immutable sorted file with checksums, an index and a Bloom filter. One goroutine merges runs
-// of similar size, so there are about log(n) runs. A lookup reads the newest run first. docs/formats.md describes the
+// of similar size, so there are about log(n) runs. A lookup reads the newest run first. docs/internals/formats.md describes the
 // files.
 //
 // The table has no log. The owner, the service that uses the table, saves a state (the list of runs) in a checkpoint, and

@@ -16,19 +16,19 @@ const (
 	nextRecord = unmarked | Due | PopRetry | Transfer | ToRocketMQ
 )
 
-// Table has the rows in the order of docs/properties.md. Nothing may change it.
+// Table has the rows in the order of docs/reference/properties.md. Nothing may change it.
 var Table = []Row{
-	{"WMQ_TIMER_KEY", Client, asksToWait, Named, "[replaces](recurring.md) the pending message with this key"},
+	{"WMQ_TIMER_KEY", Client, asksToWait, Named, "[replaces](../build/recurring.md) the pending message with this key"},
 	{"WMQ_TIMER_CANCEL", Client, asksToWait, Named, "only removes the pending message with the key"},
 	{"WMQ_TIMER_KEEP", Client, asksToWait, Named, "a pending series with the same rule keeps its schedule"},
-	{"WMQ_REPEAT", Client, asksToWait, Named, "the interval or cron line of a [series](recurring.md)"},
+	{"WMQ_REPEAT", Client, asksToWait, Named, "the interval or cron line of a [series](../build/recurring.md)"},
 	{"WMQ_REPEAT_UNTIL", Client, asksToWait, Named, "no run is due after this time"},
 	{"WMQ_REPEAT_TIMES", Client, asksToWait, Named, "the number of runs"},
 	{"WMQ_REPEAT_MISSED", Client, asksToWait, Named, "what becomes of missed runs"},
-	{"WMQ_DEDUP_KEY", Client, 0, 0, "a topic stores [one message](once.md) with this key"},
-	{"WMQ_LANE", Client, Steers | Identifies, 0, "the message's [lane](lanes.md)"},
-	{"WMQ_SPREAD", Client, asksToWait, 0, "the span over which due times are [spread](pace.md#spread-a-peak)"},
-	{"WMQ_TTL", Client, Steers | Identifies, 0, "the [time to live](expiry.md)"},
+	{"WMQ_DEDUP_KEY", Client, 0, 0, "a topic stores [one message](../build/duplicates.md) with this key"},
+	{"WMQ_LANE", Client, Steers | Identifies, 0, "the message's [lane](../build/lanes.md)"},
+	{"WMQ_SPREAD", Client, asksToWait, 0, "the span over which due times are [spread](../build/pace.md#spread-a-peak)"},
+	{"WMQ_TTL", Client, Steers | Identifies, 0, "the [time to live](../build/expiry.md)"},
 
 	{"WMQ_TIMER_NAME", Broker, 0, Named, "the timer key of a stored message"},
 	{"WMQ_TIMER_RUN", Broker, 0, Named, "the number of a run in its series"},
@@ -43,13 +43,13 @@ var Table = []Row{
 	{"WMQ_TIMER_*", Client, asksToWait, Named, "any other such name is refused"},
 	{"WMQ_REPEAT*", Client, asksToWait, Named, "any other such name is refused"},
 
-	{"TAGS", Client, Identifies, 0, "the tag for [filters](filters.md)"},
+	{"TAGS", Client, Identifies, 0, "the tag for [filters](../build/filters.md)"},
 	{"KEYS", Client, Identifies, 0, "the keys for searches"},
 	{"__SHARDINGKEY", Client, Identifies, 0, "the message group"},
 	{"_SYS_MSG_PRIORITY_", Client, Identifies, 0, "the priority"},
 	{"REPLY_TO_CLIENT", Client, Identifies, 0, "the client that waits for a reply"},
 	{"CORRELATION_ID", Client, Identifies, 0, "ties a reply to its request"},
-	{"__LITE_TOPIC", Client, Steers | Identifies, 0, "the [lite topic](lite.md)"},
+	{"__LITE_TOPIC", Client, Steers | Identifies, 0, "the [lite topic](../build/lite.md)"},
 	{"INNER_MULTI_DISPATCH", Client, Steers | Identifies, HandOver | ImportElsewhere, "the light queues that the message enters"},
 	{"INNER_MULTI_QUEUE_OFFSET", Broker, Steers, HandOver | Import, "the offset in each light queue"},
 	{"CLUSTER", Broker, Identifies, Import, "the broker's cluster"},
@@ -57,7 +57,7 @@ var Table = []Row{
 	{"TRACE_ON", Broker, 0, Import, "whether clients send traces"},
 
 	{"DELAY", Client, asksToWait, anew | Level | Retry | MoveRetry, "the delay level"},
-	{"TIMER_DELAY_SEC", Client, asksToWait, retimed | Level | Retry, "a [delay](timers.md) in seconds"},
+	{"TIMER_DELAY_SEC", Client, asksToWait, retimed | Level | Retry, "a [delay](../build/delays.md) in seconds"},
 	{"TIMER_DELAY_MS", Client, asksToWait, retimed | Level | Retry, "a delay in ms"},
 	{"TIMER_DELIVER_MS", Client, asksToWait, retimed | Level | Retry, "the due time in Unix ms"},
 	{"__STARTDELIVERTIME", Client, asksToWait, Resend | Import, "another name for the due time"},
@@ -70,7 +70,7 @@ var Table = []Row{
 	{"REAL_TOPIC", Broker, 0, afterWait | Level | Half | Commit, "the topic for which the message waits"},
 	{"REAL_QID", Broker, 0, afterWait | Level | Half | Commit, "the queue for which the message waits"},
 
-	{"TRAN_MSG", Client, Steers | Defers, anew, "begins a [transaction](transactions.md)"},
+	{"TRAN_MSG", Client, Steers | Defers, anew, "begins a [transaction](../build/transactions.md)"},
 	{"PGROUP", Client, 0, Import, "the producer group that answers checks"},
 	{"CHECK_IMMUNITY_TIME_IN_SECONDS", Client, 0, Import, "the time before the first check"},
 	{"__transactionId__", Broker, 0, Half | Import, "the transaction's ID"},
@@ -85,7 +85,7 @@ var Table = []Row{
 	{"1ST_POP_TIME", Broker, Steers, Resend | Import, "the time of the first pop"},
 	{"POP_CK", Broker, 0, anew, "the handle of a pop"},
 
-	{"PARK_TOPIC", Broker, 0, Redrive | Import, "the topic that has refused a [parked message](timers.md#parked-messages)"},
+	{"PARK_TOPIC", Broker, 0, Redrive | Import, "the topic that has refused a [parked message](../build/delays.md#parked-messages)"},
 	{"PARK_QID", Broker, 0, Redrive | Import, "the queue of a parked message"},
 	{"PARK_REASON", Broker, 0, Redrive | Import, "why the message is parked"},
 	{"PARK_SERVICE", Broker, 0, Redrive | Import, "the service that has parked the message"},
@@ -99,5 +99,5 @@ var Table = []Row{
 	{"__WMQ_JOB", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter | Reschedule | Redrive, "the job that wrote the record"},
 	{"__WMQ_PLAN", Scheduler, Steers, unmarked | Named | Due | ToRocketMQ, "the schedule of a named timer"},
 	{"__WMQ_DEDUP", Scheduler, Steers | Identifies, unmarked, "the record has taken a dedup key"},
-	{"__WMQ_*", Scheduler, Steers, unmarked, "the other [marks on records](formats.md)"},
+	{"__WMQ_*", Scheduler, Steers, unmarked, "the other [marks on records](../internals/formats.md)"},
 }

@@ -24,10 +24,10 @@ const (
 // layers lists the packages from the top down. An entry that ends in "/..." covers a whole tree.
 type layers []string
 
-// readLayers reads the first column of the package table in docs/architecture.md.
+// readLayers reads the first column of the package table in docs/internals/architecture.md.
 func readLayers(t *testing.T) (list layers) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, "docs", "architecture.md"))
+	page, err := os.ReadFile(filepath.Join(root, "docs", "internals", "architecture.md"))
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "## Packages")
 	for row := range strings.Lines(table) {
@@ -101,7 +101,7 @@ func TestImportsPointDown(t *testing.T) {
 	for _, f := range list {
 		from := order.index(f.pkg)
 		if from < 0 {
-			t.Errorf("package %s is missing from the table in docs/architecture.md", f.pkg)
+			t.Errorf("package %s is missing from the table in docs/internals/architecture.md", f.pkg)
 			continue
 		}
 		for _, spec := range f.ast.Imports {
