@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/admit/quota"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lightoffset"
@@ -190,6 +191,7 @@ type Broker struct {
 	standby   atomic.Bool // it only ends; a demotion opens a new Broker
 	services  []service
 	listeners []listener
+	deciders  []decide.Source
 	closers   []func() error // in start order
 }
 

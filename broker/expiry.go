@@ -30,7 +30,7 @@ func (b *Broker) assembleExpiry() (err error) {
 	o.Health.Register("expiry", b.expiry.Health)
 	b.add(service{
 		name: "expiry", close: b.expiry.Close, promote: b.expiry.Promote, hears: message.TopicCluster, arrived: b.expiry.Arrived,
-		topics: b.expiry, groups: b.expiry,
+		topics: b.expiry, groups: b.expiry, decides: b.expiry.DeciderFor,
 	})
 	return nil
 }

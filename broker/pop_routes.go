@@ -31,7 +31,7 @@ func (b *Broker) popRoutes() []remoting.Route {
 		Clock: o.Clock, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log.WithField("part", "pop"), Limits: pullLimits(c),
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
-		InFlight: b.inFlight, Cold: b.cold, Lite: b.lite, Pace: b.pace, Lanes: b.lanes, Expiry: b.expiry,
+		InFlight: b.inFlight, Cold: b.cold, Lite: b.lite, Pace: b.pace, Lanes: b.lanes, Deciders: b.deciders,
 		Popping: b.retries.Popping, Rights: o.Rights, PopSettings: popSettings(c),
 	})
 	return slices.Concat(

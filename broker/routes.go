@@ -65,7 +65,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Stats: b.stats, WireClock: o.WireClock, Differences: o.Differences, Log: o.Log, InFlight: b.inFlight, Rewound: o.Rewound,
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
-		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Expiry: b.expiry, Cold: b.cold,
+		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Deciders: b.deciders, Cold: b.cold,
 		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights,
 	})
 	return slices.Concat(

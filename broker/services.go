@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/watchdog"
@@ -27,6 +28,7 @@ type service struct {
 	pin     func() (store.Pin, bool)             // the first record that retention must keep
 	settle  func(context.Context) (int64, error) // does what is due and returns the next due time
 	delays  delays                               // set if it delivers delayed messages
+	decides decide.Source                        // keeps records from consumers; reads ask the rows in order
 
 	topics   processor.TopicRows // forgets a deleted topic
 	groups   processor.GroupRows // forgets a deleted group
@@ -72,6 +74,9 @@ var promotionOrder = []string{
 // add appends a row to the table.
 func (b *Broker) add(s service) {
 	b.services = append(b.services, s)
+	if s.decides != nil {
+		b.deciders = append(b.deciders, s.decides)
+	}
 	if s.arrived != nil {
 		b.listeners = append(b.listeners, listener{s.hears, s.arrived})
 	}

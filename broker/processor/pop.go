@@ -53,10 +53,11 @@ type PopOptions struct {
 	Lite        *lite.Service
 	Store       *store.Store
 	Polls       *longpoll.Service
-	Rights      Rights          // may be nil
-	Pace        *pace.Service   // may be nil
-	Lanes       *lanes.Service  // may be nil
-	Expiry      *expiry.Service // may be nil
+	Rights      Rights         // may be nil
+	Pace        *pace.Service  // may be nil
+	Lanes       *lanes.Service // may be nil
+	Deciders    []decide.Source
+	Expiry      *expiry.Service // Deprecated: reads ask Deciders.
 	Cold        *cold.Service   // nil: the store has no disk
 	Stats       *stats.Service
 	Clock       clock.Clock
@@ -111,7 +112,7 @@ type Pop struct {
 
 // NewPop returns the pop processor.
 func NewPop(opts PopOptions) *Pop {
-	p := &Pop{opts: opts, records: records{store: opts.Store, disk: opts.Cold, expiry: opts.Expiry, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pop{opts: opts, records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log}}
 	p.Limit(opts.Limits)
 	p.Set(opts.PopSettings)
 	return p

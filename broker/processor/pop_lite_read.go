@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/clock"
@@ -148,7 +149,7 @@ func (r *liteRun) collect(c coldClaim) {
 	r.got.max = c.End
 	r.pop.records.collect(c.queue, &want{
 		topic: c.Name, offset: c.Offset, maxNums: r.maxNums, filter: filter.All, skip: c.Skip, loaded: c.loaded,
-		group: r.group,
+		group: r.group, how: decide.PopLite,
 	}, r.batch, &r.got, r.reply)
 	returned = true
 }

@@ -18,7 +18,7 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopMessageResponse))
 		return err
 	}
-	deciders := decide.Chain{Denial: denialIn(target.topic.TopicName, p.opts.Rights, ex)}
+	denial := denialIn(target.topic.TopicName, p.opts.Rights, ex)
 	b, got, rest := newBatch(), pulled{}, int64(0)
 	p.eachSource(&target, func(at *popSource) bool {
 		got.min, got.max = at.queue.Min(), at.queue.Max()
@@ -27,7 +27,7 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 		if got.msgs < target.maxNums && from < got.max {
 			p.records.collect(at.queue, &want{
 				topic: at.key.Topic, queueID: at.key.QueueID, offset: from, maxNums: target.maxNums, filter: filter.All,
-				owner: target.owner(at.key.Topic), loaded: got.max, peeks: true, group: at.key.Group, deciders: deciders,
+				owner: target.owner(at.key.Topic), loaded: got.max, how: decide.Peek, group: at.key.Group, denial: denial,
 			}, b, &got, &ex.Reply)
 		}
 		return got.fault == nil

@@ -229,11 +229,15 @@ func (r *popRun) take(w *pop.Window) {
 func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	before, bytes, parts := r.got.msgs, r.got.bytes, len(r.reply.Parts)
 	r.batch.offsets = r.batch.offsets[:0]
+	how := decide.Pop
+	if r.t.order {
+		how = decide.PopInOrder
+	}
 	acked, room := w.Acked()
 	r.p.records.collect(r.at.queue, &want{
 		topic: r.at.key.Topic, queueID: r.at.key.QueueID, offset: cursor, maxNums: min(r.t.maxNums, before+room),
 		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic), loaded: r.t.loaded.in(r.at.queue),
-		group: r.at.key.Group, deciders: decide.Chain{Denial: r.t.denial, Lane: r.p.opts.Lanes.PopDecider(r.at.key.Group, r.at.key.Topic, r.t.order)},
+		group: r.at.key.Group, how: how, denial: r.t.denial,
 	}, r.batch, &r.got, r.reply)
 	next := r.got.next
 	read := cold.Read{Group: r.at.key.Group, Queue: r.at.queue, Offset: next, Filter: r.t.filter}

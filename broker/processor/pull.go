@@ -58,10 +58,11 @@ type PullOptions struct {
 	Offsets     *offset.Table
 	Store       messageLog
 	Polls       *longpoll.Service
-	Rights      Rights          // may be nil
-	Pace        *pace.Service   // may be nil
-	Lanes       *lanes.Service  // may be nil
-	Expiry      *expiry.Service // may be nil
+	Rights      Rights         // may be nil
+	Pace        *pace.Service  // may be nil
+	Lanes       *lanes.Service // may be nil
+	Deciders    []decide.Source
+	Expiry      *expiry.Service // Deprecated: reads ask Deciders.
 	Cold        *cold.Service   // nil: the store has no disk
 	Stats       *stats.Service
 	WireClock   clock.Clock
@@ -119,7 +120,7 @@ type Pull struct {
 
 // NewPull returns the pull processor.
 func NewPull(opts PullOptions) *Pull {
-	p := &Pull{opts: opts, records: records{store: opts.Store, disk: opts.Cold, expiry: opts.Expiry, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pull{opts: opts, records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log}}
 	p.Set(opts.PullSettings)
 	return p
 }

@@ -128,7 +128,7 @@ func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, re
 	removed := p.records.collect(queue, &want{
 		topic: t.topic.TopicName, queueID: t.queueID, offset: t.offset, maxNums: t.maxNums, filter: t.filter,
 		owner: owner, joined: !t.filter.ByProperties() && owner == "", loaded: t.loaded,
-		group: t.group.GroupName, deciders: decide.Chain{Denial: t.denial, Lane: p.opts.Lanes.PullDecider(t.group.GroupName, t.topic.TopicName)},
+		group: t.group.GroupName, how: decide.Pull, denial: t.denial,
 	}, b, got, reply)
 	p.conclude(got, t.offset, removed)
 	if got.code == remoting.NoPermission {

@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
-	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
@@ -54,11 +53,12 @@ const unitChunk = 40
 
 // batch holds a reply's log slices until the reply is written.
 type batch struct {
-	units   [unitChunk]store.Unit
-	slices  []store.Slice
-	offsets []int64 // of the slices' records, of one queue
-	judged  decide.Record
-	release func()
+	units    [unitChunk]store.Unit
+	slices   []store.Slice
+	offsets  []int64      // of the slices' records, of one queue
+	deciders decide.Chain // see each record that passes the filter
+	judged   decide.Record
+	release  func()
 }
 
 var batches sync.Pool
@@ -101,7 +101,7 @@ type records struct {
 	store    logReader
 	disk     *cold.Service // may be nil
 	limits   atomic.Pointer[PullLimits]
-	expiry   *expiry.Service  // may be nil
+	deciders []decide.Source
 	verdicts *filter.Verdicts // may be nil
 	log      logrus.FieldLogger
 }
@@ -120,10 +120,9 @@ type want struct {
 	joined bool
 	// loaded is the queue offset below which the read may wait for the disk. It is 0 on an event loop.
 	loaded int64
-	// deciders see each record that passes the filter. A read that has one is not joined.
-	deciders decide.Chain
-	group    string // that reads
-	peeks    bool   // the read only looks, so it gets expired records too
+	group  string // that reads
+	how    decide.How
+	denial decide.Decider // may be nil
 }
 
 // collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
@@ -134,10 +133,8 @@ func (r *records) collect(queue *store.ConsumeQueue, w *want, b *batch, got *pul
 	got.next, got.cold = w.offset, false
 	got.stopped, got.leftOut = false, false
 	got.fault = nil
-	if !w.peeks && w.group != subscription.ToolsGroup {
-		w.deciders.Expiry = r.expiry.Decider(w.topic)
-	}
-	joined := w.joined && w.deciders.Empty()
+	r.chooseDeciders(w, b)
+	joined := w.joined && len(b.deciders) == 0
 	end := min(got.max, w.offset+int64(max(scanUnits, w.maxNums)))
 loop:
 	for got.next < end {
@@ -196,6 +193,16 @@ loop:
 		r.verdicts.Add(&got.verdicts)
 	}
 	return removed
+}
+
+func (r *records) chooseDeciders(w *want, b *batch) {
+	b.deciders = b.deciders[:0]
+	b.deciders.Add(w.denial)
+	if w.how != decide.Peek {
+		for _, source := range r.deciders {
+			b.deciders.Add(source(w.group, w.topic, w.how))
+		}
+	}
 }
 
 // reach reports whether a record is in memory, after waiting for it if it may.
@@ -266,7 +273,7 @@ func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply
 		record.Release()
 		return
 	}
-	if !w.deciders.Empty() {
+	if len(b.deciders) > 0 {
 		if decision := b.decide(w, record.Bytes, got.next); decision != decide.Take {
 			if decision == decide.Refuse {
 				got.fault = errDeniedRetry
@@ -289,7 +296,7 @@ func (b *batch) decide(w *want, record []byte, offset int64) decide.Decision {
 	if b.judged.Parse(record) != nil {
 		return decide.Take // the client reports it, as without deciders
 	}
-	return w.deciders.Decide(&b.judged)
+	return b.deciders.Decide(&b.judged)
 }
 
 // isFor reports whether a group receives a record that is addressed to one group. Tools see all.

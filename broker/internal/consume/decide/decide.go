@@ -29,22 +29,35 @@ type Decider interface {
 	Decide(*Record) Decision
 }
 
-// Chain holds the deciders of one read; each may be nil. Storing a pointer in a field allocates nothing.
-type Chain struct {
-	Denial Decider // whether the client may see the record
-	Lane   Decider // whether the record is the group's
-	Expiry Decider // sees only the records that Lane takes
+// How is the way in which a client reads.
+type How uint8
+
+// The ways to read.
+const (
+	Pull How = iota // the client keeps the offset
+	Pop
+	PopInOrder
+	PopLite
+	Peek // hands nothing out, so no Source is asked
+)
+
+// A Source returns a service's decider for a group's read of a topic or light queue, or nil if the service lets all
+// records pass. The end of the read is fixed before the call. A Source must neither wait nor allocate.
+type Source func(group, stored string, how How) Decider
+
+// Chain holds the deciders of one read. A decider sees only the records that all earlier deciders take.
+type Chain []Decider
+
+// Add appends a decider that is not nil.
+func (c *Chain) Add(decider Decider) {
+	if decider != nil {
+		*c = append(*c, decider)
+	}
 }
 
-// Empty reports whether the read takes every record.
-func (c *Chain) Empty() bool { return c.Denial == nil && c.Lane == nil && c.Expiry == nil }
-
 // Decide returns the first decision that is not Take.
-func (c *Chain) Decide(r *Record) Decision {
-	for _, decider := range [...]Decider{c.Denial, c.Lane, c.Expiry} {
-		if decider == nil {
-			continue
-		}
+func (c Chain) Decide(r *Record) Decision {
+	for _, decider := range c {
 		if decision := decider.Decide(r); decision != Take {
 			return decision
 		}

@@ -9,11 +9,9 @@ import (
 func (d Decision) Decide(*Record) Decision { return d }
 
 func TestChain_TheFirstObjectionDecides(t *testing.T) {
-	for chain, want := range map[Chain]Decision{
-		{}: Take, {Denial: Refuse}: Refuse, {Lane: Stop}: Stop, {Expiry: LeaveOut}: LeaveOut,
-		{Refuse, Stop, LeaveOut}: Refuse, {Take, Stop, LeaveOut}: Stop, {Take, Take, LeaveOut}: LeaveOut,
+	for want, chain := range map[Decision]Chain{
+		Take: {}, Refuse: {Refuse, Stop, LeaveOut}, Stop: {Take, Stop, LeaveOut}, LeaveOut: {Take, Take, LeaveOut},
 	} {
 		assert.Equal(t, chain.Decide(nil), want, chain)
-		assert.Equal(t, chain.Empty(), (want == Take), chain)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
@@ -19,10 +20,9 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// Decider returns the decider for a read of a topic or light queue, or nil if nothing expires there. The caller must fix
-// the end of the read first, or the read could miss a new mark. It accepts a nil Service.
-func (s *Service) Decider(stored string) decide.Decider {
-	if !s.MayExpire(stored) {
+// DeciderFor is the decide.Source of expiry. Tools get expired messages too.
+func (s *Service) DeciderFor(group, stored string, _ decide.How) decide.Decider {
+	if !s.MayExpire(stored) || group == subscription.ToolsGroup {
 		return nil
 	}
 	return s

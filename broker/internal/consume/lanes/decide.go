@@ -33,19 +33,15 @@ func (s *Service) Decider(groupName, stored string) decide.Decider {
 	return nil
 }
 
-// PullDecider is Decider for a read whose client keeps the offset.
-func (s *Service) PullDecider(groupName, stored string) decide.Decider {
+// DeciderFor is the decide.Source of lanes. Lanes do not divide lite pops.
+func (s *Service) DeciderFor(groupName, stored string, how decide.How) decide.Decider {
 	d := s.Decider(groupName, stored)
-	if g, ok := d.(*group); ok {
+	switch g, isLane := d.(*group); {
+	case how == decide.PopLite:
+		return nil
+	case isLane && how == decide.Pull:
 		return (*pullingGroup)(g)
-	}
-	return d
-}
-
-// PopDecider is Decider for a pop.
-func (s *Service) PopDecider(groupName, stored string, inOrder bool) decide.Decider {
-	d := s.Decider(groupName, stored)
-	if g, ok := d.(*group); ok && inOrder {
+	case isLane && how == decide.PopInOrder:
 		return (*orderedGroup)(g)
 	}
 	return d
@@ -151,7 +147,7 @@ func (g *group) ordinaryIn(stored string) bool {
 }
 
 // Decide implements decide.Decider.
-func (g *group) Decide(r *decide.Record) decide.Decision { return g.decide(r, popping) }
+func (g *group) Decide(r *decide.Record) decide.Decision { return g.decide(r, decide.Pop) }
 
 // A pullingGroup stops at the messages that the lane's last close has given to the base, and does not skip them. A
 // failover may lose the close and the copies, and a member would then commit past the messages on the new master.
@@ -159,7 +155,7 @@ type pullingGroup group
 
 // Decide implements decide.Decider.
 func (g *pullingGroup) Decide(r *decide.Record) decide.Decision {
-	return (*group)(g).decide(r, pulling)
+	return (*group)(g).decide(r, decide.Pull)
 }
 
 // An orderedGroup gets no message again after a close. An ordered pop retries in place, and would use up the attempts of
@@ -168,19 +164,10 @@ type orderedGroup group
 
 // Decide implements decide.Decider.
 func (g *orderedGroup) Decide(r *decide.Record) decide.Decision {
-	return (*group)(g).decide(r, poppingInOrder)
+	return (*group)(g).decide(r, decide.PopInOrder)
 }
 
-// reading is how a member reads.
-type reading int
-
-const (
-	popping reading = iota
-	poppingInOrder
-	pulling
-)
-
-func (g *group) decide(r *decide.Record, how reading) decide.Decision {
+func (g *group) decide(r *decide.Record, how decide.How) decide.Decision {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	state, at := g.row.Load(), r.CommitLogOffset
@@ -200,7 +187,7 @@ func (g *group) decide(r *decide.Record, how reading) decide.Decision {
 }
 
 // decideIn judges a record that lies within a span. The caller holds mu.
-func (g *group) decideIn(state *row, sp *span, r *decide.Record, how reading) decide.Decision {
+func (g *group) decideIn(state *row, sp *span, r *decide.Record, how decide.How) decide.Decision {
 	retry, k := isRetry(r.Stored), queueKey{r.Stored, r.Queue}
 	if !retry && (string(laneOf(&r.View)) != sp.Name || lightname.Is(r.Stored)) {
 		return decide.LeaveOut
@@ -210,14 +197,14 @@ func (g *group) decideIn(state *row, sp *span, r *decide.Record, how reading) de
 		left := sp.leftIn(k)
 		beyond := left == nil || left.Cut || r.CommitLogOffset >= left.Given
 		switch {
-		case beyond && how == pulling && sp == state.last() && state.Released == 0:
+		case beyond && how == decide.Pull && sp == state.last() && state.Released == 0:
 			return decide.Stop
 		case beyond, r.CommitLogOffset < left.Held:
 			return g.leaveOut()
 		}
 	}
 	switch {
-	case g.barred, !open && (g.overdue || how == poppingInOrder):
+	case g.barred, !open && (g.overdue || how == decide.PopInOrder):
 		return decide.Stop
 	case !retry && !state.covers(sp, r.Stored):
 		return g.await(r.Stored)

@@ -134,14 +134,14 @@ func TestClose_AMemberMayFinishWhatItHoldsUntilItsTimeEnds(t *testing.T) {
 		r.Must(s.work())
 		r.Advance(waitMs - 1)
 		r.Must(s.work())
-		r.Is(s.PullDecider("L", "T").Decide(held), decide.Take)
-		r.Is(s.PopDecider("L", "T", true).Decide(held), decide.Stop)
+		r.Is(s.DeciderFor("L", "T", decide.Pull).Decide(held), decide.Take)
+		r.Is(s.DeciderFor("L", "T", decide.PopInOrder).Decide(held), decide.Stop)
 		r.Is(s.Idle("L", "T"), false)
 		r.Advance(1)
 		r.Must(s.work())
 		r.Is(r.Bodies("T"), "[m m]")
-		r.Is(s.PullDecider("L", "T").Decide(held), decide.Stop)
-		r.Is(s.PopDecider("L", "T", false).Decide(held), decide.LeaveOut)
+		r.Is(s.DeciderFor("L", "T", decide.Pull).Decide(held), decide.Stop)
+		r.Is(s.DeciderFor("L", "T", decide.Pop).Decide(held), decide.LeaveOut)
 	}
 }
 
@@ -187,7 +187,7 @@ func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
 	after := marked(r, "T", "after")
 	r.Offsets.Commit([]byte("G"), []byte("U"), 0, 0)
 	for m, want := range map[*decide.Record]decide.Decision{done: decide.LeaveOut, held: decide.Take, unread: decide.LeaveOut, after: decide.Take} {
-		assert.Equal(t, s.PullDecider("L", "T").Decide(m), want, "%s", m.Body)
+		assert.Equal(t, s.DeciderFor("L", "T", decide.Pull).Decide(m), want, "%s", m.Body)
 		assert.Equal(t, s.Withheld("L", "T")(&m.View), m != after, "%s", m.Body)
 	}
 	r.Is(s.List(lane.Query{Count: true}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closing, Former: true, Waiting: 2}})
