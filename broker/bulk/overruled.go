@@ -12,7 +12,8 @@ import (
 
 // Homes knows the other broker groups that share timer keys with this one; see homes.Service.
 type Homes interface {
-	FollowUses(topic string, sinceMs int64, used func(key string)) (catchUp func(ctx context.Context, key string) error)
+	LogEnds(ctx context.Context) (map[string]int64, error)
+	FollowUses(topic string, sinceMs int64, ends map[string]int64, used func(key string)) (catchUp func(ctx context.Context, key string) error)
 	Stored(topic, key string)
 }
 
@@ -28,6 +29,7 @@ type overruled struct {
 	names map[uint64]bool
 
 	homes  func() Homes
+	ends   map[string]int64                                       // see job.OthersFrom
 	others map[string]func(ctx context.Context, key string) error // by topic, from FollowUses
 }
 
@@ -37,11 +39,25 @@ const (
 	byKey = 'k'
 )
 
+// markOthers sets OthersFrom before a cancel changes its first message.
+func (s *Service) markOthers(ctx context.Context, j *job) {
+	if j.Change.Action != Cancel || j.Changed > 0 || s.opts.Homes == nil {
+		return
+	}
+	ends, err := s.opts.Homes().LogEnds(ctx)
+	if err != nil {
+		s.log(j).WithError(err).Warn("cannot ask all broker groups; an undo of this job will go by their clocks")
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	j.OthersFrom = ends
+}
+
 // overruledFor returns the overruled of an undo.
 func (s *Service) overruledFor(undo *job) *overruled {
 	return &overruled{
 		store: s.opts.Store, job: undo.Undoes, next: undo.Next, seed: maphash.MakeSeed(), names: make(map[uint64]bool),
-		homes: s.opts.Homes, others: make(map[string]func(context.Context, string) error),
+		homes: s.opts.Homes, ends: undo.OthersFrom, others: make(map[string]func(context.Context, string) error),
 	}
 }
 
@@ -55,7 +71,7 @@ func (o *overruled) askOthers(ctx context.Context, v *message.View) error {
 	topic := string(delayed.Topic(v))
 	if o.others[topic] == nil {
 		used := func(key string) { o.use(o.hash(byKey, []byte(topic), []byte(key))) }
-		o.others[topic] = o.homes().FollowUses(topic, v.StoreTimestamp, used)
+		o.others[topic] = o.homes().FollowUses(topic, v.StoreTimestamp, o.ends, used)
 	}
 	return o.others[topic](ctx, string(key))
 }

@@ -69,6 +69,7 @@ func (s *Service) launch(j *job) {
 }
 
 func (s *Service) run(ctx context.Context, j *job) {
+	s.markOthers(ctx, j)
 	now := s.opts.WireClock.NowMillis()
 	r := runner{s: s, job: j, pacedFrom: now, savedAt: now}
 	unread, err := s.each(ctx, j, func(m *candidate) error { return r.change(ctx, m) })

@@ -82,6 +82,8 @@ type job struct {
 	Job
 	// LogFrom is a lower bound of the log offsets of the job's records.
 	LogFrom int64 `json:"logFrom"`
+	// OthersFrom has the log ends of the other broker groups at the start of a cancel. The undo inherits them.
+	OthersFrom map[string]int64 `json:"othersFrom,omitempty"`
 	// Reverses is the action that an undo reverses, and Next the log offset from which it selects records.
 	Reverses Action `json:"reverses,omitempty"`
 	Next     int64  `json:"next,omitempty"`
@@ -247,6 +249,7 @@ func (s *Service) UndoAs(undoID, id int64, user string) (Job, error) {
 		}
 		j.Reverses = done.Change.Action
 		j.Next = done.LogFrom
+		j.OthersFrom = done.OthersFrom
 		done.UndoneBy = j.ID
 		return j, nil
 	})

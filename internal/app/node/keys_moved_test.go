@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -58,6 +59,23 @@ func TestMovedKeys_AnUndoLeavesWhatWasCancelledAtTheNewHome(t *testing.T) {
 	must(a.Control().ResumeJob(t.Context(), undo.ID, 0, ""))(t)
 	assert.Equal(t, a.awaitJob(undo, isDone).Changed, 1)
 	l.awaitPending([]string{"v1-2"}, b)
+}
+
+func TestMovedKeys_AnUndoIgnoresAnEarlierUseUnderAClockThatIsAhead(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	a.stop()
+	a.wall = func() time.Time { return time.Now().Add(time.Minute) }
+	a.start()
+	putKeys(1, "v1", a)
+	a.put("-", "WMQ_TIMER_KEY", "k0", "WMQ_TIMER_CANCEL", "true")
+	b := l.add()
+	a.createTopic("T", 4)
+	want := putKeys(1, "v2", b)
+	job := b.awaitJob(b.startSlowJob(cancelT), isDone)
+	undo := must(b.Control().UndoJob(t.Context(), job.ID, ""))(t)
+	require.Equal(t, b.awaitJob(undo, isDone).Changed, 1)
+	l.awaitPending(want, b)
 }
 
 func TestCancelByID_ReachesEveryGroup(t *testing.T) {

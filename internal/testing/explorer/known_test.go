@@ -5,7 +5,6 @@ package explorer
 type knownFault string
 
 const (
-	undoSkipsTiedKey       knownFault = "an undo leaves out a key that another broker group used before the job, in the same millisecond"
 	whyMissesCancelByKey   knownFault = "why calls a message pending or overdue that was replaced or cancelled by its timer key"
 	whyMissesMarker        knownFault = "why calls a message pending or overdue that TIMER_DEL_UNIQKEY has cancelled"
 	whyMisjudgesMixedGroup knownFault = "why calls a message unread that a group has consumed over HTTP, while a member subscribes to another topic"

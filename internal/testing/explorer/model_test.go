@@ -102,7 +102,6 @@ func (p place) sharesQueue(q place) bool { return p.broker == q.broker && p.queu
 
 type job struct {
 	id      int64
-	tied    map[string]bool    // the keys whose earlier use the brokers' clocks cannot tell from a later one
 	former  map[*message]int64 // due times
 	brokers map[*message]string
 }

@@ -150,15 +150,12 @@ func (w *world) changeByJob(tag string, change fields, candidates []*message) []
 	w.tell("run the job %v on the tag %s", change, tag)
 	change["topic"], change["properties"] = topic, fields{"TAGS": tag}
 	ran := w.runJob("/admin/jobs", change)
-	j := &job{id: ran.ID, tied: make(map[string]bool), former: make(map[*message]int64), brokers: make(map[*message]string)}
+	j := &job{id: ran.ID, former: make(map[*message]int64), brokers: make(map[*message]string)}
 	changed := where(candidates, func(m *message) bool { return m.tag == tag })
 	check(int(ran.Changed) == len(changed), "a job counts what it changes", "%+v, want %d", ran, len(changed))
 	for _, m := range changed {
 		m.changedBy = j
 		j.former[m], j.brokers[m] = m.due, m.waitsAt
-	}
-	for _, m := range where(w.messages, func(m *message) bool { return m.startedAt == w.now && m.fate != pending }) {
-		j.tied[m.key] = len(w.masters) > 1
 	}
 	if change["action"] != "fire" {
 		w.jobs = append(w.jobs, j)
@@ -191,7 +188,6 @@ func undoJob(w *world) {
 	w.bringKeysHome()
 	for m, broker := range j.brokers {
 		need(m.waitsAt == broker) // a job cannot be undone once its messages have moved
-		avoid(undoSkipsTiedKey, m.key != "" && j.tied[m.key])
 	}
 	w.tell("undo job %d of %d", slices.Index(w.jobs, j)+1, len(w.jobs))
 	w.jobs = where(w.jobs, func(other *job) bool { return other != j })

@@ -197,7 +197,7 @@ func TestFollowUses_NeedsASilentGroupOnlyForItsKeys(t *testing.T) {
 		g, s := open(t, answer{Rank: rank})
 		rig.Made(s.Of(t.Context(), "T"))
 		g.Answer(remoting.SurveyKeys, clusterrig.ErrDown)
-		g.Says(s.FollowUses("T", 1, nil)(t.Context(), "k"), want)
+		g.Says(s.FollowUses("T", 1, nil, nil)(t.Context(), "k"), want)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
@@ -19,6 +20,8 @@ const (
 	usesPage = 8192
 	// usesFreshMs is how long FollowUses relies on the last answers.
 	usesFreshMs = 20
+	// logEndsTimeout is short, because messages may become due while a job waits.
+	logEndsTimeout = 250 * time.Millisecond
 )
 
 // uses is a page of the timer keys that a group has stored or cancelled. An earlier version answers with none.
@@ -28,16 +31,30 @@ type uses struct {
 	More bool            `json:"more,omitempty"`
 }
 
-// FollowUses returns a function that calls used for the timer keys that other groups have stored or cancelled since a time.
-// Each call goes on where the last one ended. A silent group is an error unless this group is the home of key.
-func (s *Service) FollowUses(topic string, sinceMs int64, used func(key string)) (catchUp func(ctx context.Context, key string) error) {
+// LogEnds returns where the log of each other group ends. The ends tell earlier uses from later ones where the clocks cannot.
+func (s *Service) LogEnds(ctx context.Context) (ends map[string]int64, err error) {
+	ctx, cancel := calllimit.Context(ctx, logEndsTimeout)
+	defer cancel()
+	err = s.opts.Members.Load(ctx)
+	ends = make(map[string]int64)
+	for group := range s.opts.Members.All() {
+		q := question{UsesSinceMs: clock.Never}
+		err = errors.Join(err, s.askUses(ctx, group, &q, func(string) {}))
+		ends[group] = q.UsesFrom
+	}
+	return ends, err
+}
+
+// FollowUses returns a function that calls used for the timer keys that other groups have stored or cancelled since a time,
+// and behind ends. Each call goes on where the last one ended. A silent group is an error unless this group is the home of key.
+func (s *Service) FollowUses(topic string, sinceMs int64, ends map[string]int64, used func(key string)) (catchUp func(ctx context.Context, key string) error) {
 	next := make(map[string]int64) // by group
 	var freshUntil int64
 	var failure error
 	return func(ctx context.Context, key string) error {
 		if failure == nil && s.opts.Tasks.Clock.NowMillis() >= freshUntil {
 			for _, group := range s.opts.Members.Of(topic) {
-				q := question{Topic: topic, UsesSinceMs: sinceMs, UsesFrom: next[group]}
+				q := question{Topic: topic, UsesSinceMs: sinceMs, UsesFrom: max(ends[group], next[group])}
 				failure = errors.Join(failure, s.askUses(ctx, group, &q, used))
 				next[group] = q.UsesFrom
 			}
