@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"sync/atomic"
 
@@ -103,7 +104,7 @@ type PopSettings struct {
 // POP_LITE_MESSAGE (200070). Like Pull, a pop runs on the event loop and moves slow reads to the long-poll goroutines.
 type Pop struct {
 	opts     PopOptions
-	records  records
+	driver   driver
 	exprs    filter.Cache
 	broken   brokenFilters
 	popped   atomic.Uint32 // for reviveQid
@@ -112,7 +113,10 @@ type Pop struct {
 
 // NewPop returns the pop processor.
 func NewPop(opts PopOptions) *Pop {
-	p := &Pop{opts: opts, records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pop{opts: opts, driver: driver{
+		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log},
+		polls:   opts.Polls, pace: opts.Pace, wireClock: opts.WireClock, differences: opts.Differences,
+	}}
 	p.Limit(opts.Limits)
 	p.Set(opts.PopSettings)
 	return p
@@ -124,7 +128,7 @@ func (p *Pop) Set(s PopSettings) { p.settings.Store(&s) }
 // Limit changes the reply limits for later pops.
 func (p *Pop) Limit(l PullLimits) {
 	l.setDefaults()
-	p.records.limits.Store(&l)
+	p.driver.limits.Store(&l)
 }
 
 // Routes returns the request codes and their handlers.
@@ -142,115 +146,61 @@ func (p *Pop) Routes() []remoting.Route {
 	}
 }
 
-// popTarget is a validated pop request.
-type popTarget struct {
-	group       *subscription.Config
-	topic       *topic.Config
-	queueID     int32 // below 0: any
-	maxNums     int32
-	invisibleMs int64
-	fromMax     bool // a new group begins at the end
-	filter      *filter.Filter
-	denial      decide.Decider // may be nil
-	order       bool
-	attemptID   string
-	deadline    int64 // end of the long poll on the wire clock; 0 for none
-	connID      uint64
-	grpcID      string // see grpcClientID
-	dice        int    // below 100; chooses the order of the queues
-	loaded      popLoaded
-	resumes     int64      // lanes.Service.Resumes before its last read
-	turn        *pace.Turn // its last wait at the group's gate, or nil
-}
-
 func (p *Pop) pop(ex *remoting.Exchange) error {
 	var req remoting.PopMessageRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	target, err := p.check(ex, &req)
-	if err != nil {
+	r := p.newPoll(ex, req.QueueID, req.MaxMsgNums)
+	if err := p.check(ex, &req, r); err != nil {
 		// RocketMQ sends a zero header with every error.
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopMessageResponse))
 		return err
 	}
-	p.opts.Lanes.Reading(target.group.GroupName, target.topic.TopicName)
-	target.resumes = p.opts.Lanes.Resumes()
+	p.opts.Lanes.Reading(r.group.GroupName, r.topic.TopicName)
 	if p.opts.Popping != nil {
-		p.opts.Popping(target.group.GroupName)
-	}
-	if queues := p.missingFirstUnits(&target); len(queues) > 0 {
-		p.loadFirstUnits(p.held(&target, ex.Defer()), queues)
-		return nil
-	}
-	if p.slowRead(&target) && !p.opts.Polls.Full() {
-		h := p.held(&target, ex.Defer())
-		p.opts.Polls.Resume(&h.waiter)
-		return nil
+		p.opts.Popping(r.group.GroupName)
 	}
 	if p.opts.SyncFlush {
-		h := p.held(&target, ex.Defer())
-		h.run()
-		return nil
+		r.detach()
 	}
-	run := p.begin(&target, &ex.Reply)
-	run.read()
-	if run.waitsForDisk() {
-		read := run.cold
-		run.end()
-		p.load(ex.Defer(), &target, read)
-		return nil
+	r.cold = r.missingFirstUnits()
+	switch {
+	case r.cold != nil:
+		r.proceed(forDisk)
+	case r.filter.Slow() && r.available() > 0 && !r.polls.Full():
+		r.proceed(forWorker)
+	default:
+		r.attempt()
 	}
-	if run.waitsForTurn() {
-		gate := run.gate
-		run.end()
-		p.awaitTurn(gate, ex.Defer(), target)
-		return nil
-	}
-	if p.shouldHold(run) {
-		h := p.held(&target, ex.Defer())
-		h.rest, h.incomplete = run.rest, run.incomplete
-		run.end()
-		ex.Reply.Reset()
-		p.park(h)
-		return nil
-	}
-	run.answer()
-	run.end()
 	return nil
 }
 
 // check validates a pop, in RocketMQ's order.
-func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest) (t popTarget, err error) {
-	now := p.opts.WireClock.NowMillis()
-	if req.BornTime == 0 {
-		req.BornTime = now
-	}
-	if err := p.checkRequest(now-req.BornTime-req.PollTime, req.MaxMsgNums); err != nil {
-		return t, err
+func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest, r *popPoll) (err error) {
+	lateMs := r.setDeadline(req.BornTime, req.PollTime)
+	if err := p.checkRequest(lateMs, req.MaxMsgNums); err != nil {
+		return err
 	}
 	if p.opts.TimersOff && !p.opts.Differences.Use(difference.PopWithoutTimers) {
-		return t, remoting.Errorf(remoting.SystemError,
+		return remoting.Errorf(remoting.SystemError,
 			"the broker[%s] pop message is forbidden because timerWheelEnable is false", p.opts.BrokerIP)
 	}
-	if t.topic, t.group, err = p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID); err != nil {
-		return t, err
+	if r.topic, r.group, err = p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID); err != nil {
+		return err
 	}
-	if t.filter, err = p.compile(req.ConsumerGroup, req.Topic, req.ExpressionType, req.Expression); err != nil {
-		return t, err
+	if r.filter, err = p.compile(req.ConsumerGroup, req.Topic, req.ExpressionType, req.Expression); err != nil {
+		return err
 	}
-	t.queueID = max(req.QueueID, longpoll.AnyQueue)
-	t.maxNums = req.MaxMsgNums
-	t.denial = denialIn(t.topic.TopicName, p.opts.Rights, ex)
-	t.order = req.Order
-	t.dice = rand.IntN(100)
-	t.connID, t.grpcID = ex.Conn.ID(), grpcClientID(ex.Conn)
-	t.invisibleMs, t.fromMax = min(max(req.InvisibleTime, 0), maxInvisibleMs), req.InitMode != 0
+	r.groupName = append(r.groupName[:0], r.group.GroupName...)
+	r.denial = denialIn(r.topic.TopicName, p.opts.Rights, ex)
+	r.dice = rand.IntN(100)
+	r.invisibleMs, r.fromMax = min(max(req.InvisibleTime, 0), maxInvisibleMs), req.InitMode != 0
 	if req.Order {
-		t.attemptID = string(req.AttemptID)
+		r.order, r.how = true, decide.PopInOrder
+		r.attemptID = string(req.AttemptID)
 	}
-	t.deadline = pollUntil(now, req.BornTime, req.PollTime)
-	return t, bounded.Name.Check("attemptId", len(req.AttemptID))
+	return bounded.Name.Check("attemptId", len(req.AttemptID))
 }
 
 // checkRequest makes the checks that concern no topic. lateMs is the time since the end of the poll.
@@ -272,12 +222,15 @@ func (p *Pop) checkRequest(lateMs int64, maxNums int32) error {
 	return nil
 }
 
-// pollUntil returns the deadline of a long poll, or 0 for none. A fast client clock cannot extend it.
-func pollUntil(now, bornTime, pollTime int64) int64 {
+// setDeadline sets the deadline of a pop or a notification, which a fast client clock cannot extend. lateMs is the time
+// since the end of the client's poll.
+func (p *poll) setDeadline(bornTime, pollTime int64) (lateMs int64) {
+	now := p.wireClock.NowMillis()
+	bornTime = cmp.Or(bornTime, now)
 	if until := min(bornTime, now) + pollTime - popEarlyMs; pollTime > 0 && until > now {
-		return until
+		p.deadline = until
 	}
-	return 0
+	return now - bornTime - pollTime
 }
 
 // group finds the group of a request. One that only looks does not create it.

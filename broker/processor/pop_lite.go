@@ -1,8 +1,12 @@
 package processor
 
 import (
+	"strconv"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
-	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -11,25 +15,26 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// litePop is a validated POP_LITE_MESSAGE (200070), or a NOTIFICATION (200054) of a lite consumer.
-type litePop struct {
-	pop           *Pop
-	kind          longpoll.Kind
-	client        *lite.Client
-	group, parent string
-	attempt       string
-	maxNums       int32
-	invisibleMs   int64
-	deadline      int64 // end of the long poll on the wire clock; 0 for none
-	brief         bool  // the deadline is not the client's; see sweepWaitMs
-	connID        uint64
-	pending       *remoting.Pending // nil while the handler runs
-	cold          []coldClaim
+// litePoll is the reader of a POP_LITE_MESSAGE (200070), or of a lite consumer's NOTIFICATION (200054).
+type litePoll struct {
+	poll
+	p           *Pop
+	client      *lite.Client
+	attemptID   string
+	invisibleMs int64
+	brief       bool         // the deadline is not the client's; see sweepWaitMs
+	claims      []lite.Claim // the lite topics that wait for the disk, one for each of poll.cold or poll.loaded
 
-	gate   *pace.Gate // if not nil, the request waits there
-	turn   *pace.Turn // its last wait there, or nil
-	handed int32      // messages of the last read
+	// The present attempt.
+	now, popTime int64 // as in popPoll
+	filled       bool  // the reply has no room for the next message
+	announces    bool  // the notification has found a message
+	failed       error
+	times        []int32 // earlier deliveries of each message
+	text         []byte  // a buffer
 }
+
+var litePolls = sync.Pool{New: func() any { return new(litePoll) }}
 
 // sweepWaitMs is how long a request without a poll time waits for the first look at a wildcard group's lite topics.
 const sweepWaitMs = 1000
@@ -39,7 +44,7 @@ func (p *Pop) popLite(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	l, err := p.checkLite(ex, &req)
+	r, err := p.checkLite(ex, &req)
 	if err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopLiteResponse))
 		return err
@@ -47,15 +52,15 @@ func (p *Pop) popLite(ex *remoting.Exchange) error {
 	if err := bounded.Name.Check("attemptId", len(req.AttemptID)); err != nil {
 		return err
 	}
-	l.kind = longpoll.Pop
-	l.attempt = string(req.AttemptID)
-	p.opts.Lite.Repeat(l.client, l.attempt)
-	l.serve(ex)
+	r.kind = longpoll.Pop
+	r.attemptID = string(req.AttemptID)
+	p.opts.Lite.Repeat(r.client, r.attemptID)
+	r.attempt()
 	return nil
 }
 
 func (p *Pop) liteNotification(ex *remoting.Exchange, req *remoting.NotificationRequest) error {
-	l, err := p.checkLite(ex, &remoting.PopLiteRequest{
+	r, err := p.checkLite(ex, &remoting.PopLiteRequest{
 		ClientID: req.ClientID, ConsumerGroup: req.ConsumerGroup, Topic: req.Topic, MaxMsgNum: 1, PollTime: req.PollTime,
 		BornTime: req.BornTime, RepeatsSet: req.RepeatsSet,
 	})
@@ -63,155 +68,127 @@ func (p *Pop) liteNotification(ex *remoting.Exchange, req *remoting.Notification
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.NotificationResponse))
 		return err
 	}
-	l.kind = longpoll.Notification
-	p.opts.Lite.Repeat(l.client, string(req.AttemptID))
-	l.serve(ex)
+	r.kind = longpoll.Notification
+	p.opts.Lite.Repeat(r.client, string(req.AttemptID))
+	r.attempt()
 	return nil
 }
 
 // checkLite validates a request in RocketMQ's order, and joins its client.
-func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (l litePop, err error) {
-	now := p.opts.WireClock.NowMillis()
-	if req.BornTime == 0 {
-		req.BornTime = now
-	}
-	if err := p.checkRequest(now-req.BornTime-req.PollTime, req.MaxMsgNum); err != nil {
-		return l, err
+func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (*litePoll, error) {
+	r := litePolls.Get().(*litePoll)
+	r.begin(&p.driver, ex, r)
+	lateMs := r.setDeadline(req.BornTime, req.PollTime)
+	if err := p.checkRequest(lateMs, req.MaxMsgNum); err != nil {
+		return nil, err
 	}
 	parent := p.opts.Topics.Get(req.Topic)
 	switch {
 	case parent == nil:
-		return l, remoting.Errorf(remoting.TopicNotExist, "topic [%s] not exist, apply first please! %s", req.Topic, faq)
+		return nil, remoting.Errorf(remoting.TopicNotExist, "topic [%s] not exist, apply first please! %s", req.Topic, faq)
 	case parent.Perm&topic.PermRead == 0:
-		return l, remoting.Errorf(remoting.NoPermission, "the topic [%s] peeking message is forbidden", req.Topic)
+		return nil, remoting.Errorf(remoting.NoPermission, "the topic [%s] peeking message is forbidden", req.Topic)
 	case !topic.IsLite(parent):
-		return l, remoting.Errorf(remoting.InvalidParameter, "the topic [%s] message type not match", req.Topic)
+		return nil, remoting.Errorf(remoting.InvalidParameter, "the topic [%s] message type not match", req.Topic)
 	}
 	group, err := p.enabledGroup(ex, req.ConsumerGroup)
 	if err != nil {
-		return l, err
+		return nil, err
 	}
 	if subscription.LiteParent(group) != parent.TopicName {
-		return l, remoting.Errorf(remoting.InvalidParameter, "subscription bind topic not match, %s", req.ConsumerGroup)
+		return nil, remoting.Errorf(remoting.InvalidParameter, "subscription bind topic not match, %s", req.ConsumerGroup)
 	}
 	client, known, err := p.opts.Lite.Join(group, req.ClientID)
 	if err != nil {
-		return l, err
+		return nil, err
 	}
 	if req.RepeatsSet && !known {
-		return l, remoting.Errorf(remoting.SubscriptionNotExist, "the broker lacks the lite subscriptions of client %s", req.ClientID)
+		return nil, remoting.Errorf(remoting.SubscriptionNotExist, "the broker lacks the lite subscriptions of client %s", req.ClientID)
 	}
-	return litePop{
-		pop: p, client: client, group: group.GroupName, parent: parent.TopicName, maxNums: req.MaxMsgNum, connID: ex.Conn.ID(),
-		invisibleMs: min(max(req.InvisibleTime, 0), maxInvisibleMs), deadline: pollUntil(now, req.BornTime, req.PollTime),
-	}, nil
+	r.p = p
+	r.how, r.filter = decide.PopLite, filter.All
+	r.group, r.topic = group, parent
+	r.client, r.clientID = client, client.ID()
+	r.queueID, r.maxNums = longpoll.AnyQueue, req.MaxMsgNum
+	r.invisibleMs = min(max(req.InvisibleTime, 0), maxInvisibleMs)
+	return r, nil
 }
 
-// serve answers at once, or goes on with a copy of l.
-func (l *litePop) serve(ex *remoting.Exchange) {
-	if l.try(&ex.Reply) {
-		return
+func (r *litePoll) read() wait {
+	r.failed = nil
+	r.admit()
+	if r.kind == longpoll.Pop && r.gate == nil {
+		r.readTopics()
 	}
-	held := *l
-	held.pending = ex.Defer()
-	held.wait()
-}
-
-// try fills the reply, unless the request must wait for the disk or for a message.
-func (l *litePop) try(reply *remoting.Reply) (answered bool) {
-	if l.readAtPace(reply) {
-		return true
+	if r.got.msgs == 0 && r.cold != nil {
+		return forDisk
 	}
-	if len(l.cold) > 0 {
-		return false
+	r.returnClaims()
+	if r.got.msgs > 0 || r.failed != nil {
+		return forNothing
 	}
-	outlook, now := l.pop.opts.Lite.Look(l.client), l.pop.opts.WireClock.NowMillis()
-	if !outlook.Ready {
-		l.gate = nil
-	}
-	if l.gate != nil {
-		if l.turn.Last() || l.pop.opts.Polls.Full() {
-			l.answerEmpty(reply, remoting.PollingTimeout)
-			return true
-		}
-		return false
-	}
-	if l.kind == longpoll.Notification && outlook.Ready {
-		remoting.EncodeHeader(&reply.Ext, &remoting.NotificationResponse{HasMsg: true})
-		return true
-	}
-	expected := l.maxNums > 0 && (outlook.Ready || outlook.Sweeping)
-	if l.deadline == 0 && expected {
-		l.deadline, l.brief = now+sweepWaitMs, true
-	}
-	if now < l.deadline && !outlook.Gone && (expected || !l.brief) {
-		return false
-	}
-	l.answerEmpty(reply, remoting.PollingTimeout)
-	return true
-}
-
-// answerEmpty also passes on a wake-up that the request may have used up.
-func (l *litePop) answerEmpty(reply *remoting.Reply, code int32) {
-	l.pop.opts.Lite.PassOn(l.client)
-	if l.kind == longpoll.Notification {
-		remoting.EncodeHeader(&reply.Ext, &remoting.NotificationResponse{PollingFull: code == remoting.PollingFull})
-		return
-	}
-	l.pop.opts.Stats.Missed()
-	reply.Code, reply.Remark = code, "NO_MESSAGE_IN_QUEUE"
-	remoting.EncodeHeader(&reply.Ext, &remoting.PopLiteResponse{
-		PopTime: clock.WallMillis(l.pop.opts.Clock), InvisibleTime: l.invisibleMs, ReviveQID: orderReviveQid, OrderCountInfo: []byte{},
-	})
-}
-
-func noRetryTopics(_, _ string) []string { return nil }
-
-// wait has Resume called, after which l belongs to another goroutine.
-func (l *litePop) wait() {
-	if l.gate != nil {
-		l.awaitTurn()
-		return
-	}
-	opts := &l.pop.opts
-	w := &longpoll.Waiter{
-		QueueID: longpoll.AnyQueue, Deadline: l.deadline, ConnID: l.connID, Group: l.group, Kind: l.kind, Idle: l.maxNums == 0, Resumer: l,
-	}
-	if len(l.cold) > 0 {
-		l.load(w)
-		return
-	}
-	client, conn := l.client, l.pending.Conn()
-	brief := l.brief
-	w.Topic = opts.Lite.Look(client).Key
-	if !opts.Polls.ParkPop(w, noRetryTopics) {
-		l.answerEmpty(&l.pending.Reply, remoting.PollingFull)
-		l.pending.Send()
-		return
-	}
-	// What has happened since the read has woken nobody.
-	switch outlook := opts.Lite.Look(client); {
-	case outlook.Ready && !w.Idle, outlook.Gone, outlook.Key != w.Topic, brief && !outlook.Sweeping:
-		opts.Polls.Resume(w)
-	case conn.Closed():
-		opts.Polls.ConnClosed(w.ConnID)
-	}
-}
-
-// Resume implements longpoll.Resumer.
-func (l *litePop) Resume(reason longpoll.Reason) {
+	outlook := r.p.opts.Lite.Look(r.client)
+	expected := r.maxNums > 0 && (outlook.Ready || outlook.Sweeping)
 	switch {
-	case l.pending.Conn().Closed() || reason == longpoll.Gone || reason == longpoll.Stopping:
-		l.returnCold()
-		l.answerEmpty(&l.pending.Reply, remoting.PollingTimeout)
-	case reason == longpoll.TimedOut:
-		l.deadline = min(l.deadline, l.pop.opts.WireClock.NowMillis())
-		fallthrough
-	default:
-		if !l.try(&l.pending.Reply) {
-			l.wait()
-			return
-		}
+	case outlook.Ready && r.gate != nil:
+		return forTurn
+	case outlook.Ready && r.kind == longpoll.Notification:
+		r.announces = true
+		return forNothing
+	case outlook.Gone, r.reason == longpoll.TimedOut, r.brief && !expected:
+		return forNothing
+	case r.deadline == 0 && expected:
+		r.deadline, r.brief = r.wireClock.NowMillis()+sweepWaitMs, true
 	}
-	l.pending.Send()
+	r.waitKey = outlook.Key
+	return forMessage
+}
+
+func (r *litePoll) missed() bool {
+	outlook := r.p.opts.Lite.Look(r.client)
+	return (outlook.Ready && r.maxNums > 0) || outlook.Gone || outlook.Key != r.waitKey || (r.brief && !outlook.Sweeping)
+}
+
+func (r *litePoll) passOn() { r.p.opts.Lite.PassOn(r.client) }
+
+func (r *litePoll) answer(why ending) {
+	r.returnClaims()
+	if !r.announces {
+		r.passOn()
+	}
+	if r.kind == longpoll.Notification {
+		remoting.EncodeHeader(&r.reply.Ext, &remoting.NotificationResponse{HasMsg: r.announces, PollingFull: why == crowded})
+	} else {
+		remoting.EncodeHeader(&r.reply.Ext, new(r.conclude(why)))
+	}
+	r.send()
+	*r = litePoll{times: r.times[:0], text: r.text}
+	litePolls.Put(r)
+}
+
+// conclude sets the code of a pop's reply, and returns the header.
+func (r *litePoll) conclude(why ending) (head remoting.PopLiteResponse) {
+	switch {
+	case r.got.msgs > 0:
+		r.reply.Code, r.reply.Remark = remoting.Success, "FOUND"
+		group := r.group.GroupName
+		r.text = append(append(r.text[:0], group...), r.topic.TopicName...)
+		r.p.opts.Stats.GroupCounters(r.text[:len(group)], r.text[len(group):]).Got(int64(r.got.msgs), r.got.bytes)
+		r.text = r.text[:0]
+		for _, n := range r.times {
+			r.text = append(strconv.AppendInt(r.text, int64(n), 10), ';')
+		}
+		head.PopTime, head.OrderCountInfo = r.popTime, r.text[:len(r.text)-1]
+	case why == diskBusy:
+		r.reply.Fail(errDiskBusy)
+		return head
+	case r.failed != nil:
+		r.reply.Fail(r.failed)
+		return head
+	default:
+		r.p.answerEmpty(r.reply, why)
+		head.PopTime, head.OrderCountInfo = clock.WallMillis(r.p.opts.Clock), []byte{}
+	}
+	head.InvisibleTime, head.ReviveQID = r.invisibleMs, orderReviveQid
+	return head
 }

@@ -3,7 +3,6 @@ package processor
 import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
-	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -13,47 +12,43 @@ func (p *Pop) peek(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
-	target, err := p.checkPeek(ex, &req)
-	if err != nil {
+	r := p.newPoll(ex, req.QueueID, min(req.MaxMsgNums, maxPop))
+	defer r.finish()
+	if err := r.checkLook(req.Topic, req.ConsumerGroup); err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PopMessageResponse))
 		return err
 	}
-	denial := denialIn(target.topic.TopicName, p.opts.Rights, ex)
-	b, got, rest := newBatch(), pulled{}, int64(0)
-	p.eachSource(&target, func(at *popSource) bool {
-		got.min, got.max = at.queue.Min(), at.queue.Max()
-		from := min(p.nextOffset(at), got.max)
-		rest += got.max - from
-		if got.msgs < target.maxNums && from < got.max {
-			p.records.collect(at.queue, &want{
-				topic: at.key.Topic, queueID: at.key.QueueID, offset: from, maxNums: target.maxNums, filter: filter.All,
-				owner: target.owner(at.key.Topic), loaded: got.max, how: decide.Peek, group: at.key.Group, denial: denial,
-			}, b, &got, &ex.Reply)
+	r.how, r.filter = decide.Peek, filter.All
+	r.denial = denialIn(r.topic.TopicName, p.opts.Rights, ex)
+	r.eachSource(func(at *popSource) bool {
+		r.got.max = at.queue.Max()
+		from := min(p.nextOffset(at), r.got.max)
+		r.rest += r.got.max - from
+		if r.got.msgs < r.maxNums && from < r.got.max {
+			r.collect(at.queue, &want{
+				topic: at.key.Topic, queueID: at.key.QueueID, offset: from, maxNums: r.maxNums, owner: r.owner(at.key.Topic), loaded: r.got.max,
+			})
 		}
-		return got.fault == nil
+		return r.got.fault == nil
 	})
-	if got.fault != nil && got.msgs == 0 {
-		b.free()
-		return got.fault
+	r.endBatch()
+	switch {
+	case r.got.msgs > 0:
+		ex.Reply.Code, ex.Reply.Remark = remoting.Success, "FOUND"
+	case r.got.fault != nil:
+		return r.got.fault
+	default:
+		ex.Reply.Code, ex.Reply.Remark = remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE"
 	}
-	ex.Reply.Code, ex.Reply.Remark = remoting.PullNotFound, "NO_MESSAGE_IN_QUEUE"
-	if got.msgs > 0 {
-		ex.Reply.Code = remoting.Success
-		ex.Reply.Remark = "FOUND"
-		ex.Reply.Release = b.release
-	} else {
-		b.free()
-	}
-	head := remoting.PopMessageResponse{RestNum: rest}
-	remoting.EncodeHeader(&ex.Reply.Ext, &head)
+	remoting.EncodeHeader(&ex.Reply.Ext, &remoting.PopMessageResponse{RestNum: r.rest})
 	return nil
 }
 
-func (p *Pop) checkPeek(ex *remoting.Exchange, req *remoting.PeekMessageRequest) (t popTarget, err error) {
-	if p.opts.Readable != nil && !p.opts.Readable() {
-		return t, remoting.Errorf(remoting.NoPermission, "the broker[%s] peeking message is forbidden", p.opts.BrokerIP)
+// checkLook validates a peek or a notification.
+func (r *popPoll) checkLook(topicName, groupName []byte) (err error) {
+	if r.p.opts.Readable != nil && !r.p.opts.Readable() {
+		return remoting.Errorf(remoting.NoPermission, "the broker[%s] peeking message is forbidden", r.p.opts.BrokerIP)
 	}
-	t.topic, t.group, err = p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID)
-	t.queueID, t.maxNums = max(req.QueueID, longpoll.AnyQueue), min(max(req.MaxMsgNums, 0), maxPop)
-	return t, err
+	r.topic, r.group, err = r.p.readable(r.ex, topicName, groupName, r.queueID)
+	return err
 }

@@ -2,14 +2,16 @@ package processor
 
 import (
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
-	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
-	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -19,100 +21,127 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// popRun is one read over all queues of a pop. Runs are pooled.
-type popRun struct {
-	p          *Pop
-	t          popTarget
-	reply      *remoting.Reply
-	batch      *batch
-	got        pulled // msgs and bytes are those of the whole run
-	popTime    int64  // on the wall clock, by which clients judge the invisible time
-	now        int64  // the same moment on the message clock
+// popPoll is the reader of a pop.
+type popPoll struct {
+	poll
+	popBuffers
+	p           *Pop
+	invisibleMs int64
+	fromMax     bool // a new group begins at the end
+	order       bool
+	attemptID   string
+	dice        int // below 100; chooses the order of the queues
+
+	// The present attempt, over all queues.
+	popTime    int64 // on the wall clock, by which clients judge the invisible time
+	now        int64 // the same moment on the message clock
 	reviveQid  int32
-	rest       int64      // messages that were seen and not taken
-	failed     error      // last journal error
-	incomplete bool       // a window was busy, or the filter reached the scan limit
-	gate       *pace.Gate // if not nil, it has allowed no message
-	at         popSource
-	cold       cold.Read     // where the run stopped for the disk, if Queue is not nil
-	counts     [maxPop]int32 // redelivery counts of the current queue
-	name       []byte
-	group      []byte
-	start, offsets,
-	times []byte // the fields of the reply
-	begin func() int64
-	// wait, if not nil, returns the completion callback for Handed.
-	wait func() func(error)
+	resumes    int64     // lanes.Service.Resumes before the read
+	rest       int64     // messages that were seen and not taken
+	failed     error     // the last error of the journal or the log
+	incomplete bool      // a window was busy, or the filter reached the scan limit
+	source     popSource // the queue that is being read
+
+	// Under SYNC_FLUSH the reply waits for the journal write of each window.
+	unsaved   atomic.Int32 // these writes, plus 1 until answer has run
+	saveError atomic.Pointer[error]
 }
 
-var popRuns = sync.Pool{New: func() any {
-	r := new(popRun)
-	r.begin = r.initialOffset
+// popBuffers is what a popPoll keeps in the pool.
+type popBuffers struct {
+	name, groupName       []byte
+	counts                []int32      // redelivery counts of the source
+	start, offsets, times []byte       // the fields of the reply
+	initial               func() int64 // initialOffset, bound once
+}
+
+var popPolls = sync.Pool{New: func() any {
+	r := new(popPoll)
+	r.initial = r.initialOffset
 	return r
 }}
 
-func (p *Pop) begin(t *popTarget, reply *remoting.Reply) *popRun {
-	r := popRuns.Get().(*popRun)
+func (p *Pop) newPoll(ex *remoting.Exchange, queueID, maxNums int32) *popPoll {
+	r := popPolls.Get().(*popPoll)
+	r.begin(&p.driver, ex, r)
 	r.p = p
-	r.t = *t
-	r.reply = reply
-	r.batch = newBatch()
-	r.got = pulled{}
-	r.wait = nil
-	r.rest = 0
-	r.incomplete = false
-	r.failed = nil
-	wallOffset := clock.WallOffsetMillis(p.opts.Clock)
-	r.now = p.opts.Clock.NowMillis()
-	r.popTime = r.now + wallOffset
-	r.group = append(r.group[:0], t.group.GroupName...)
-	r.reviveQid = orderReviveQid
-	if !t.order {
-		r.reviveQid = int32(p.popped.Add(1) % reviveQueues)
-	}
-	r.start = r.start[:0]
-	r.offsets = r.offsets[:0]
-	r.times = r.times[:0]
+	r.kind, r.how = longpoll.Pop, decide.Pop
+	r.queueID, r.maxNums = max(queueID, longpoll.AnyQueue), maxNums
 	return r
 }
 
-// end returns the run to the pool.
-func (r *popRun) end() {
-	if r.batch != nil {
-		r.batch.free()
-	}
-	r.p = nil
-	r.t = popTarget{}
-	r.reply = nil
-	r.batch = nil
-	r.wait = nil
-	r.at = popSource{}
-	r.cold = cold.Read{}
-	r.gate = nil
-	popRuns.Put(r)
+// finish sends the reply and recycles the poll.
+func (r *popPoll) finish() {
+	r.send()
+	*r = popPoll{popBuffers: r.popBuffers}
+	popPolls.Put(r)
 }
 
+// reset forgets the last attempt.
+func (r *popPoll) reset() {
+	wallOffset := clock.WallOffsetMillis(r.p.opts.Clock)
+	r.now = r.p.opts.Clock.NowMillis()
+	r.popTime = r.now + wallOffset
+	r.reviveQid = orderReviveQid
+	if !r.order {
+		r.reviveQid = int32(r.p.popped.Add(1) % reviveQueues)
+	}
+	r.resumes = r.p.opts.Lanes.Resumes()
+	r.rest, r.incomplete = 0, false
+	r.start = r.start[:0]
+	r.offsets = r.offsets[:0]
+	r.times = r.times[:0]
+	r.unsaved.Store(1)
+	r.saveError.Store(nil)
+}
+
+// read visits the queues even if the gate allows no message, because a new group must get its offsets.
+func (r *popPoll) read() wait {
+	r.reset()
+	shift := r.dice
+	if paced := r.admit(); paced {
+		shift = rand.IntN(math.MaxInt32) // short answers must begin at every queue equally often
+	}
+	r.readAll(shift)
+	switch {
+	case r.got.msgs > 0 || r.failed != nil || r.unsaved.Load() > 1:
+		return forNothing
+	case r.cold != nil:
+		return forDisk
+	case r.gate != nil && (r.rest > 0 || r.incomplete):
+		return forTurn
+	}
+	return forMessage // a lane wakes the pops that it has stopped
+}
+
+// missed ignores the messages that the read saw and could not take, unless a lane has let reads go on meanwhile.
+func (r *popPoll) missed() bool {
+	return r.incomplete || r.p.opts.Lanes.Resumes() != r.resumes || r.available() > r.rest
+}
+
+func (r *popPoll) passOn() { r.polls.Wake(r.topic.TopicName, r.group.GroupName, r.queueID) }
+
 // readAll fills the reply from the topic and its retry topics. shift rotates the queues.
-func (r *popRun) readAll(shift int) {
+func (r *popPoll) readAll(shift int) {
 	started := r.p.opts.WireClock.NowMillis()
-	dice := r.t.dice
-	byPriority := r.t.byPriority(dice)
+	dice := r.dice
+	byPriority := r.byPriority(dice)
 	percent := r.p.settings.Load().RetryPercent
 	if byPriority {
 		percent = r.p.settings.Load().RetryPercentPriority
 	}
-	retryFirst := dice < percent || r.t.order // retries are older
+	retryFirst := dice < percent || r.order // retries are older
 	if byPriority {
 		shift = 0
 	}
-	if retryFirst && r.p.readsRetries(&r.t) {
+	if retryFirst && r.readsRetries() {
 		r.readRetries(shift)
 	}
-	if r.t.queueID >= 0 {
-		r.name = append(r.name[:0], r.t.topic.TopicName...)
-		r.readQueue(r.name, r.t.topic.TopicName, r.t.queueID)
+	if r.queueID >= 0 {
+		r.name = append(r.name[:0], r.topic.TopicName...)
+		r.readQueue(r.name, r.topic.TopicName, r.queueID)
 	} else {
-		r.readTopic(r.t.topic, shift)
+		r.readTopic(r.topic, shift)
 	}
 	if !retryFirst {
 		r.readRetries(shift)
@@ -121,7 +150,7 @@ func (r *popRun) readAll(shift int) {
 }
 
 // readTopic reads all queues of a topic in priority order, rotated by shift.
-func (r *popRun) readTopic(config *topic.Config, shift int) {
+func (r *popPoll) readTopic(config *topic.Config, shift int) {
 	n := int(config.ReadQueueNums)
 	r.name = append(r.name[:0], config.TopicName...)
 	for i := range n {
@@ -133,26 +162,26 @@ func (r *popRun) readTopic(config *topic.Config, shift int) {
 }
 
 // readQueue adds messages of one queue to the reply.
-func (r *popRun) readQueue(name []byte, topicName string, queueID int32) {
-	r.at = popSource{
-		key: pop.Key{Group: r.t.group.GroupName, Topic: topicName, QueueID: queueID}, name: name,
+func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
+	r.source = popSource{
+		key: pop.Key{Group: r.group.GroupName, Topic: topicName, QueueID: queueID}, name: name,
 		queue: r.p.opts.Store.Queue(name, queueID),
 	}
-	if r.at.queue == nil && lightname.Is(name) {
+	if r.source.queue == nil && lightname.Is(name) {
 		return // a read of a light queue creates nothing
 	}
 	r.got.min, r.got.max = 0, 0
-	if q := r.at.queue; q != nil {
+	if q := r.source.queue; q != nil {
 		r.got.min, r.got.max = q.Min(), q.Max()
 	}
-	if r.got.msgs >= r.t.maxNums && !r.t.order {
+	if r.got.msgs >= r.most && !r.order {
 		// The reply is full, but a new group must still get its offset in every queue.
 		if waiting, begun := r.waiting(); begun {
 			r.rest += waiting
 			return
 		}
 	}
-	w, ok, err := r.p.opts.Windows.Acquire(r.at.key, r.begin)
+	w, ok, err := r.p.opts.Windows.Acquire(r.source.key, r.initial)
 	if err != nil {
 		r.fail(err)
 		return
@@ -160,20 +189,20 @@ func (r *popRun) readQueue(name []byte, topicName string, queueID int32) {
 	if !ok {
 		// Another pop holds the window. If ordered, it will block the remaining messages.
 		r.incomplete = true
-		if !r.t.order {
+		if !r.order {
 			waiting, _ := r.waiting()
 			r.rest += waiting
 		}
 		return
 	}
 	defer w.Release()
-	r.p.opts.Offsets.SetFilter(r.group, name, queueID, r.t.filter)
+	r.p.opts.Offsets.SetFilter(r.groupName, name, queueID, r.filter)
 	r.take(w)
 }
 
 // waiting counts the queue's unpopped messages and reports whether the group has an offset in it.
-func (r *popRun) waiting() (n int64, begun bool) {
-	at := r.p.opts.Offsets.Query(r.group, r.at.name, r.at.key.QueueID)
+func (r *popPoll) waiting() (n int64, begun bool) {
+	at := r.p.opts.Offsets.Query(r.groupName, r.source.name, r.source.key.QueueID)
 	if begun = at != offset.None; !begun {
 		at = r.initialOffset()
 	}
@@ -181,32 +210,32 @@ func (r *popRun) waiting() (n int64, begun bool) {
 }
 
 // initialOffset returns where a group without an offset starts.
-func (r *popRun) initialOffset() int64 {
-	if r.at.queue == nil {
+func (r *popPoll) initialOffset() int64 {
+	if r.source.queue == nil {
 		return 0
 	}
-	if start := r.p.opts.Lanes.StartOf(r.at.key.Group, r.at.queue); start != offset.None {
+	if start := r.p.opts.Lanes.StartOf(r.source.key.Group, r.source.queue); start != offset.None {
 		return start
 	}
-	if !r.t.fromMax || retryFlag(r.at.key.Topic) != '0' ||
-		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.p.records.old(r.at.queue, 0)) {
+	if !r.fromMax || retryFlag(r.source.key.Topic) != '0' ||
+		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.old(r.source.queue, 0)) {
 		return r.got.min
 	}
 	return max(r.got.max-1, r.got.min)
 }
 
 // take reads from an acquired window unless it is blocked or a limit is reached.
-func (r *popRun) take(w *pop.Window) {
-	if w.Blocked(r.t.attemptID, r.now) && (r.t.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
+func (r *popPoll) take(w *pop.Window) {
+	if w.Blocked(r.attemptID, r.now) && (r.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
 		return
 	}
 	cursor := w.Cursor()
-	if r.at.queue == nil || cursor == r.got.max {
+	if r.source.queue == nil || cursor == r.got.max {
 		return
 	}
-	if edge := checkBounds(r.at.queue, cursor); edge.code != 0 {
+	if edge := checkBounds(r.source.queue, cursor); edge.code != 0 {
 		r.p.opts.Log.WithFields(logrus.Fields{
-			"group": r.at.key.Group, "topic": r.at.key.Topic, "queueId": r.at.key.QueueID, "offset": cursor, "next": edge.next,
+			"group": r.source.key.Group, "topic": r.source.key.Topic, "queueId": r.source.key.QueueID, "offset": cursor, "next": edge.next,
 		}).Warn("pop offset is outside its queue; moving it to the nearest end")
 		if err := w.Move(edge.next); err != nil {
 			r.fail(err)
@@ -216,8 +245,8 @@ func (r *popRun) take(w *pop.Window) {
 			return
 		}
 	}
-	// A queue that needs the disk ends the run, because later ones may have a lower priority.
-	ended := r.got.msgs >= r.t.maxNums || r.cold.Queue != nil
+	// A queue that needs the disk ends the read, because later ones may have a lower priority.
+	ended := r.got.msgs >= r.most || r.cold != nil
 	if most := r.p.settings.Load().MaxInFlight; ended || (most > 0 && w.InFlight() >= most) {
 		r.rest += r.got.max - cursor
 		return
@@ -226,24 +255,18 @@ func (r *popRun) take(w *pop.Window) {
 }
 
 // deliver reads from the cursor and records the messages as in flight.
-func (r *popRun) deliver(w *pop.Window, cursor int64) {
+func (r *popPoll) deliver(w *pop.Window, cursor int64) {
 	before, bytes, parts := r.got.msgs, r.got.bytes, len(r.reply.Parts)
-	r.batch.offsets = r.batch.offsets[:0]
-	how := decide.Pop
-	if r.t.order {
-		how = decide.PopInOrder
-	}
 	acked, room := w.Acked()
-	r.p.records.collect(r.at.queue, &want{
-		topic: r.at.key.Topic, queueID: r.at.key.QueueID, offset: cursor, maxNums: min(r.t.maxNums, before+room),
-		filter: r.t.filter, skip: acked, owner: r.t.owner(r.at.key.Topic), loaded: r.t.loaded.in(r.at.queue),
-		group: r.at.key.Group, how: how, denial: r.t.denial,
-	}, r.batch, &r.got, r.reply)
+	r.collect(r.source.queue, &want{
+		topic: r.source.key.Topic, queueID: r.source.key.QueueID, offset: cursor, maxNums: min(r.most, before+room),
+		skip: acked, owner: r.owner(r.source.key.Topic),
+	})
 	next := r.got.next
-	read := cold.Read{Group: r.at.key.Group, Queue: r.at.queue, Offset: next, Filter: r.t.filter}
+	read := r.at(r.source.queue, next)
 	r.p.opts.Cold.Took(read, r.got.msgs-before, r.got.bytes-bytes)
 	if r.got.cold {
-		r.cold = read
+		r.cold = append(r.cold, read)
 	}
 	if r.got.fault != nil {
 		r.failed = r.got.fault
@@ -253,15 +276,16 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 		return
 	}
 	found := pop.Pop{
-		Offsets: r.batch.offsets, Next: next, PopTime: r.popTime, InvisibleMs: r.t.invisibleMs,
-		Order: r.t.order, AttemptID: r.t.attemptID, WallOffsetMs: r.popTime - r.now,
+		Offsets: r.batch.offsets, Next: next, PopTime: r.popTime, InvisibleMs: r.invisibleMs,
+		Order: r.order, AttemptID: r.attemptID, WallOffsetMs: r.popTime - r.now,
 	}
-	if r.t.order {
-		for i, offset := range found.Offsets {
-			r.counts[i] = int32(w.Counts(r.t.attemptID, offset))
+	if r.order {
+		r.counts = r.counts[:0]
+		for _, offset := range found.Offsets {
+			r.counts = append(r.counts, int32(w.Counts(r.attemptID, offset)))
 		}
 	}
-	r.p.opts.InFlight.Popped(placeOf(&r.at.key), r.t.connID, r.popTime, found.Offsets)
+	r.p.opts.InFlight.Popped(placeOf(&r.source.key), r.connID, r.popTime, found.Offsets)
 	if err := r.handed(w, &found); err != nil {
 		r.fail(err)
 		r.got.msgs = before
@@ -274,7 +298,7 @@ func (r *popRun) deliver(w *pop.Window, cursor int64) {
 	r.incomplete = r.incomplete || (r.got.msgs == 0 && next < r.got.max)
 	if len(found.Offsets) > 0 {
 		r.describe(cursor, parts)
-		counters := r.p.opts.Stats.GroupCounters([]byte(r.at.key.Group), r.at.name)
+		counters := r.p.opts.Stats.GroupCounters(r.groupName, r.source.name)
 		counters.Got(int64(r.got.msgs-before), r.got.bytes-bytes)
 		counters.Checkpointed(1)
 	}
@@ -284,67 +308,99 @@ func placeOf(k *pop.Key) inflight.Place {
 	return inflight.Place{Group: k.Group, Topic: k.Topic, QueueID: k.QueueID}
 }
 
-func (r *popRun) handed(w *pop.Window, found *pop.Pop) error {
-	if r.wait == nil {
+func (r *popPoll) handed(w *pop.Window, found *pop.Pop) error {
+	if !r.p.opts.SyncFlush {
 		_, err := w.Handed(found, nil)
 		return err
 	}
-	done := r.wait()
-	pending, err := w.Handed(found, done)
+	r.unsaved.Add(1)
+	pending, err := w.Handed(found, r.saved)
 	if err != nil || !pending {
-		done(nil)
+		r.saved(nil)
 	}
 	return err
 }
 
 // fail records a journal error. Messages that are not journaled must not be delivered.
-func (r *popRun) fail(err error) {
+func (r *popPoll) fail(err error) {
 	r.failed = fmt.Errorf("cannot write the pop journal: %w", err)
 	r.p.opts.Log.WithError(err).WithFields(logrus.Fields{
-		"group": r.at.key.Group, "topic": r.at.key.Topic, "queueId": r.at.key.QueueID,
+		"group": r.source.key.Group, "topic": r.source.key.Topic, "queueId": r.source.key.QueueID,
 	}).Error("pop refused: cannot write the pop journal")
 }
 
 // describe adds the current queue's messages, Parts[parts:], to the reply header.
-func (r *popRun) describe(cursor int64, parts int) {
-	flag := retryFlag(r.at.key.Topic)
-	r.start = appendStart(r.start, flag, r.at.key.QueueID, cursor)
-	r.offsets = appendOffsets(r.offsets, flag, r.at.key.QueueID, r.batch.offsets)
-	if r.t.order {
-		r.times = appendTimes(r.times, flag, r.at.key.QueueID, r.batch.offsets, r.counts[:])
+func (r *popPoll) describe(cursor int64, parts int) {
+	flag := retryFlag(r.source.key.Topic)
+	r.start = appendStart(r.start, flag, r.source.key.QueueID, cursor)
+	r.offsets = appendOffsets(r.offsets, flag, r.source.key.QueueID, r.batch.offsets)
+	if r.order {
+		r.times = appendTimes(r.times, flag, r.source.key.QueueID, r.batch.offsets, r.counts)
 	}
-	if r.at.key.Topic != r.t.topic.TopicName && !r.p.settings.Load().ActualRetryTopic {
+	if r.source.key.Topic != r.topic.TopicName && !r.p.settings.Load().ActualRetryTopic {
 		r.rewriteRetries(cursor, parts)
 	}
 }
 
-// answer fills the reply.
-func (r *popRun) answer() {
-	r.reply.Code, r.reply.Remark = remoting.PollingTimeout, "NO_MESSAGE_IN_QUEUE"
+func (r *popPoll) answer(why ending) {
+	if why != asRead {
+		r.reset()
+	}
 	switch {
 	case r.got.msgs > 0:
 		r.reply.Code, r.reply.Remark = remoting.Success, "FOUND"
-		r.reply.Release, r.batch = r.batch.release, nil
 	case r.failed != nil:
 		r.reply.Code, r.reply.Remark = remoting.SystemError, r.failed.Error()
+	case why == diskBusy:
+		r.reply.Fail(errDiskBusy)
 	default:
-		r.p.opts.Stats.Missed()
+		r.p.answerEmpty(r.reply, why)
 	}
 	r.fields()
-	if r.cold.Queue != nil {
-		r.p.opts.Cold.Load(r.cold, r.t.maxNums, func(int64) {}) // or busy queues before it could starve it
+	if r.cold != nil {
+		r.disk.Load(r.cold, r.maxNums, func() {}) // or busy queues could starve the cold one
 	}
 	if r.got.msgs > 0 && r.rest > 0 {
-		r.p.opts.Polls.Wake(r.t.topic.TopicName, r.t.group.GroupName, r.t.queueID)
+		r.passOn()
+	}
+	r.saved(nil)
+}
+
+// answerEmpty sets the code of a pop or a lite pop without messages.
+func (p *Pop) answerEmpty(reply *remoting.Reply, why ending) {
+	p.opts.Stats.Missed()
+	reply.Code, reply.Remark = remoting.PollingTimeout, "NO_MESSAGE_IN_QUEUE"
+	if why == crowded {
+		reply.Code = remoting.PollingFull
 	}
 }
 
-func (r *popRun) fields() {
+// saved sends the reply once all journal writes are complete. After a failed write the client gets an error instead,
+// because a crash could lose track of the messages.
+func (r *popPoll) saved(err error) {
+	if err != nil {
+		r.saveError.Store(new(err)) // &err would allocate on success too
+	}
+	if r.unsaved.Add(-1) > 0 {
+		return
+	}
+	if failed := r.saveError.Load(); failed != nil {
+		if r.reply.Release != nil {
+			r.reply.Release()
+		}
+		r.reply.Reset()
+		r.reply.Code, r.reply.Remark = remoting.SystemError, "cannot write the pop journal: "+(*failed).Error()
+		remoting.EncodeHeader(&r.reply.Ext, new(remoting.PopMessageResponse))
+	}
+	r.finish()
+}
+
+func (r *popPoll) fields() {
 	head := remoting.PopMessageResponse{
-		PopTime: r.popTime, InvisibleTime: r.t.invisibleMs, ReviveQID: r.reviveQid, RestNum: r.rest,
+		PopTime: r.popTime, InvisibleTime: r.invisibleMs, ReviveQID: r.reviveQid, RestNum: r.rest,
 		StartOffsetInfo: present(r.start), MsgOffsetInfo: present(r.offsets),
 	}
-	if r.t.order {
+	if r.order {
 		head.OrderCountInfo = present(r.times)
 	}
 	remoting.EncodeHeader(&r.reply.Ext, &head)

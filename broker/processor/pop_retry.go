@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
@@ -20,37 +21,36 @@ const (
 
 // byPriority reports whether a pop reads the queues of a topic with priorities in their order. The
 // group's priority.factor is the percentage of pops that do, so that low ones do not starve.
-func (t *popTarget) byPriority(dice int) bool {
-	if t.order || t.topic.Attributes[messageTypeAttribute] != priorityType {
+func (r *popPoll) byPriority(dice int) bool {
+	if r.order || r.topic.Attributes[messageTypeAttribute] != priorityType {
 		return false
 	}
-	factor, err := strconv.Atoi(t.group.Attributes[priorityFactorAttribute])
+	factor, err := strconv.Atoi(r.group.Attributes[priorityFactorAttribute])
 	return err != nil || dice < factor
 }
 
 // readsRetries reports whether a pop reads the group's retry topics. An ordered pop makes no retries, but the group may
 // have some from the time when it was not ordered.
-func (p *Pop) readsRetries(t *popTarget) bool {
-	return !t.order || p.opts.Differences.On(difference.RetriesFollowTheGroup)
+func (r *popPoll) readsRetries() bool {
+	return !r.order || r.p.opts.Differences.On(difference.RetriesFollowTheGroup)
 }
 
 // owner returns want.owner for a stored topic that the pop reads.
-func (t *popTarget) owner(stored string) string {
-	if stored != t.topic.TopicName && retries.Ambiguous(stored) {
-		return t.group.GroupName
+func (r *popPoll) owner(stored string) string {
+	if stored != r.topic.TopicName && retries.Ambiguous(stored) {
+		return r.group.GroupName
 	}
 	return ""
 }
 
 // readRetries reads the group's retry topics of both name formats, the configured one first.
-func (r *popRun) readRetries(shift int) {
+func (r *popPoll) readRetries(shift int) {
 	separators := [...]byte{'_', '+'}
 	if r.p.settings.Load().RetryV2 {
 		slices.Reverse(separators[:])
 	}
 	for _, separator := range separators {
-		r.name = appendRetryTopic(r.name[:0], r.t.group.GroupName, separator, r.t.topic.TopicName)
-		if config := r.p.opts.Topics.Get(r.name); config != nil && config.Perm&topic.PermRead != 0 {
+		if config := r.retryTopic(separator); config != nil {
 			r.readTopic(config, shift)
 		}
 	}
@@ -68,18 +68,27 @@ func retryFlag(topicName string) byte {
 	return '1'
 }
 
-func appendRetryTopic(dst []byte, group string, separator byte, topicName string) []byte {
-	dst = append(append(dst, message.PrefixRetry...), group...)
-	return append(append(dst, separator), topicName...)
+func popRetryTopics(group, topicName string) []string {
+	return []string{pop.RetryTopic(group, topicName, false), pop.RetryTopic(group, topicName, true)}
+}
+
+// retryTopic writes the name of a retry topic of the pop to r.name, and returns the topic if it exists and may be read.
+func (r *popPoll) retryTopic(separator byte) *topic.Config {
+	r.name = append(append(r.name[:0], message.PrefixRetry...), r.group.GroupName...)
+	r.name = append(append(r.name, separator), r.topic.TopicName...)
+	if config := r.p.opts.Topics.Get(r.name); config != nil && config.Perm&topic.PermRead != 0 {
+		return config
+	}
+	return nil
 }
 
 // rewriteRetries gives the retries in Parts[parts:] their original topic and a handle, which clients cannot derive.
-func (r *popRun) rewriteRetries(cursor int64, parts int) {
+func (r *popPoll) rewriteRetries(cursor int64, parts int) {
 	for i, part := range r.reply.Parts[parts:] {
 		v, err := message.Parse(part)
 		if err != nil {
 			// The store has validated the record, so deliver it unchanged.
-			r.p.opts.Log.WithError(err).WithField("topic", r.at.key.Topic).Error("cannot parse a message of a retry topic")
+			r.p.opts.Log.WithError(err).WithField("topic", r.source.key.Topic).Error("cannot parse a message of a retry topic")
 			continue
 		}
 		r.reply.Parts[parts+i] = r.original(&v, cursor)
@@ -88,11 +97,11 @@ func (r *popRun) rewriteRetries(cursor int64, parts int) {
 }
 
 // original encodes a retry with the topic and the handle that its consumer sees.
-func (r *popRun) original(v *message.View, cursor int64) []byte {
+func (r *popPoll) original(v *message.View, cursor int64) []byte {
 	props := make([]byte, 0, len(v.Properties)+96)
 	var handle [128]byte
 	props = message.PropertySet(props, v.Properties, message.PropertyPopCK, r.appendHandle(handle[:0], cursor, v.QueueID, v.QueueOffset))
-	rec := v.RecordFor(r.t.topic.TopicName, v.QueueID, props)
+	rec := v.RecordFor(r.topic.TopicName, v.QueueID, props)
 	rec.PreparedTransactionOffset = v.PreparedTransactionOffset
 	b := make([]byte, message.EncodedLen(&rec))
 	message.Encode(b, &rec)
@@ -102,11 +111,11 @@ func (r *popRun) original(v *message.View, cursor int64) []byte {
 
 // appendHandle appends a receipt handle: ckQueueOffset popTime invisibleTime reviveQid retryFlag brokerName queueId
 // msgQueueOffset.
-func (r *popRun) appendHandle(dst []byte, cursor int64, queueID int32, queueOffset int64) []byte {
-	for _, n := range [...]int64{cursor, r.popTime, r.t.invisibleMs, int64(r.reviveQid)} {
+func (r *popPoll) appendHandle(dst []byte, cursor int64, queueID int32, queueOffset int64) []byte {
+	for _, n := range [...]int64{cursor, r.popTime, r.invisibleMs, int64(r.reviveQid)} {
 		dst = append(strconv.AppendInt(dst, n, 10), ' ')
 	}
-	dst = append(append(dst, retryFlag(r.at.key.Topic), ' '), r.p.opts.BrokerName...)
+	dst = append(append(dst, retryFlag(r.source.key.Topic), ' '), r.p.opts.BrokerName...)
 	dst = strconv.AppendInt(append(dst, ' '), int64(queueID), 10)
 	return strconv.AppendInt(append(dst, ' '), queueOffset, 10)
 }

@@ -1,11 +1,9 @@
 package processor
 
 import (
-	"sync"
-
+	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
-	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -17,29 +15,26 @@ type popSource struct {
 	queue *store.ConsumeQueue
 }
 
-var popSources = sync.Pool{New: func() any { return new(popSource) }}
-
 // eachSource visits the existing queues of a pop until visit returns false.
-func (p *Pop) eachSource(t *popTarget, visit func(*popSource) bool) {
-	at := popSources.Get().(*popSource)
-	defer popSources.Put(at)
-	at.key, at.name = pop.Key{Group: t.group.GroupName, Topic: t.topic.TopicName}, append(at.name[:0], t.topic.TopicName...)
-	if t.queueID >= 0 {
-		p.visit(at, t.queueID, t.queueID+1, visit)
-	} else if !p.visit(at, 0, t.topic.ReadQueueNums, visit) {
+func (r *popPoll) eachSource(visit func(*popSource) bool) {
+	at := &r.source
+	r.name = append(r.name[:0], r.topic.TopicName...)
+	at.key, at.name = pop.Key{Group: r.group.GroupName, Topic: r.topic.TopicName}, r.name
+	if r.queueID >= 0 {
+		r.p.visit(at, r.queueID, r.queueID+1, visit)
+	} else if !r.p.visit(at, 0, r.topic.ReadQueueNums, visit) {
 		return
 	}
-	if !p.readsRetries(t) {
+	if !r.readsRetries() {
 		return
 	}
 	for _, separator := range [...]byte{'_', '+'} {
-		at.name = appendRetryTopic(at.name[:0], t.group.GroupName, separator, t.topic.TopicName)
-		config := p.opts.Topics.Get(at.name)
-		if config == nil || config.Perm&topic.PermRead == 0 {
+		config := r.retryTopic(separator)
+		if config == nil {
 			continue
 		}
-		at.key.Topic = config.TopicName
-		if !p.visit(at, 0, config.ReadQueueNums, visit) {
+		at.key.Topic, at.name = config.TopicName, r.name
+		if !r.p.visit(at, 0, config.ReadQueueNums, visit) {
 			return
 		}
 	}
@@ -65,10 +60,10 @@ func (p *Pop) nextOffset(at *popSource) int64 {
 }
 
 // available counts the unpopped messages in queues that are not blocked.
-func (p *Pop) available(t *popTarget) (n int64) {
-	now := p.opts.Clock.NowMillis()
-	p.eachSource(t, func(at *popSource) bool {
-		if waiting := at.queue.Max() - p.nextOffset(at); waiting > 0 && !p.blocked(t, at, now) {
+func (r *popPoll) available() (n int64) {
+	now := r.p.opts.Clock.NowMillis()
+	r.eachSource(func(at *popSource) bool {
+		if waiting := at.queue.Max() - r.p.nextOffset(at); waiting > 0 && !r.blocked(at, now) {
 			n += waiting
 		}
 		return true
@@ -76,10 +71,22 @@ func (p *Pop) available(t *popTarget) (n int64) {
 	return n
 }
 
-func (p *Pop) blocked(t *popTarget, at *popSource, now int64) bool {
-	blocked := p.opts.Windows.Blocked(at.key, t.attemptID, now)
-	return blocked && (t.order || p.opts.Differences.On(difference.PopBesideOrder))
+func (r *popPoll) blocked(at *popSource, now int64) bool {
+	blocked := r.p.opts.Windows.Blocked(at.key, r.attemptID, now)
+	return blocked && (r.order || r.p.opts.Differences.On(difference.PopBesideOrder))
 }
 
-// slowRead reports whether a pop's filter would take too long for the event loop.
-func (p *Pop) slowRead(t *popTarget) bool { return t.filter.Slow() && p.available(t) > 0 }
+// missingFirstUnits returns the units for which initialOffset would have to wait for the disk.
+func (r *popPoll) missingFirstUnits() (units []cold.Read) {
+	if !r.fromMax || r.hotFrom() <= 0 {
+		return nil
+	}
+	r.eachSource(func(at *popSource) bool {
+		begun := r.p.opts.Offsets.Query(r.groupName, at.name, at.key.QueueID) != offset.None
+		if !begun && r.disk.MissesUnits(at.queue, 0, 1) {
+			units = append(units, cold.Read{Queue: at.queue, Extent: cold.UnitOnly})
+		}
+		return true
+	})
+	return units
+}

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"fmt"
+	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
@@ -113,14 +114,17 @@ type PullSettings struct {
 type Pull struct {
 	opts     PullOptions
 	settings atomic.Pointer[PullSettings]
-	records  records
+	driver   driver
 	exprs    filter.Cache
 	denied   atomic.Uint64 // pulls that ended at a denied retry
 }
 
 // NewPull returns the pull processor.
 func NewPull(opts PullOptions) *Pull {
-	p := &Pull{opts: opts, records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log}}
+	p := &Pull{opts: opts, driver: driver{
+		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log},
+		polls:   opts.Polls, pace: opts.Pace, wireClock: opts.WireClock, differences: opts.Differences,
+	}}
 	p.Set(opts.PullSettings)
 	return p
 }
@@ -132,7 +136,7 @@ func (p *Pull) Set(s PullSettings) {
 		s.ShortPollingMs = 1000
 	}
 	p.settings.Store(&s)
-	p.records.limits.Store(&s.Limits)
+	p.driver.limits.Store(&s.Limits)
 }
 
 // Routes returns the request codes and their handlers.
@@ -148,33 +152,26 @@ func (p *Pull) Routes() []remoting.Route {
 	return []remoting.Route{pull, lite}
 }
 
-// pullTarget is a validated pull request.
-type pullTarget struct {
-	group    *subscription.Config
-	topic    *topic.Config
-	queueID  int32
-	offset   int64
-	maxNums  int32
-	filter   *filter.Filter
-	denial   decide.Decider // may be nil
-	counters *stats.Group
-	connID   uint64
-	loaded   int64 // see want
-	// passingUntil is the wire time at which the pull stops passing records; see goesOn.
-	passingUntil int64
-	// stoppedAt is the wire time at which a lane first stopped the pull, or 0; see awaitsLane.
-	stoppedAt int64
+// errColdLimit has RocketMQ's remark.
+var errColdLimit = &remoting.Error{Code: remoting.SystemBusy, Remark: "This consumer group is reading cold data. It has been flow control"}
 
-	grpcID    string     // see grpcClientID
-	suspendMs int64      // how long the client lets the broker hold the pull
-	deadline  int64      // the end of that on the wire clock, or 0 until the pull is held
-	turn      *pace.Turn // its last wait at the group's gate, or nil
-
+// pullPoll is the reader of a pull.
+type pullPoll struct {
+	poll
+	p            *Pull
+	queue        *store.ConsumeQueue // may be nil
+	counters     *stats.Group
 	subscription *client.Subscription // the source of filter, if that is a heartbeat
+	holdMs       int64                // how long the broker may hold the pull
+	passingUntil int64                // when the pull stops passing records, on the wire clock; see goesOn
+
+	groupName, topicName []byte // as lookups want them
 }
 
-func (t *pullTarget) place() inflight.Place {
-	return inflight.Place{Group: t.group.GroupName, Topic: t.topic.TopicName, QueueID: t.queueID}
+var pullPolls = sync.Pool{New: func() any { return new(pullPoll) }}
+
+func (r *pullPoll) place() inflight.Place {
+	return inflight.Place{Group: r.group.GroupName, Topic: r.topic.TopicName, QueueID: r.queueID}
 }
 
 func (p *Pull) pull(ex *remoting.Exchange) error {
@@ -184,8 +181,8 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	req.Topic = topicOrLite(&ex.Req.Ext, req.Topic)
 	ex.Reply.Ext.Open()
-	target, err := p.check(ex, &req)
-	if err != nil {
+	r := p.newPoll(ex, &req)
+	if err := p.check(ex, &req, r); err != nil {
 		return err
 	}
 	if req.SysFlag&remoting.PullFlagCommitOffset != 0 {
@@ -193,97 +190,101 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		p.opts.Offsets.Commit(req.ConsumerGroup, req.Topic, req.QueueID, at)
 	}
 	if p.opts.InFlight != nil {
-		p.opts.InFlight.Asked(target.place(), target.connID, target.offset)
+		p.opts.InFlight.Asked(r.place(), r.connID, r.offset)
 	}
-	p.opts.Offsets.SetPuller(req.ConsumerGroup, req.Topic, req.QueueID, target.connID)
-	p.opts.Offsets.SetFilter(req.ConsumerGroup, req.Topic, req.QueueID, target.filter)
-	p.opts.Lanes.Reading(target.group.GroupName, target.topic.TopicName)
-	if p.opts.PullingRetries != nil && target.ownRetries() {
-		p.opts.PullingRetries(target.group.GroupName)
+	p.opts.Offsets.SetPuller(req.ConsumerGroup, req.Topic, req.QueueID, r.connID)
+	p.opts.Offsets.SetFilter(req.ConsumerGroup, req.Topic, req.QueueID, r.filter)
+	p.opts.Lanes.Reading(r.group.GroupName, r.topic.TopicName)
+	if p.opts.PullingRetries != nil && r.ownRetries() {
+		p.opts.PullingRetries(r.group.GroupName)
 	}
-	queue := p.opts.Store.Queue(req.Topic, req.QueueID)
-	if p.opts.Cold.Limits(target.at(queue, target.offset)) {
-		return p.limit(ex, target, req.ConsumerGroup)
-	}
-	if p.slowRead(queue, &target) && !p.opts.Polls.Full() {
-		p.resume(ex.Defer(), target)
-		return nil
-	}
-	got, gate := p.read(queue, &target, &ex.Reply)
-	if got.waitsForDisk(&target) {
-		p.load(ex.Defer(), target, queue, got.next)
-		return nil
-	}
-	if got.goesOn {
-		p.readOn(ex.Defer(), target, got.next)
-		return nil
-	}
-	p.recordPull(&target, req.ConsumerGroup, req.Topic, got.next)
+	r.queue = p.opts.Store.Queue(req.Topic, req.QueueID)
 	switch {
-	case gate != nil:
-		p.awaitTurn(gate, ex.Defer(), target)
-	case p.awaitsLane(&target, &got):
-		p.holdForLane(ex.Defer(), target)
-	case got.stopped && got.code == remoting.PullNotFound && target.suspendMs > 0 && !p.opts.Polls.Full():
-		p.holdStopped(ex, target)
-	case got.code == remoting.PullNotFound && target.suspendMs > 0 && !p.opts.Polls.Full():
-		p.park(ex, target)
+	case p.opts.Cold.Limits(r.at(r.queue, r.offset)):
+		return r.slowDown()
+	case r.filter.Slow() && checkBounds(r.queue, r.offset).status == "" && !r.polls.Full():
+		r.proceed(forWorker)
+	default:
+		r.attempt()
 	}
+	return nil
+}
+
+func (p *Pull) newPoll(ex *remoting.Exchange, req *remoting.PullMessageRequest) *pullPoll {
+	r := pullPolls.Get().(*pullPoll)
+	r.begin(&p.driver, ex, r)
+	r.p = p
+	r.kind, r.how = longpoll.Pull, decide.Pull
+	r.groupName, r.topicName = append(r.groupName, req.ConsumerGroup...), append(r.topicName, req.Topic...)
+	r.queueID, r.offset = req.QueueID, req.QueueOffset
+	r.maxNums = max(req.MaxMsgNums, 1)
+	if req.SysFlag&remoting.PullFlagSuspend != 0 {
+		r.holdMs = req.SuspendTimeoutMillis
+	}
+	if s := p.settings.Load(); !s.LongPolling {
+		r.holdMs = min(r.holdMs, s.ShortPollingMs)
+	}
+	return r
+}
+
+// slowDown serves a group that is over a threshold for cold reads. A push consumer pauses after an error by itself, and
+// any other consumer gets one message after a wait.
+func (r *pullPoll) slowDown() error {
+	online := r.p.opts.Clients.Group(r.groupName)
+	if (online != nil && online.ConsumeType == client.ConsumePassively) || r.polls.Full() {
+		return errColdLimit
+	}
+	r.maxNums = 1
+	r.proceed(forThreshold)
 	return nil
 }
 
 // recordPull records how far a group has pulled and, until it commits, where it began. Tools and broadcasting groups
 // keep their own offsets.
-func (p *Pull) recordPull(t *pullTarget, group, topicName []byte, next int64) {
-	if p.opts.Offsets.Pulled(group, topicName, t.queueID, next) || t.group.GroupName == subscription.ToolsGroup {
+func (r *pullPoll) recordPull(next int64) {
+	if r.p.opts.Offsets.Pulled(r.groupName, r.topicName, r.queueID, next) || r.group.GroupName == subscription.ToolsGroup {
 		return
 	}
-	if online := p.opts.Clients.Group(group); online == nil || !online.Broadcast() {
-		p.opts.Offsets.RecordStart(group, topicName, t.queueID, min(t.offset, next))
+	if online := r.p.opts.Clients.Group(r.groupName); online == nil || !online.Broadcast() {
+		r.p.opts.Offsets.RecordStart(r.groupName, r.topicName, r.queueID, min(r.offset, next))
 	}
 }
 
 // check validates a pull, in RocketMQ's order.
-func (p *Pull) check(ex *remoting.Exchange, req *remoting.PullMessageRequest) (pullTarget, error) {
-	target := pullTarget{queueID: req.QueueID, offset: req.QueueOffset, maxNums: req.MaxMsgNums, connID: ex.Conn.ID()}
-	target.grpcID = grpcClientID(ex.Conn)
-	if req.SysFlag&remoting.PullFlagSuspend != 0 {
-		target.suspendMs = req.SuspendTimeoutMillis
-	}
+func (p *Pull) check(ex *remoting.Exchange, req *remoting.PullMessageRequest, r *pullPoll) (err error) {
 	if p.opts.Readable != nil && !p.opts.Readable() {
-		return target, forbid(ex, forbiddenBroker, "the broker[%s] pulling message is forbidden", p.opts.BrokerName)
+		return forbid(ex, forbiddenBroker, "the broker[%s] pulling message is forbidden", p.opts.BrokerName)
 	}
 	if p.settings.Load().NoLitePull && ex.Req.Code == remoting.LitePullMessage {
-		return target, forbid(ex, forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", p.opts.BrokerName)
+		return forbid(ex, forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", p.opts.BrokerName)
 	}
-	target.group = p.opts.Groups.Find(req.ConsumerGroup)
-	if target.group == nil {
-		return target, remoting.Errorf(remoting.SubscriptionGroupNotExist,
+	r.group = p.opts.Groups.Find(req.ConsumerGroup)
+	if r.group == nil {
+		return remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", req.ConsumerGroup, faq)
 	}
-	if !target.group.ConsumeEnable {
-		return target, forbid(ex, forbiddenGroup, "subscription group no permission, %s", req.ConsumerGroup)
+	if !r.group.ConsumeEnable {
+		return forbid(ex, forbiddenGroup, "subscription group no permission, %s", req.ConsumerGroup)
 	}
-	target.topic = p.opts.Topics.Get(req.Topic)
-	if target.topic == nil {
-		return target, remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", req.Topic, faq)
+	r.topic = p.opts.Topics.Get(req.Topic)
+	if r.topic == nil {
+		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", req.Topic, faq)
 	}
-	if target.topic.Perm&topic.PermRead == 0 {
-		return target, forbid(ex, forbiddenTopic, "the topic[%s] pulling message is forbidden", req.Topic)
+	if r.topic.Perm&topic.PermRead == 0 {
+		return forbid(ex, forbiddenTopic, "the topic[%s] pulling message is forbidden", req.Topic)
 	}
 	if topic.Rule(req.Topic).NoPull && string(req.ConsumerGroup) != subscription.ToolsGroup &&
 		p.opts.Differences.Use(difference.SystemTopicsForTools) {
-		return target, forbid(ex, forbiddenTopic,
+		return forbid(ex, forbiddenTopic,
 			"the topic[%s] holds undelivered messages; only %s may pull from it", req.Topic, subscription.ToolsGroup)
 	}
-	if req.QueueID < 0 || req.QueueID >= target.topic.ReadQueueNums {
-		return target, illegalQueue(ex, remoting.InvalidParameter, target.topic, req.QueueID)
+	if req.QueueID < 0 || req.QueueID >= r.topic.ReadQueueNums {
+		return illegalQueue(ex, remoting.InvalidParameter, r.topic, req.QueueID)
 	}
-	target.denial = denialIn(target.topic.TopicName, p.opts.Rights, ex)
-	target.counters = p.opts.Stats.GroupCounters(req.ConsumerGroup, req.Topic)
-	var err error
-	target.filter, err = p.subscribed(ex, req, &target)
-	return target, err
+	r.denial = denialIn(r.topic.TopicName, p.opts.Rights, ex)
+	r.counters = p.opts.Stats.GroupCounters(req.ConsumerGroup, req.Topic)
+	r.filter, err = p.subscribed(ex, req, r)
+	return err
 }
 
 // forbid returns code 16 and sets forbiddenType.

@@ -11,8 +11,8 @@ import (
 )
 
 // subscribed returns the filter from the request or, if it has none, from the heartbeats.
-func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageRequest, t *pullTarget) (*filter.Filter, error) {
-	group := t.group
+func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageRequest, r *pullPoll) (*filter.Filter, error) {
+	group := r.group
 	if req.SysFlag&remoting.PullFlagSubscription != 0 {
 		return p.requestFilter(req)
 	}
@@ -26,14 +26,14 @@ func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageReques
 	if online.Broadcast() && !group.ConsumeBroadcastEnable {
 		return nil, forbid(ex, forbiddenBroadcast, "the consumer group[%s] can not consume by broadcast way", req.ConsumerGroup)
 	}
-	s, version := p.subscriptionOf(online, t.connID, req.Topic)
+	s, version := p.subscriptionOf(online, r.connID, req.Topic)
 	switch {
 	case s == nil:
 		return p.unannounced(req, group, "the consumer's subscription not exist"+faq, remoting.SubscriptionNotExist)
 	case version < req.SubVersion:
 		return p.unannounced(req, group, "the consumer's subscription not latest", remoting.SubscriptionNotLatest)
 	}
-	t.subscription = s
+	r.subscription = s
 	return p.heartbeatFilter(s)
 }
 
@@ -52,13 +52,13 @@ func (p *Pull) subscriptionOf(g *client.ConsumerGroup, connID uint64, topicName 
 }
 
 // refreshFilter applies a subscription that arrived while a pull was held. The old filter would skip its messages.
-func (p *Pull) refreshFilter(t *pullTarget, group, topicName []byte) (err error) {
-	if t.subscription == nil {
+func (r *pullPoll) refreshFilter() (err error) {
+	if r.subscription == nil {
 		return nil
 	}
-	if online := p.opts.Clients.Group(group); online != nil {
-		if s, _ := p.subscriptionOf(online, t.connID, topicName); s != nil && s != t.subscription {
-			t.filter, err = p.heartbeatFilter(s)
+	if online := r.p.opts.Clients.Group(r.groupName); online != nil {
+		if s, _ := r.p.subscriptionOf(online, r.connID, r.topicName); s != nil && s != r.subscription {
+			r.filter, err = r.p.heartbeatFilter(s)
 		}
 	}
 	return err

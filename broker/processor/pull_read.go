@@ -1,11 +1,10 @@
 package processor
 
 import (
+	"cmp"
 	"errors"
 	"math/bits"
 
-	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
-	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
@@ -14,78 +13,134 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// read fills the answer to a pull, unless that waits for the disk or at a gate. queue may be nil.
-func (p *Pull) read(queue *store.ConsumeQueue, t *pullTarget, reply *remoting.Reply) (_ pulled, waitAt *pace.Gate) {
-	started := p.opts.WireClock.NowMillis()
-	got := checkBounds(queue, t.offset)
-	if queue == nil && lightname.Is(t.topic.TopicName) {
-		got.status = "NO_MESSAGE_IN_QUEUE" // every light queue exists
+// passingMs is how long one pull passes records that deciders leave out. Clients wait for seconds.
+const passingMs = 500
+
+func (r *pullPoll) read() wait {
+	started, got := r.wireClock.NowMillis(), &r.got
+	if r.deadline == 0 && r.holdMs > 0 {
+		r.deadline = started + r.holdMs
 	}
-	if p.opts.Rewound != nil && p.staleOffset(t, got.max) {
-		if at := p.restoredOffset(t, &got); at < t.offset {
-			got.code = remoting.PullRetryImmediately
-			got.status = "OFFSET_OF_AN_EARLIER_LIFE"
-			got.next = at
+	if r.resumed {
+		if err := r.refreshFilter(); err != nil {
+			got.code, got.status = remoting.SubscriptionNotLatest, err.Error()
+			return forNothing
 		}
+		r.queue = r.p.opts.Store.Queue(r.topicName, r.queueID)
 	}
-	if got.code == remoting.PullOffsetMoved && p.onSlave() && !p.masterHid(t, &got) {
-		got.keepOffset(t.offset)
-	}
-	if got.status == "" && p.onSlave() {
-		p.withholdUnconfirmed(queue, t, &got)
-	}
-	p.moveToReset(t, &got)
+	r.checkOffset()
 	if got.status == "" {
-		var pass pace.Pass
-		pass, waitAt = p.collectAtPace(queue, t, &got, reply)
-		defer pass.Done(got.msgs) // after InFlight knows of the messages
+		r.take()
 	}
-	got.goesOn = p.goesOn(t, &got)
-	if got.goesOn || got.waitsForDisk(t) || waitAt != nil {
-		return got, waitAt
+	switch {
+	case got.cold && got.msgs == 0 && r.loaded == nil && !got.leftOut: // only once for an offset
+		r.cold = append(r.cold, r.at(r.queue, got.next))
+		return forDisk
+	case got.leftOut && r.goesOn():
+		r.offset, r.loaded = got.next, nil
+		return forWorker
 	}
-	reply.Code, reply.Remark = got.code, got.status
-	head := remoting.PullMessageResponse{
-		NextBeginOffset: got.next, MinOffset: got.min, MaxOffset: got.max,
-		TopicSysFlag: t.topic.TopicSysFlag, GroupSysFlag: t.group.GroupSysFlag,
-		SuggestWhichBrokerID: p.suggestBroker(queue, t, got.next),
+	r.recordPull(got.next)
+	if r.gate != nil && r.mayWait(forTurn) {
+		return forTurn
 	}
-	remoting.EncodeHeader(&reply.Ext, &head)
-	if got.code == remoting.Success {
-		t.counters.Got(int64(got.msgs), got.bytes)
-		if p.opts.InFlight != nil {
-			p.opts.InFlight.Given(t.place(), t.connID, t.offset, got.next, int64(got.msgs))
+	r.count(started)
+	switch {
+	case got.code != remoting.PullNotFound:
+	case got.stopped && (r.holdMs > 0 || r.p.opts.Lanes.Decider(r.group.GroupName, r.topic.TopicName) != nil):
+		return forDecider // a lane stops reads only to write one record, so even a pull that asks for no hold waits
+	case !r.resumed:
+		return forMessage
+	}
+	return forNothing
+}
+
+// goesOn reports whether a pull that has only passed left-out records reads on before it answers. So a client does not
+// ask once for each few hundred records of an expired backlog.
+func (r *pullPoll) goesOn() bool {
+	if r.got.msgs > 0 || r.got.stopped || r.got.next >= r.got.max || r.polls.Full() {
+		return false
+	}
+	now := r.wireClock.NowMillis()
+	r.passingUntil = cmp.Or(r.passingUntil, now+passingMs)
+	return now < r.passingUntil
+}
+
+// count reports a read. InFlight must know of the messages before the gate learns that the read is done.
+func (r *pullPoll) count(started int64) {
+	if r.got.code == remoting.Success {
+		r.counters.Got(int64(r.got.msgs), r.got.bytes)
+		if r.p.opts.InFlight != nil {
+			r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
 		}
 	} else {
-		p.opts.Stats.Missed()
+		r.p.opts.Stats.Missed()
 	}
-	t.counters.GotTook(t.queueID, p.opts.WireClock.NowMillis()-started)
-	return got, nil
+	r.counters.GotTook(r.queueID, r.wireClock.NowMillis()-started)
 }
 
-// waitsForDisk reports whether a pull has found nothing but messages that are not in memory. It waits only once.
-func (got *pulled) waitsForDisk(t *pullTarget) bool {
-	return got.cold && got.msgs == 0 && t.loaded == 0 && !got.leftOut
+func (r *pullPoll) missed() bool {
+	queue := r.p.opts.Store.Queue(r.topicName, r.queueID)
+	return (queue != nil && queue.Max() > r.offset) || r.p.opts.Offsets.ResetPending(r.group.GroupName, r.topic.TopicName, r.queueID)
 }
 
-// moveToReset redirects a pull after a reset.
-func (p *Pull) moveToReset(t *pullTarget, got *pulled) {
-	if at, ok := p.opts.Offsets.TakeReset(t.group.GroupName, t.topic.TopicName, t.queueID, t.offset); ok {
-		got.code = remoting.PullOffsetMoved
-		got.status = "OFFSET_RESET"
-		got.next = at
+// passOn does nothing, because an arrival wakes all pulls of a queue.
+func (*pullPoll) passOn() {}
+
+func (r *pullPoll) answer(why ending) {
+	r.reply.Code, r.reply.Remark = r.got.code, r.got.status
+	switch {
+	case why == stopping:
+		r.differences.Use(difference.HeldPullsAnswered)
+		r.reply.Code, r.reply.Remark = remoting.ServiceNotAvailable, "the broker is stopping: pull again later"
+	case why == diskBusy:
+		r.reply.Fail(errDiskBusy)
+	case r.got.code == remoting.SubscriptionNotLatest:
+		r.reply.Ext.Open()
+	default:
+		remoting.EncodeHeader(&r.reply.Ext, &remoting.PullMessageResponse{
+			NextBeginOffset: r.got.next, MinOffset: r.got.min, MaxOffset: r.got.max,
+			TopicSysFlag: r.topic.TopicSysFlag, GroupSysFlag: r.group.GroupSysFlag, SuggestWhichBrokerID: r.suggestBroker(),
+		})
+	}
+	r.send()
+	*r = pullPoll{groupName: r.groupName[:0], topicName: r.topicName[:0]}
+	pullPolls.Put(r)
+}
+
+// checkOffset gives r.got the bounds of the queue, and a status if the pull cannot read at its offset.
+func (r *pullPoll) checkOffset() {
+	r.got = checkBounds(r.queue, r.offset)
+	opts, got := &r.p.opts, &r.got
+	if r.queue == nil && lightname.Is(r.topic.TopicName) {
+		got.status = "NO_MESSAGE_IN_QUEUE" // every light queue exists
+	}
+	if opts.Rewound != nil && r.staleOffset() {
+		committed := opts.Offsets.Query(r.groupName, r.topicName, r.queueID)
+		if at := min(max(committed, got.min), got.max); at < r.offset {
+			got.set(remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at)
+		}
+	}
+	if got.code == remoting.PullOffsetMoved && r.p.onSlave() && !r.masterHid() {
+		got.keepOffset(r.offset)
+	}
+	if got.status == "" && r.p.onSlave() {
+		r.withholdUnconfirmed()
+	}
+	if at, ok := opts.Offsets.TakeReset(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset); ok {
+		got.set(remoting.PullOffsetMoved, "OFFSET_RESET", at)
 	}
 }
 
 // staleOffset reports whether a pull's offset predates a restore of the store.
-func (p *Pull) staleOffset(t *pullTarget, highest int64) bool {
-	return p.opts.Rewound.Take(t.group.GroupName, t.topic.TopicName, t.queueID, t.offset) || t.offset > highest
+func (r *pullPoll) staleOffset() bool {
+	return r.p.opts.Rewound.Take(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset) || r.offset > r.got.max
 }
 
-// restoredOffset returns the committed offset, clamped to the queue.
-func (p *Pull) restoredOffset(t *pullTarget, got *pulled) int64 {
-	committed := p.opts.Offsets.Query([]byte(t.group.GroupName), []byte(t.topic.TopicName), t.queueID)
-	return min(max(committed, got.min), got.max)
+// set states the outcome of a pull that reads nothing.
+func (got *pulled) set(code int32, status string, next int64) {
+	got.code, got.status = code, status
+	got.next = next
 }
 
 // checkBounds returns the result for an offset outside the queue. The status is "" for a readable offset.
@@ -98,17 +153,11 @@ func checkBounds(queue *store.ConsumeQueue, offset int64) pulled {
 	case got.max == 0:
 		return emptyQueue(offset, "NO_MESSAGE_IN_QUEUE", got)
 	case offset < got.min:
-		got.code = remoting.PullOffsetMoved
-		got.status = "OFFSET_TOO_SMALL"
-		got.next = got.min
+		got.set(remoting.PullOffsetMoved, "OFFSET_TOO_SMALL", got.min)
 	case offset == got.max:
-		got.code = remoting.PullNotFound
-		got.status = "OFFSET_OVERFLOW_ONE"
-		got.next = offset
+		got.set(remoting.PullNotFound, "OFFSET_OVERFLOW_ONE", offset)
 	case offset > got.max:
-		got.code = remoting.PullOffsetMoved
-		got.status = "OFFSET_OVERFLOW_BADLY"
-		got.next = got.max
+		got.set(remoting.PullOffsetMoved, "OFFSET_OVERFLOW_BADLY", got.max)
 	}
 	return got
 }
@@ -122,53 +171,52 @@ func emptyQueue(offset int64, status string, got pulled) pulled {
 	return got
 }
 
-// collect takes records into the reply until a limit is reached.
-func (p *Pull) collect(queue *store.ConsumeQueue, t *pullTarget, got *pulled, reply *remoting.Reply) {
-	b, owner := newBatch(), t.owner()
-	removed := p.records.collect(queue, &want{
-		topic: t.topic.TopicName, queueID: t.queueID, offset: t.offset, maxNums: t.maxNums, filter: t.filter,
-		owner: owner, joined: !t.filter.ByProperties() && owner == "", loaded: t.loaded,
-		group: t.group.GroupName, how: decide.Pull, denial: t.denial,
-	}, b, got, reply)
-	p.conclude(got, t.offset, removed)
-	if got.code == remoting.NoPermission {
-		p.reportDeniedRetry(t)
-	}
-	if got.cold {
-		p.opts.Differences.Use(difference.ColdReadsKnown)
-	}
-	p.opts.Cold.Took(t.at(queue, got.next), got.msgs, got.bytes)
-	if got.msgs == 0 {
-		b.free()
+// take adds as many records to the reply as the group may have.
+func (r *pullPoll) take() {
+	r.admit()
+	if r.gate != nil {
+		r.got.set(remoting.PullNotFound, "HELD_BACK", r.offset)
 		return
 	}
-	reply.Release = b.release
+	owner := r.owner()
+	removed := r.collect(r.queue, &want{
+		topic: r.topic.TopicName, queueID: r.queueID, offset: r.offset, maxNums: r.most,
+		owner: owner, joined: !r.filter.ByProperties() && owner == "",
+	})
+	r.got.conclude(r.offset, removed)
+	if r.got.code == remoting.NoPermission {
+		r.reportDeniedRetry()
+	}
+	if r.got.cold {
+		r.differences.Use(difference.ColdReadsKnown)
+	}
+	r.disk.Took(r.at(r.queue, r.got.next), r.got.msgs, r.got.bytes)
 }
 
 // reportDeniedRetry logs ever more rarely, because clients repeat a refused pull.
-func (p *Pull) reportDeniedRetry(t *pullTarget) {
-	if bits.OnesCount64(p.denied.Add(1)) == 1 {
-		p.opts.Log.WithError(errDeniedRetry).WithField("group", t.group.GroupName).Warn("a Deny stops the retries of a group")
+func (r *pullPoll) reportDeniedRetry() {
+	if bits.OnesCount64(r.p.denied.Add(1)) == 1 {
+		r.p.opts.Log.WithError(errDeniedRetry).WithField("group", r.group.GroupName).Warn("a Deny stops the retries of a group")
 	}
 }
 
 // ownRetries reports whether a group pulls the retry topic that is named after it.
-func (t *pullTarget) ownRetries() bool {
-	group, retry := topicname.CutRetry(t.topic.TopicName)
-	return retry && group == t.group.GroupName
+func (r *pullPoll) ownRetries() bool {
+	group, retry := topicname.CutRetry(r.topic.TopicName)
+	return retry && group == r.group.GroupName
 }
 
 // owner returns want.owner. Only the group that a retry topic is named after is spared the retries of others, so that
 // tools see all.
-func (t *pullTarget) owner() string {
-	if t.ownRetries() && retries.Ambiguous(t.topic.TopicName) {
-		return t.group.GroupName
+func (r *pullPoll) owner() string {
+	if r.ownRetries() && retries.Ambiguous(r.topic.TopicName) {
+		return r.group.GroupName
 	}
 	return ""
 }
 
 // conclude sets the code and status of a read.
-func (p *Pull) conclude(got *pulled, from int64, removed bool) {
+func (got *pulled) conclude(from int64, removed bool) {
 	switch {
 	case got.msgs > 0:
 		got.code, got.status = remoting.Success, "FOUND"
@@ -183,9 +231,4 @@ func (p *Pull) conclude(got *pulled, from int64, removed bool) {
 	default:
 		got.code, got.status = remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE"
 	}
-}
-
-// slowRead reports whether a pull's filter would take too long for the event loop.
-func (p *Pull) slowRead(queue *store.ConsumeQueue, t *pullTarget) bool {
-	return t.filter.Slow() && queue != nil && t.offset >= queue.Min() && t.offset < queue.Max()
 }

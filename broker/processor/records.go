@@ -16,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -77,7 +76,7 @@ func (b *batch) free() {
 	for i := range b.slices {
 		b.slices[i].Release()
 	}
-	b.slices, b.offsets = b.slices[:0], b.offsets[:0]
+	b.slices = b.slices[:0]
 	batches.Put(b)
 }
 
@@ -92,7 +91,6 @@ type pulled struct {
 	cold           bool  // the read stopped at next because that needs the disk
 	stopped        bool  // a decider stopped the read at next
 	leftOut        bool  // a decider left a record out
-	goesOn         bool  // a pull has no answer yet; see Pull.goesOn
 	fault          error // the read stopped at next for an unreadable page or a Deny; either may end, so nothing is skipped
 }
 
@@ -106,13 +104,12 @@ type records struct {
 	log      logrus.FieldLogger
 }
 
-// want describes a read.
+// want describes the part of a read that concerns one queue.
 type want struct {
 	topic   string // as stored
 	queueID int32
 	offset  int64
-	maxNums int32 // of the whole answer
-	filter  *filter.Filter
+	maxNums int32   // of the whole answer
 	skip    []int64 // offsets to leave out
 	// owner, if not "", is the group whose retries are wanted from a topic that may also hold those of others.
 	owner string
@@ -120,26 +117,23 @@ type want struct {
 	joined bool
 	// loaded is the queue offset below which the read may wait for the disk. It is 0 on an event loop.
 	loaded int64
-	group  string // that reads
-	how    decide.How
-	denial decide.Decider // may be nil
 }
 
 // collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
 // whether any record was missing from the log or withheld. It stops at one that is being repaired or is
 // not in memory.
-func (r *records) collect(queue *store.ConsumeQueue, w *want, b *batch, got *pulled, reply *remoting.Reply) (removed bool) {
-	hotFrom, probe := r.smallBelow(w), r.disk.Probe()
+func (p *poll) collect(queue *store.ConsumeQueue, w *want) (removed bool) {
+	b, got := p.prepare(queue, w), &p.got
+	hotFrom, probe := p.smallBelow(w), p.disk.Probe()
 	got.next, got.cold = w.offset, false
 	got.stopped, got.leftOut = false, false
 	got.fault = nil
-	r.chooseDeciders(w, b)
 	joined := w.joined && len(b.deciders) == 0
 	end := min(got.max, w.offset+int64(max(scanUnits, w.maxNums)))
 loop:
 	for got.next < end {
 		units := b.units[:min(unitChunk, end-got.next)]
-		if got.next >= w.loaded && r.disk.MissesUnits(queue, got.next, len(units)) {
+		if got.next >= w.loaded && p.disk.MissesUnits(queue, got.next, len(units)) {
 			got.cold = true
 			break
 		}
@@ -148,30 +142,30 @@ loop:
 			if pagefault.Is(err) {
 				got.fault = err
 			} else if err != nil {
-				r.unreadable(w, got.next, err)
+				p.unreadable(w, got.next, err)
 			}
 			break
 		}
 		units = units[:n]
-		if joined && !r.store.Suspect(queue, got.next, units[0]) {
-			units = units[r.takeRun(w, b, units, &probe, got, reply):]
+		if joined && !p.store.Suspect(queue, got.next, units[0]) {
+			units = units[p.takeRun(w, units, &probe):]
 		}
 		for i := range units {
 			unit := &units[i]
-			if w.filter.Match(unit.TagsCode) && !slices.Contains(w.skip, got.next) {
-				if r.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
+			if p.filter.Match(unit.TagsCode) && !slices.Contains(w.skip, got.next) {
+				if p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
 					break loop
 				}
-				if !r.reach(&probe, *unit, got.next < w.loaded) {
+				if !p.reach(&probe, *unit, got.next < w.loaded) {
 					got.cold = true
 					break loop
 				}
-				record, err := r.read(queue, got.next, unit)
+				record, err := p.record(queue, got.next, unit)
 				switch {
-				case err == nil && message.IsAddressed(unit.TagsCode) && !isFor(record.Bytes, w.group):
+				case err == nil && message.IsAddressed(unit.TagsCode) && !isFor(record.Bytes, p.group.GroupName):
 					record.Release()
 				case err == nil:
-					r.take(w, b, record, got, reply)
+					p.takeRecord(w, record)
 					if got.stopped {
 						break loop
 					}
@@ -183,26 +177,47 @@ loop:
 					break loop
 				default:
 					removed = true
-					r.missing(w, got.next, unit, err)
+					p.missing(w, got.next, unit, err)
 				}
 			}
 			got.next++
 		}
 	}
-	if w.filter.ByProperties() && r.verdicts != nil {
-		r.verdicts.Add(&got.verdicts)
+	if p.filter.ByProperties() && p.verdicts != nil {
+		p.verdicts.Add(&got.verdicts)
 	}
 	return removed
 }
 
-func (r *records) chooseDeciders(w *want, b *batch) {
-	b.deciders = b.deciders[:0]
-	b.deciders.Add(w.denial)
-	if w.how != decide.Peek {
-		for _, source := range r.deciders {
-			b.deciders.Add(source(w.group, w.topic, w.how))
+// prepare returns the attempt's batch with the deciders for a queue, and sets w.loaded if the poll has waited for the queue.
+func (p *poll) prepare(queue *store.ConsumeQueue, w *want) *batch {
+	if p.batch == nil {
+		p.batch = newBatch()
+	}
+	b := p.batch
+	b.offsets, b.deciders = b.offsets[:0], b.deciders[:0]
+	b.deciders.Add(p.denial)
+	if p.how != decide.Peek {
+		for _, source := range p.deciders {
+			b.deciders.Add(source(p.group.GroupName, w.topic, p.how))
 		}
 	}
+	for _, read := range p.loaded {
+		if read.Queue == queue {
+			w.loaded = read.Below
+		}
+	}
+	return b
+}
+
+// endBatch leaves the batch to a reply that has messages, and frees any other batch.
+func (p *poll) endBatch() {
+	if p.got.msgs > 0 {
+		p.reply.Release = p.batch.release
+	} else if p.batch != nil {
+		p.batch.free()
+	}
+	p.batch = nil
 }
 
 // reach reports whether a record is in memory, after waiting for it if it may.
@@ -217,10 +232,11 @@ func (r *records) reach(probe *store.Probe, u store.Unit, mayWait bool) bool {
 }
 
 // takeRun adds the leading units that match, fit and are in memory with one call to the store, and returns their number.
-func (r *records) takeRun(w *want, b *batch, units []store.Unit, probe *store.Probe, got *pulled, reply *remoting.Reply) int {
-	hotFrom, with, n := r.smallBelow(w), *got, 0
+func (p *poll) takeRun(w *want, units []store.Unit, probe *store.Probe) int {
+	b, got := p.batch, &p.got
+	hotFrom, with, n := p.smallBelow(w), *got, 0
 	for _, u := range units {
-		if !w.filter.Match(u.TagsCode) || r.full(&with, w.maxNums, int64(u.Size), u.CommitLogOffset >= hotFrom) {
+		if !p.filter.Match(u.TagsCode) || p.full(&with, w.maxNums, int64(u.Size), u.CommitLogOffset >= hotFrom) {
 			break
 		}
 		if !probe.Holds(u.CommitLogOffset, u.Size) || message.IsAddressed(u.TagsCode) {
@@ -234,7 +250,7 @@ func (r *records) takeRun(w *want, b *batch, units []store.Unit, probe *store.Pr
 		return 0
 	}
 	var held store.Slice
-	reply.Parts, n, held = r.store.AppendRecords(reply.Parts, units[:n])
+	p.reply.Parts, n, held = p.store.AppendRecords(p.reply.Parts, units[:n])
 	b.slices = append(b.slices, held)
 	for _, u := range units[:n] {
 		got.next++
@@ -244,8 +260,8 @@ func (r *records) takeRun(w *want, b *batch, units []store.Unit, probe *store.Pr
 	return n
 }
 
-// read returns the record at a queue offset. It skips the checks for one that this process wrote.
-func (r *records) read(queue *store.ConsumeQueue, offset int64, unit *store.Unit) (store.Slice, error) {
+// record returns the record at a queue offset. It skips the checks for one that this process wrote.
+func (r *records) record(queue *store.ConsumeQueue, offset int64, unit *store.Unit) (store.Slice, error) {
 	if !r.store.Suspect(queue, offset, *unit) {
 		if record, err := r.store.Peek(unit.CommitLogOffset, unit.Size); err == nil {
 			return record, nil
@@ -261,20 +277,21 @@ func (r *records) missing(w *want, offset int64, unit *store.Unit, err error) {
 	}
 }
 
-// take adds a record to the reply if it passes the filter and the deciders.
-func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply *remoting.Reply) {
+// takeRecord adds a record to the reply if it passes the filter and the deciders.
+func (p *poll) takeRecord(w *want, record store.Slice) {
+	b, got := p.batch, &p.got
 	if w.owner != "" && isForeign(record.Bytes, w.owner) {
 		record.Release()
 		return
 	}
-	verdict := w.filter.Judge(record.Bytes)
+	verdict := p.filter.Judge(record.Bytes)
 	got.verdicts[verdict]++
 	if verdict != sql.True {
 		record.Release()
 		return
 	}
 	if len(b.deciders) > 0 {
-		if decision := b.decide(w, record.Bytes, got.next); decision != decide.Take {
+		if decision := b.decide(p.group.GroupName, w, record.Bytes, got.next); decision != decide.Take {
 			if decision == decide.Refuse {
 				got.fault = errDeniedRetry
 			}
@@ -285,14 +302,14 @@ func (r *records) take(w *want, b *batch, record store.Slice, got *pulled, reply
 		}
 	}
 	b.slices, b.offsets = append(b.slices, record), append(b.offsets, got.next)
-	reply.Parts = append(reply.Parts, record.Bytes)
+	p.reply.Parts = append(p.reply.Parts, record.Bytes)
 	got.msgs++
 	got.bytes += int64(len(record.Bytes))
 }
 
 // decide asks the deciders of a read about the record at a queue offset.
-func (b *batch) decide(w *want, record []byte, offset int64) decide.Decision {
-	b.judged = decide.Record{Group: w.group, Stored: w.topic, Queue: w.queueID, Offset: offset}
+func (b *batch) decide(group string, w *want, record []byte, offset int64) decide.Decision {
+	b.judged = decide.Record{Group: group, Stored: w.topic, Queue: w.queueID, Offset: offset}
 	if b.judged.Parse(record) != nil {
 		return decide.Take // the client reports it, as without deciders
 	}

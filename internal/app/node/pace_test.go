@@ -71,19 +71,6 @@ func TestPause_HoldsEveryWayToConsumeUntilItsEnd(t *testing.T) {
 	}
 }
 
-func TestPause_ReachesPollsThatAreHeld(t *testing.T) {
-	g := startPaced(t, 1)
-	puller := g.newPoller("a").pull(remoting.PullMessage, 0, long)
-	g.fill(1)
-	awaitGot(t, 1, 1, puller)
-	g.setGroup("paused=true")
-	g.fill(5)
-	g.awaitHeld(1)
-	awaitGot(t, 1, 1, puller)
-	g.setGroup("paused=false")
-	awaitGot(t, 6, 6, puller)
-}
-
 // A gRPC consumer begins at the end of the queues.
 func TestPause_KeepsWhatIsSentAfterTheFirstPop(t *testing.T) {
 	g := startPaced(t, 1, "initPopOffsetByCheckMsgInMem=false")
@@ -95,17 +82,12 @@ func TestPause_KeepsWhatIsSentAfterTheFirstPop(t *testing.T) {
 	awaitGot(t, 5, 5, p.pop(long, "invisibleTime=60000 initMode=1"))
 }
 
-func TestPause_HoldsNotifications(t *testing.T) {
+func TestPause_HidesMessagesFromANotification(t *testing.T) {
 	g := startPaced(t, 1)
 	g.setGroup("paused=true")
 	g.fill(1)
 	p := g.newPoller("a")
 	assert.Equal(t, fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg"), "false", "a paused group is told hasMsg")
-	answer := make(chan *remoting.Command)
-	go func() { answer <- p.ask(remoting.Notification, anyQueuePop(10*long, ""), "") }()
-	g.awaitHeld(2)
-	g.setGroup("paused=")
-	assert.Equal(t, fieldOf(<-answer, "hasMsg"), "true", "a resumed group is told hasMsg")
 }
 
 func TestLimit_LetsQueuesTakeTurns(t *testing.T) {

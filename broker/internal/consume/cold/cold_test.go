@@ -77,10 +77,11 @@ func TestLoads_AnswerAndCountForAReaderUntilItHasCaughtUp(t *testing.T) {
 		r.Put("T", "m", "")
 	}
 	read := Read{Group: "G", Queue: r.Queue("T"), Filter: filter.All}
-	var loaded []int64
-	s.LoadEach([]Read{read, read}, 2, func(below []int64) { loaded = below })
+	reads := []Read{read, read}
+	reads[0].Extent, reads[1].Extent = UnitOnly, Once
+	s.Load(reads, 2, func() {})
 	s.run(<-s.requests)
-	r.Is(loaded, "[2 2]")
+	r.Is([]int64{reads[0].Below, reads[1].Below}, "[0 2]")
 	s.AfterUnit(rig.Exchange(remoting.Command{}), nil, read.Queue, 0)
 	r.Is(len(s.requests), 1)
 

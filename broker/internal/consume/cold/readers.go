@@ -30,7 +30,19 @@ type Read struct {
 	Queue  *store.ConsumeQueue
 	Offset int64
 	Filter *filter.Filter
+	Extent Extent
+	Below  int64 // Load sets the queue offset below which the messages are loaded
 }
+
+// Extent says how much Load reads.
+type Extent uint8
+
+// The extents.
+const (
+	Ahead    Extent = iota // the next messages; the group becomes a reader
+	Once                   // the next messages of a short queue
+	UnitOnly               // one queue unit and no message
+)
 
 type readerKey struct {
 	group string
@@ -73,16 +85,27 @@ func (t *readers) remove(r *reader) {
 	}
 }
 
-// Load has a worker load up to msgs messages of a read. The worker then calls done with the queue offset below which the
-// messages are loaded, which is above read.Offset. Load returns false if the workers take no more requests.
-func (s *Service) Load(read Read, msgs int32, done func(below int64)) bool {
-	below := read.Offset + 1
-	return s.request(func() {
-		var fromDisk bool
-		if below, fromDisk = s.load(read, int64(min(max(msgs, 1), requestMsgs)), requestBytes); fromDisk {
-			s.addReader(read, below)
+// Load has a worker load up to msgs messages of each read, and then call done. The worker owns reads until then. Load
+// returns false if the workers take no more requests.
+func (s *Service) Load(reads []Read, msgs int32, done func()) bool {
+	for i, read := range reads {
+		if read.Extent != UnitOnly {
+			reads[i].Below = read.Offset + 1 // the request must get on even if the load fails
 		}
-	}, func() { done(below) })
+	}
+	return s.request(func() {
+		for i, read := range reads {
+			if read.Extent == UnitOnly {
+				s.opts.Store.LoadUnits(read.Queue, read.Offset, 1)
+				continue
+			}
+			below, fromDisk := s.load(read, int64(min(max(msgs, 1), requestMsgs)), requestBytes/int64(len(reads)))
+			reads[i].Below = below
+			if fromDisk && read.Extent == Ahead {
+				s.addReader(read, below)
+			}
+		}
+	}, done)
 }
 
 var unitBuffers = sync.Pool{New: func() any { return new([scanUnits]store.Unit) }}

@@ -180,12 +180,3 @@ func (s *Service) after(ex *remoting.Exchange, handle remoting.Handler, load fun
 		serve(handle)
 	}
 }
-
-// LoadFirstUnits calls done once unit 0 of each queue is in memory. It returns false if the workers take no more.
-func (s *Service) LoadFirstUnits(queues []*store.ConsumeQueue, done func()) bool {
-	return s.request(func() {
-		for _, queue := range queues {
-			s.opts.Store.LoadUnits(queue, 0, 1)
-		}
-	}, done)
-}

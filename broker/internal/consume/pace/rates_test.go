@@ -273,7 +273,7 @@ func TestGate_PassesUnusedTokensToTheFirstInLine(t *testing.T) {
 	r, s, g := gated(t, "+max.receive.tps=100")
 	pass := g.Admit(&Poll{Most: 32}, nil)
 	for _, id := range []string{"ann", "bob"} {
-		g.Wait(&Poll{ClientID: id, Most: 32}, nil, 0, rig.Exchange(remoting.Command{}).Conn, func(*Turn, longpoll.Reason) {})
+		g.Wait(&Poll{ClientID: id, Most: 32}, nil, 0, rig.Exchange(remoting.Command{}).Conn, idlePoll{})
 	}
 	ann, bob := g.waiting[0], g.waiting[1]
 	r.Is(ann.deadline, r.Clock.NowMillis()+minHoldMs)
@@ -294,3 +294,8 @@ func TestGate_PassesUnusedTokensToTheFirstInLine(t *testing.T) {
 	r.Is(g.Admit(&ann.poll, nil).Messages, 32)
 	r.Is(s.opts.Rates.unused(), true)
 }
+
+// idlePoll uses none of its tokens.
+type idlePoll struct{}
+
+func (idlePoll) Resume(longpoll.Reason) {}

@@ -25,7 +25,7 @@ type Turn struct {
 	poll     Poll
 	deadline int64
 	last     bool
-	then     func(*Turn, longpoll.Reason)
+	then     longpoll.Resumer
 	waiter   longpoll.Waiter
 	rank     int64
 	granted  int32
@@ -70,9 +70,9 @@ func (p Pass) Done(handed int32) {
 	p.gate.giveBack(p.Messages - handed)
 }
 
-// Wait holds a poll that Admit has held back, and calls the function then once, on a goroutine of package longpoll.
+// Wait holds a poll that Admit has held back, and calls then.Resume once, on a goroutine of package longpoll.
 // before is the poll's last wait, or nil. deadline is the client's, on the wire clock, or 0.
-func (g *Gate) Wait(p *Poll, before *Turn, deadline int64, conn remoting.Conn, then func(*Turn, longpoll.Reason)) {
+func (g *Gate) Wait(p *Poll, before *Turn, deadline int64, conn remoting.Conn, then longpoll.Resumer) *Turn {
 	now := g.opts.Tasks.Clock.NowMillis()
 	t := &Turn{gate: g, poll: *p, deadline: max(deadline, now+minHoldMs), then: then}
 	if before != nil {
@@ -96,6 +96,7 @@ func (g *Gate) Wait(p *Poll, before *Turn, deadline int64, conn remoting.Conn, t
 	if conn.Closed() {
 		g.opts.Polls.ConnClosed(p.ConnID)
 	}
+	return t
 }
 
 // Resume implements longpoll.Resumer.
@@ -106,7 +107,7 @@ func (t *Turn) Resume(reason longpoll.Reason) {
 	g.mu.Unlock()
 	t.last = reason != longpoll.Arrived
 	defer t.end()
-	t.then(t, reason)
+	t.then.Resume(reason)
 }
 
 // end gives back the tokens of a poll that has not read.

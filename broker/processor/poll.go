@@ -1,0 +1,300 @@
+package processor
+
+import (
+	"cmp"
+	"math"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/broker/longpoll"
+	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+const (
+	// stoppedHoldMs is how long a poll waits for a decider that has stopped the read at the first record.
+	stoppedHoldMs = 1000
+	// stoppedRetryMs is the first pause of that wait. Each further pause doubles the time so far.
+	stoppedRetryMs = 5
+	// thresholdHoldMs is how long a poll waits while its group is over a threshold for cold reads.
+	thresholdHoldMs = 1000
+)
+
+var errDiskBusy = &remoting.Error{Code: remoting.SystemBusy, Remark: "too many requests wait for the disk: try again later"}
+
+// A reader is what differs between a pull, a pop, a lite pop and a notification.
+type reader interface {
+	// read takes the messages that the poll may have now, and says what a poll without messages should wait for.
+	read() wait
+	// missed reports whether the cause of a wake-up came between the read and the parking.
+	missed() bool
+	// passOn wakes another poll of the group, because this poll will not use its own wake-up.
+	passOn()
+	// answer fills and sends the reply, and recycles the poll.
+	answer(ending)
+}
+
+// A wait is what must happen before a poll's next attempt.
+type wait uint8
+
+const (
+	forNothing   wait = iota // the poll is answered
+	forWorker                // the read is too slow for an event loop
+	forDisk                  // poll.cold is loaded
+	forThreshold             // thresholdHoldMs pass
+	forTurn                  // poll.gate allows messages
+	forDecider               // a pause passes, after which a lane or another decider may let the read go on
+	forMessage
+)
+
+// An ending is the reason why a poll is answered.
+type ending uint8
+
+const (
+	notYet   ending = iota
+	asRead          // the last read stands
+	stopping        // the broker holds no more polls
+	crowded         // too many pops are parked
+	diskBusy        // too many requests wait for the disk
+)
+
+// A driver holds the services that all polls of a processor use.
+type driver struct {
+	records
+	polls       *longpoll.Service
+	pace        *pace.Service // may be nil
+	wireClock   clock.Clock
+	differences *difference.Set
+}
+
+// A poll is a request for messages, from its validation to its answer. Attempts and waits alternate. The handler makes
+// the first attempt on the event loop, and package longpoll runs the others.
+//
+// Invariants:
+//   - A poll is answered at most once. Nobody touches the poll afterwards, because polls are pooled.
+//   - One goroutine owns a poll at a time. A wait may end before await has returned, so Resume takes handOver first.
+//   - A waiting poll holds no message, no token and no pop window.
+//
+// Example: a pop of a group with a limit of 10 messages a second finds nothing, and waits forMessage. A message arrives,
+// but the second attempt gets no token, and waits forTurn. 100 ms later the third attempt takes the message and answers.
+type poll struct {
+	*driver
+	reader reader
+	kind   longpoll.Kind
+	how    decide.How
+
+	group    *subscription.Config
+	topic    *topic.Config
+	queueID  int32 // or longpoll.AnyQueue
+	offset   int64 // of a pull
+	maxNums  int32
+	filter   *filter.Filter
+	denial   decide.Decider // may be nil
+	deadline int64          // end of the long poll on the wire clock; 0 for none
+	conn     remoting.Conn
+	connID   uint64
+	clientID string // "" if only the connection's heartbeats tell
+	waitKey  string // if not "", replaces the topic under which the poll waits forMessage
+
+	ex      *remoting.Exchange // until detach
+	pending *remoting.Pending  // after detach
+	reply   *remoting.Reply
+
+	// The present attempt.
+	most  int32 // maxNums, or less after admit
+	pass  pace.Pass
+	gate  *pace.Gate // if not nil, the gate has allowed no message
+	batch *batch
+	got   pulled
+	cold  []cold.Read // where the read needs the disk
+
+	// The waits so far.
+	handOver  sync.Mutex
+	waiter    longpoll.Waiter
+	resumed   bool
+	reason    longpoll.Reason // why the last wait ended
+	loaded    []cold.Read     // by the last wait forDisk
+	turn      *pace.Turn      // the last wait forTurn, or nil
+	stoppedAt int64           // when the first wait forDecider began, or 0
+}
+
+// begin ties an empty poll to a request.
+func (p *poll) begin(d *driver, ex *remoting.Exchange, r reader) {
+	p.driver, p.reader = d, r
+	p.ex, p.reply = ex, &ex.Reply
+	p.conn, p.connID = ex.Conn, ex.Conn.ID()
+	// The proxy in this process gives each poll a connection of its own.
+	if local, ok := ex.Conn.(interface{ GRPCClientID() string }); ok {
+		p.clientID = local.GRPCClientID()
+	}
+}
+
+// attempt reads, and then answers or waits.
+func (p *poll) attempt() {
+	p.most, p.got = p.maxNums, pulled{}
+	p.pass, p.gate = pace.Pass{}, nil
+	next := p.reader.read()
+	p.pass.Done(p.got.msgs)
+	p.endBatch()
+	p.proceed(next)
+}
+
+// admit lowers p.most to what the group may have now, and reports whether the group has a limit or a pause. A
+// notification takes no tokens: the limit is left to the pop that follows.
+func (p *poll) admit() (paced bool) {
+	gate := p.pace.Gate(p.group.GroupName)
+	switch {
+	case gate == nil || p.maxNums == 0:
+		return false
+	case p.kind != longpoll.Notification:
+		p.pass = gate.Admit(new(p.atGate()), p.turn)
+		p.most = p.pass.Messages
+	case gate.Pauses(new(p.atGate())):
+		p.most = 0
+	}
+	if p.most == 0 {
+		p.gate = gate
+	}
+	return true
+}
+
+func (p *poll) atGate() pace.Poll {
+	return pace.Poll{Topic: p.topic.TopicName, QueueID: p.queueID, ConnID: p.connID, ClientID: p.clientID, Most: p.maxNums}
+}
+
+func (p *poll) at(queue *store.ConsumeQueue, offset int64) cold.Read {
+	return cold.Read{Group: p.group.GroupName, Queue: queue, Offset: offset, Filter: p.filter}
+}
+
+// proceed begins a wait, or answers a poll that need not or cannot wait.
+func (p *poll) proceed(next wait) {
+	if next == forNothing || !p.mayWait(next) {
+		p.reader.answer(asRead)
+	} else if refusal := p.await(next); refusal != notYet {
+		p.reader.answer(refusal)
+	}
+}
+
+// mayWait reports whether the poll has the time for a wait, and the broker has the room. ParkPop bounds the pops.
+func (p *poll) mayWait(next wait) bool {
+	now := p.wireClock.NowMillis()
+	switch next {
+	case forTurn:
+		return !p.turn.Last() && !p.polls.Full()
+	case forDecider:
+		p.stoppedAt = cmp.Or(p.stoppedAt, now)
+		return now < p.stoppedUntil() && !p.polls.Full()
+	case forMessage:
+		return now < p.deadline && !p.turn.Last() && (p.kind != longpoll.Pull || !p.polls.Full())
+	}
+	return true
+}
+
+func (p *poll) stoppedUntil() int64 {
+	return min(p.stoppedAt+stoppedHoldMs, cmp.Or(p.deadline, clock.Never))
+}
+
+// await arranges one call of Resume and returns notYet, or returns why the wait is refused.
+func (p *poll) await(next wait) ending {
+	p.handOver.Lock()
+	defer p.handOver.Unlock()
+	p.detach()
+	p.waiter = longpoll.Waiter{
+		Topic: cmp.Or(p.waitKey, p.topic.TopicName), QueueID: p.queueID, Offset: p.offset, Filter: p.filter, Deadline: p.deadline,
+		ConnID: p.connID, Group: p.group.GroupName, Kind: p.kind, Idle: p.maxNums == 0, Resumer: p,
+	}
+	switch next {
+	case forWorker:
+		p.polls.Resume(&p.waiter)
+	case forDisk:
+		p.loaded, p.cold = p.cold, nil
+		if !p.disk.Load(p.loaded, p.maxNums, func() { p.polls.Resume(&p.waiter) }) {
+			return diskBusy
+		}
+	case forThreshold:
+		p.sleepUntil(p.wireClock.NowMillis() + thresholdHoldMs)
+	case forTurn:
+		p.turn = p.gate.Wait(new(p.atGate()), p.turn, p.deadline, p.conn, p)
+		p.reader.passOn() // the next poll needs its own place in the line, and its member may not be paused
+	case forDecider:
+		now := p.wireClock.NowMillis()
+		p.sleepUntil(min(now+max(stoppedRetryMs, now-p.stoppedAt), p.stoppedUntil()))
+	case forMessage:
+		return p.park()
+	}
+	return notYet
+}
+
+func (p *poll) sleepUntil(wireMs int64) {
+	p.waiter.Deadline = wireMs
+	p.waiter.Offset = math.MaxInt64 // no arrival ends the wait
+	p.polls.Park(&p.waiter)
+}
+
+// park begins the wait forMessage. Whatever has happened since the read has woken nobody, so park looks again.
+func (p *poll) park() ending {
+	if p.kind == longpoll.Pull {
+		p.polls.Park(&p.waiter)
+	} else if !p.polls.ParkPop(&p.waiter, p.retryTopics) {
+		return crowded
+	}
+	if p.reader.missed() {
+		p.polls.Resume(&p.waiter)
+	} else if p.conn.Closed() {
+		p.polls.ConnClosed(p.connID)
+	}
+	return notYet
+}
+
+func (p *poll) retryTopics(group, topicName string) []string {
+	if p.how == decide.PopLite {
+		return nil
+	}
+	return popRetryTopics(group, topicName)
+}
+
+// Resume implements longpoll.Resumer. It reads nothing for a client that has gone: a pop would hide messages for the whole
+// invisible time.
+func (p *poll) Resume(reason longpoll.Reason) {
+	p.handOver.Lock()
+	p.resumed, p.reason = true, reason
+	p.handOver.Unlock()
+	closed := p.conn.Closed()
+	gone := closed || reason == longpoll.Gone
+	switch {
+	case reason == longpoll.Stopping, gone && p.how == decide.PopLite: // the answer returns a lite pop's claims
+		p.reader.answer(stopping)
+	case closed:
+		if reason == longpoll.Arrived {
+			p.reader.passOn()
+		}
+		p.send()
+	case !gone:
+		if reason == longpoll.TimedOut {
+			p.differences.Use(difference.LongPollOnTime)
+		}
+		p.attempt()
+	}
+}
+
+// detach lets the poll outlive its handler. The reply must still be empty.
+func (p *poll) detach() {
+	if p.pending == nil {
+		p.pending = p.ex.Defer()
+		p.ex, p.reply = nil, &p.pending.Reply
+	}
+}
+
+// send sends the reply of a detached poll. The server sends any other reply when the handler returns.
+func (p *poll) send() {
+	if p.pending != nil {
+		p.pending.Send()
+	}
+}
