@@ -24,6 +24,12 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// How long the state in the log is kept whole for a release that reads no patch. A replica calls once a second.
+const (
+	olderReplicaMs = 10 * 60_000 // after the call of such a replica
+	changeOfRoleMs = 5000        // until the replicas have called a new master, or a hand-over has ended
+)
+
 // cluster holds the parts that work with other broker groups. They are one row of the table of services.
 type cluster struct {
 	tasks     *tasks.Group
@@ -42,7 +48,7 @@ func (b *Broker) assembleCluster() (err error) {
 	o, c := b.opts, &b.cluster
 	log := o.Log.WithField("part", "cluster")
 	c.tasks = tasks.New(o.WireClock)
-	c.state = logstate.New(b.store, b.appender, c.tasks)
+	c.state = logstate.New(b.store, c.tasks)
 	c.members = peers.NewMembers(c.state)
 	c.peers = peers.NewDirectory(peers.Options{Self: o.Config.BrokerName, BuiltIn: o.BuiltInRoute, NameServers: b.nameServers, Dialer: o.Dialer})
 	if c.transfer, err = transfer.New(transfer.Options{
@@ -70,7 +76,7 @@ func (b *Broker) assembleCluster() (err error) {
 	o.Health.Register("keys", c.homes.Check)
 	o.Health.Register("transfer", c.transfer.Check)
 	b.add(service{
-		name: "cluster", start: b.startCluster, close: c.close, pin: c.pinned,
+		name: "cluster", start: b.startCluster, close: b.closeCluster, pin: c.pinned,
 		promote: func() error { b.leadCluster(); return nil },
 	})
 	return err
@@ -85,6 +91,9 @@ func (b *Broker) startCluster() {
 // leadCluster starts the parts. They read their state from the log again before they rely on it.
 func (b *Broker) leadCluster() {
 	c := &b.cluster
+	if !b.changes.alone() {
+		c.state.KeepWhole(changeOfRoleMs)
+	}
 	if err := errors.Join(c.members.Peek(), c.transfer.Start(), c.drain.Start()); err != nil {
 		b.opts.Log.WithError(err).Error("cannot read what this broker group knows of the others")
 	}
@@ -92,7 +101,15 @@ func (b *Broker) leadCluster() {
 	c.homes.Start()
 }
 
-func (c *cluster) close() error { return errors.Join(c.tasks.Close(), c.peers.Close()) }
+func (b *Broker) closeCluster() error {
+	c := &b.cluster
+	err := errors.Join(c.tasks.Close(), c.peers.Close())
+	// A deposed master can append nothing, and its successor folds.
+	if unfolded := c.state.Fold(); unfolded != nil && b.changes.alone() {
+		b.opts.Log.WithError(unfolded).Warn("cannot write the cluster's state whole; start and stop this version again before going back")
+	}
+	return err
+}
 
 func (c *cluster) pinned() (store.Pin, bool) {
 	at, pinned := c.state.Pinned()

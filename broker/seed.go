@@ -39,7 +39,7 @@ func (b *Broker) assembleSeeding() error {
 	timeline, _ := o.Clock.(*clock.Timeline)
 	b.seeding.master = &seed.Master{
 		Store: b.store, Snapshot: b.Snapshot, Timers: b.timer, Clock: timeline, WireClock: o.WireClock, Log: log,
-		BrokerName: o.Config.BrokerName, Inherits: o.Member.Inherits,
+		BrokerName: o.Config.BrokerName, Inherits: o.Member.Inherits, OlderReplica: func() { b.cluster.state.KeepWhole(olderReplicaMs) },
 	}
 	b.closers = append(b.closers, b.seeding.master.Close)
 	b.seeding.replica = &seed.Replica{

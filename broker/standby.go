@@ -30,7 +30,10 @@ func (b *Broker) Member() *replica.Member { return b.opts.Member }
 func (b *Broker) Store() *store.Store { return b.store }
 
 // FlushRecords appends the records that the services have buffered.
-func (b *Broker) FlushRecords() error { return errors.Join(b.halves.Save(), b.lightOffsets.Save()) }
+func (b *Broker) FlushRecords() error {
+	b.cluster.state.KeepWhole(changeOfRoleMs)
+	return errors.Join(b.halves.Save(), b.lightOffsets.Save())
+}
 
 // Promote activates the services. The store must lead already. After an error the broker must be closed.
 func (b *Broker) Promote() error {

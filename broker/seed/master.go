@@ -36,6 +36,9 @@ type Master struct {
 	Log        logrus.FieldLogger
 	// Inherits, if set, reports that the broker is the master although its store does not lead yet.
 	Inherits func() bool
+	// OlderReplica, if set, runs before each answer to a replica that reads no patches of the state in the log. A replica
+	// asks before it follows the log, and then once a second.
+	OlderReplica func()
 
 	mu       sync.Mutex
 	current  *transfer
@@ -86,6 +89,9 @@ func (m *Master) offer(ex *remoting.Exchange) (err error) {
 	}
 	if asked.BrokerName != m.BrokerName {
 		return fmt.Errorf("this is a broker of %q, not of %.200q", m.BrokerName, asked.BrokerName)
+	}
+	if !asked.ReadsPatches && m.OlderReplica != nil {
+		m.OlderReplica()
 	}
 	o := offer{
 		Epoch: m.Store.Epoch(), LogMin: m.Store.MinCommitLogOffset(),

@@ -12,9 +12,10 @@ import (
 
 // inquiry is the body of GetSeedOffer. It may name the replica's last record.
 type inquiry struct {
-	BrokerName string `json:"brokerName"`
-	LogOffset  int64  `json:"logOffset"`
-	Checksum   uint32 `json:"checksum"`
+	BrokerName   string `json:"brokerName"`
+	LogOffset    int64  `json:"logOffset"`
+	Checksum     uint32 `json:"checksum"`
+	ReadsPatches bool   `json:"readsPatches"` // see Master.OlderReplica
 }
 
 // offer is the answer to an inquiry.

@@ -154,7 +154,7 @@ func (r *Replica) inquire(ctx context.Context, conn *client.Conn, asked inquiry)
 }
 
 func (r *Replica) inquireOnce(ctx context.Context, conn *client.Conn, asked inquiry) (o offer, err error) {
-	asked.BrokerName = r.BrokerName
+	asked.BrokerName, asked.ReadsPatches = r.BrokerName, true
 	ask := func() (nanos int64, err error) {
 		body, _ := json.Marshal(asked) // plain data cannot fail
 		if body, err = call(ctx, conn, remoting.GetSeedOffer, body, offerTimeout); err == nil {

@@ -44,7 +44,7 @@ func New(r *rig.Rig) *Group {
 	g := &Group{Rig: r, Tasks: tasks.New(r.Clock), Pending: &delayed.Set{Store: r.Store, Clock: r.Clock}}
 	g.Route.BrokerDatas = []remoting.BrokerData{{BrokerName: "b", Cluster: "C", BrokerAddrs: map[int64]string{0: rig.Listen(r.T, g.handle)}}}
 	g.Route.QueueDatas = []remoting.QueueData{{BrokerName: "b", Perm: 6}}
-	g.State = logstate.New(r.Store, r.Appender, g.Tasks)
+	g.State = logstate.New(r.Store, g.Tasks)
 	g.Members = peers.NewMembers(g.State)
 	g.Peers = peers.NewDirectory(peers.Options{Self: "a", BuiltIn: func(string) remoting.TopicRouteData { return g.Route }})
 	g.Admission = timer.NewAdmission(timer.AdmissionOptions{

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"runtime"
+	"strings"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/delayed"
@@ -31,8 +32,9 @@ type inboxState struct {
 }
 
 type inbox struct {
-	lock  tasks.Lock // guards state
-	state *inboxState
+	lock    tasks.Lock // guards the fields below
+	state   *inboxState
+	unsaved bool // the log lacks a change of state
 }
 
 func (s *Service) recoverInbox(ctx context.Context) error {
@@ -89,12 +91,36 @@ func (s *Service) receive(ctx context.Context, b *batch, records []byte) (none s
 	}
 	state := s.inbox.state
 	state.Receiving, state.Batch = b.Stream, s.opts.Store.MaxCommitLogOffset()
-	if err := s.opts.State.Put(logstate.Inbox, state); err != nil {
+	if err := s.saveInbox(b.Stream); err != nil {
 		return none, err
 	}
 	err = s.storeAll(ctx, b, records)
 	state.Receiving, state.Batch = "", 0
-	return none, errors.Join(err, s.opts.State.Save(ctx, logstate.Inbox, state))
+	return none, errors.Join(err, s.saveInbox(b.Stream), s.opts.State.Sync(ctx))
+}
+
+// saveInbox logs the state after a change of one stream. Only the streams of dead letters are many, and patched. So even
+// a release that reads no patch stores no pending message twice. The caller holds the lock.
+func (s *Service) saveInbox(stream string) (err error) {
+	state := s.inbox.state
+	if s.inbox.unsaved || deadLetterTopic(stream) == "" {
+		err = s.opts.State.Put(logstate.Inbox, state)
+	} else {
+		streams := logstate.Rows{stream: state.Streams[stream]}
+		err = s.opts.State.Patch(logstate.Inbox, logstate.Rows{"streams": streams, "receiving": state.Receiving, "batch": state.Batch})
+	}
+	s.inbox.unsaved = err != nil
+	return err
+}
+
+// deadLetterTopic returns the dead-letter topic in the name of a stream or a Queue, or "".
+func deadLetterTopic(name string) string {
+	for word := range strings.FieldsSeq(name) {
+		if found, _, ok := strings.Cut(word, "@"); ok && topicname.IsDeadLetter(found) {
+			return found
+		}
+	}
+	return ""
 }
 
 func (s *Service) storeAll(ctx context.Context, b *batch, records []byte) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// outboxState is the value in the log. Only Targets is patched: a release that missed a change of Open would lose messages.
 type outboxState struct {
 	// Open means that the timer queue may hold unconfirmed departures from the log offset From on.
 	Open bool  `json:"open,omitempty"`

@@ -3,7 +3,6 @@ package transfer
 import (
 	"context"
 	"errors"
-	"maps"
 
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/message"
@@ -62,13 +61,10 @@ func (s *Service) targetOf(ctx context.Context, queue string, choose func() (str
 		if group, err = choose(); err != nil {
 			return err
 		}
-		next := *o.state
-		next.Targets = maps.Clone(next.Targets)
-		next.Targets[queue] = group
-		if err := s.opts.State.Put(logstate.Outbox, &next); err != nil {
+		if err := s.opts.State.Patch(logstate.Outbox, logstate.Rows{"targets": logstate.Rows{queue: group}}); err != nil {
 			return err
 		}
-		o.state = &next
+		o.state.Targets[queue] = group
 		return nil
 	})
 	if err != nil {

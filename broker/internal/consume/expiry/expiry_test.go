@@ -21,7 +21,7 @@ import (
 
 func open(r *rig.Rig) *Service {
 	return rig.Made(New(Options{
-		Store: r.Store, Appender: r.Appender, State: logstate.New(r.Store, r.Appender, tasks.New(r.Clock)), Topics: r.Topics, Groups: r.Groups,
+		Store: r.Store, Appender: r.Appender, State: logstate.New(r.Store, tasks.New(r.Clock)), Topics: r.Topics, Groups: r.Groups,
 		Park: r.Park, Stats: rig.Made(stats.New(stats.Options{WireClock: r.Clock})), Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
 		Differences: r.Differences,
 	}))

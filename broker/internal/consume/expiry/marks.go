@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 )
 
-// maxMarks bounds the marks, because each new mark rewrites all names. Beyond the bound, every topic counts as marked.
+// maxMarks bounds the marks, because each new mark copies all names. Beyond the bound, every topic counts as marked.
 const maxMarks = 1000
 
 // marked is the value in the log. A value in marks.current is never modified.
@@ -74,11 +74,14 @@ func (m *marks) add(name string) error {
 	}
 	unsure := !m.written.Load() && m.opts.Store.Published() < m.inherited.Load()
 	next := marked{Topics: map[string]bool{name: true}}
+	changed := logstate.Rows{name: true}
 	if current := m.current.Load(); current != nil {
 		next.All = current.All
 		for old := range current.Topics {
 			if m.opts.Topics.GetString(old) != nil || len(m.opts.Store.Queues(old)) > 0 {
 				next.Topics[old] = true
+			} else {
+				changed[old] = nil
 			}
 		}
 	}
@@ -86,7 +89,13 @@ func (m *marks) add(name string) error {
 		next = marked{All: true}
 	}
 	before := m.written.Swap(true)
-	if err := m.opts.State.Put(logstate.Expiring, next); err != nil {
+	var err error
+	if before && !next.All {
+		err = m.opts.State.Patch(logstate.Expiring, logstate.Rows{"topics": changed})
+	} else {
+		err = m.opts.State.Put(logstate.Expiring, next) // a first patch would read the log on the event loop
+	}
+	if err != nil {
 		m.written.Store(before)
 		return fmt.Errorf("expiry: mark topic %s: %w", name, err)
 	}

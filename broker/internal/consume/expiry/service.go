@@ -79,7 +79,7 @@ func (s *Service) Promote() error {
 
 // Arrived follows the marks in the log.
 func (s *Service) Arrived(a store.Arrival) {
-	if a.QueueID == int32(logstate.Expiring) {
+	if logstate.Expiring.In(a.QueueID) {
 		s.marks.read()
 	}
 }

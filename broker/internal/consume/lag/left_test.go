@@ -15,7 +15,7 @@ import (
 )
 
 func newCount(r *rig.Rig) *count {
-	clients, state := r.Clients(), logstate.New(r.Store, r.Appender, tasks.New(r.Clock))
+	clients, state := r.Clients(), logstate.New(r.Store, tasks.New(r.Clock))
 	expiring := rig.Made(expiry.New(expiry.Options{Store: r.Store, State: state, Topics: r.Topics, Clock: r.Clock, WireClock: r.Clock}))
 	return &count{nextRuns: make(map[place]run), Left: &Left{
 		Meter: Meter{Offsets: r.Offsets, Clients: clients, Configs: r.Topics, Store: r.Store, Expiry: expiring},

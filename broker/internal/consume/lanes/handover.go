@@ -8,9 +8,11 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/admit/unverified"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
@@ -133,13 +135,13 @@ func (m *move) copyRange(sp *span, q *store.ConsumeQueue, left *leftover, from, 
 		}
 		m.reads++
 		u, ok := q.Unit(at)
-		err := m.s.visit(q, at, func(v *message.View) error {
+		err := logstate.Read(m.s.opts.Store, q, at, func(v *message.View) error {
 			if !m.s.owns(m.row, sp, q.Topic(), v) || slices.Contains(left.Acked, v.CommitLogOffset) {
 				return nil
 			}
 			return m.copy(sp, left.queueKey, v)
 		})
-		if errors.Is(err, errUnreadable) {
+		if errors.Is(err, logstate.ErrUnreadable) {
 			m.s.log(m.group.name, sp).WithError(err).WithFields(logrus.Fields{"topic": q.Topic(), "queueId": q.QueueID(), "offset": at}).
 				Error("cannot read a message that a lane may have left; skipping it")
 		} else if err != nil {
@@ -161,7 +163,8 @@ func (m *move) copy(sp *span, k queueKey, v *message.View) error {
 	rec, reason := m.record(sp, k, v)
 	m.bytes += int(v.Size)
 	if reason == "" {
-		err := m.s.put(&rec)
+		res, _, err := m.s.opts.Appender.Put(&rec, appender.FromScheduler, nil)
+		m.s.appended(res)
 		if err == nil {
 			m.row.HandedOver++
 		}

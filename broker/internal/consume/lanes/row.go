@@ -32,7 +32,7 @@ type row struct {
 	Copying    bool  `json:"copying,omitempty"`
 	HandedOver int64 `json:"handedOver,omitempty"`
 
-	at int64 // log offset of the row's record
+	at, queueOffset int64 // of the row's record, in the log and in its queue
 }
 
 // A span is one opening of a lane: the log offsets [From, To). To is endless while the lane is open.

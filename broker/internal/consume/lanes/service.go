@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -64,6 +65,7 @@ type Options struct {
 type Service struct {
 	opts    Options
 	loop    *due.Loop
+	queue   logstate.Queue
 	standby atomic.Bool
 
 	// watching is set while the queue of the rows may appear. Otherwise reads skip the search for that queue.
@@ -74,7 +76,7 @@ type Service struct {
 	groups   rowmap.Map[group]
 	bases    rowmap.Map[base]
 	resumes  atomic.Int64
-	missed   atomic.Pointer[missedRow] // set while a row cannot be read for the time being
+	missed   atomic.Pointer[logstate.Miss] // a missed row may be any lane's, so all lanes wait
 	damaged  atomic.Bool
 	failure  tasks.Failure // of the last pass
 	changed  sync.Map      // has the names of the groups whose attributes may differ from their row
@@ -92,6 +94,7 @@ func New(opts Options) *Service {
 		opts: opts, working: tasks.NewLock(), stopped: make(map[*group]bool),
 		loop: due.NewLoop(due.LoopOptions{Name: "lanes", Clock: opts.Clock, WireClock: opts.WireClock}),
 	}
+	s.queue = logstate.Queue{Store: opts.Store, Clock: opts.Clock, Topic: message.TopicLanes, Damaged: s.noteDamage}
 	s.standby.Store(opts.Standby)
 	s.watching.Store(true)
 	s.refresh()

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
-	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -23,45 +21,36 @@ func (s *Service) refresh() (used bool) {
 		if !s.watching.Load() {
 			return false
 		}
-		if q = s.opts.Store.Queue([]byte(message.TopicLanes), 0); q == nil {
+		if q = s.queue.Units(); q == nil {
 			return false
 		}
 		s.rows.Store(q)
 	}
 	if s.applied.Load() < q.Max() {
-		s.catchUp(q, false)
+		s.catchUp(false)
 	}
 	return true
 }
 
-// A missedRow is the first row that a later read may bring back, as after a repair. The row may be any lane's, so all
-// lanes wait.
-type missedRow struct {
-	at  int64 // queue offset
-	err error
-}
-
 // catchUp applies the new rows. With again it begins at the missed row.
-func (s *Service) catchUp(q *store.ConsumeQueue, again bool) {
+func (s *Service) catchUp(again bool) {
 	s.applying.Lock()
 	defer s.applying.Unlock()
 	from, missed := s.applied.Load(), s.missed.Load()
 	if again {
-		from, missed = missed.at, nil
+		from, missed = missed.At, nil
 	}
-	rows, end := make(map[string]*row), q.Max()
-	for at := max(from, q.Min()); at < end; at++ {
-		r := new(row)
-		switch err := s.visit(q, at, r.decode); {
-		case err == nil:
-			rows[r.Group] = r
-		case store.MayReturn(err):
-			missed = cmp.Or(missed, &missedRow{at, err})
-		default:
-			s.damaged.Store(true)
-			s.opts.Log.WithError(err).WithField("queueOffset", at).Error("cannot read the state of a lane; its earlier state applies")
+	rows := make(map[string]*row)
+	end, later := s.queue.Follow(from, func(v *message.View) error {
+		r := &row{queueOffset: v.QueueOffset}
+		if err := json.Unmarshal(v.Body, r); err != nil {
+			return err
 		}
-	}
+		r.place(v.CommitLogOffset)
+		rows[r.Group] = r
+		return nil
+	})
+	missed = cmp.Or(missed, later)
 	s.apply(rows)
 	if s.missed.Swap(missed) == nil && missed != nil {
 		s.loop.Wake()
@@ -75,42 +64,15 @@ func (s *Service) readMissed(p *due.Plan) {
 		return
 	}
 	p.WakeAtWire(s.opts.WireClock.NowMillis() + retryMs)
-	s.catchUp(s.rows.Load(), true)
+	s.catchUp(true)
 	for _, g := range s.groups.All() {
 		s.wake(g)
 	}
 }
 
-func (r *row) decode(v *message.View) error {
-	if err := json.Unmarshal(v.Body, r); err != nil {
-		return err
-	}
-	r.place(v.CommitLogOffset)
-	return nil
-}
-
-// errUnreadable marks a record that is damaged or has expired.
-var errUnreadable = errors.New("the record cannot be read")
-
-// visit calls use with the record at a queue offset.
-func (s *Service) visit(q *store.ConsumeQueue, at int64, use func(*message.View) error) (err error) {
-	defer store.CatchFault(&err)
-	u, err := q.ReadUnit(at)
-	if store.MayReturn(err) {
-		return err
-	}
-	if err != nil {
-		return errUnreadable
-	}
-	v, slice, err := s.opts.Store.ReadMessage(q, at, u)
-	if store.MayReturn(err) {
-		return err
-	}
-	if err != nil {
-		return fmt.Errorf("%w: %w", errUnreadable, err)
-	}
-	defer slice.Release()
-	return use(&v)
+func (s *Service) noteDamage(at int64, err error) {
+	s.damaged.Store(true)
+	s.opts.Log.WithError(err).WithField("queueOffset", at).Error("cannot read the state of a lane; its earlier state applies")
 }
 
 // apply puts rows in force, for the lanes and for their bases. The caller holds applying.
@@ -158,50 +120,45 @@ func (s *Service) write(ctx context.Context, r *row) error {
 		return err
 	}
 	s.watching.Store(true)
-	rec := message.Record{Topic: message.TopicLanes, Body: body, BornTimestamp: clock.WallMillis(s.opts.Clock)}
-	if err := s.put(&rec); err != nil {
+	res, err := s.queue.Put(body)
+	s.appended(res)
+	if err != nil {
 		return fmt.Errorf("store the state of the lane %s: %w", r.Group, err)
 	}
 	return s.confirm(ctx)
 }
 
-// put appends a record without waiting. The caller holds working.
-func (s *Service) put(rec *message.Record) error {
-	res, _, err := s.opts.Appender.Put(rec, appender.FromScheduler, nil)
+// appended notes a record for confirm. The caller holds working.
+func (s *Service) appended(res store.PutResult) {
 	s.written = max(s.written, res.CommitLogOffset+int64(res.Size))
-	return err
 }
 
-// confirm waits until what put has appended is readable and durable, and applies the new rows. The caller holds working.
+// confirm waits until the appended records are readable and durable, and applies the new rows. The caller holds working.
 func (s *Service) confirm(ctx context.Context) error {
-	if err := s.opts.Store.AwaitPublished(ctx, s.written); err != nil {
-		return err
+	// Consumer offsets move past the messages that a row gives away, so the row must reach the disk first.
+	if s.flushed < s.written {
+		if err := logstate.Confirm(ctx, s.opts.Store, s.written); err != nil {
+			return err
+		}
 	}
 	s.refresh()
 	if missed := s.missed.Load(); missed != nil {
-		return fmt.Errorf("read the state of a lane: %w", missed.err)
+		return fmt.Errorf("read the state of a lane: %w", missed.Err)
 	}
-	// Consumer offsets move past the messages that a row gives away, so the row must reach the disk first.
-	if s.flushed < s.written {
-		if err := s.opts.Store.Flush(); err != nil {
-			return err
-		}
-		s.flushed = s.written
-	}
+	s.flushed = s.written
 	return nil
 }
 
 // Pinned returns the log offset of the oldest row that is in force.
-func (s *Service) Pinned() (oldest int64, ok bool) {
-	if !s.refresh() {
+func (s *Service) Pinned() (logOffset int64, ok bool) {
+	if !s.refresh() || s.groups.Len() == 0 {
 		return 0, false
 	}
+	oldest := s.applied.Load()
 	for _, g := range s.groups.All() {
-		if at := g.row.Load().at; !ok || at < oldest {
-			oldest, ok = at, true
-		}
+		oldest = min(oldest, g.row.Load().queueOffset)
 	}
-	return oldest, ok
+	return s.queue.Pin(oldest)
 }
 
 const (
@@ -230,7 +187,7 @@ func (s *Service) archive(ctx context.Context, g *group) error {
 
 // renew rewrites a row that pins an old log file, and drops the finished spans whose messages are no longer stored.
 func (s *Service) renew(ctx context.Context, g *group) error {
-	old, size := g.row.Load(), s.opts.Store.CommitLogFileSize()
+	old := g.row.Load()
 	r := old.clone()
 	// Keep the last span, which says where the retries of the next span begin.
 	for len(r.Spans) > 0 && r.Spans[0].Done && !s.stored(r, &r.Spans[0]) {
@@ -242,7 +199,7 @@ func (s *Service) renew(ctx context.Context, g *group) error {
 	switch {
 	case len(r.Spans) == 0 && r.Released != 0:
 		return s.write(ctx, &row{Group: r.Group})
-	case len(r.Spans) < len(old.Spans), old.at/size < s.opts.Store.MaxCommitLogOffset()/size:
+	case len(r.Spans) < len(old.Spans), s.queue.NeedsRenewal(old.queueOffset, 0):
 		return s.write(ctx, r)
 	}
 	return nil

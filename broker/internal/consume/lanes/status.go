@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/message"
@@ -133,7 +134,7 @@ func (s *Service) count(r *row, unread []stretch, status *lane.Status) {
 			}
 			left--
 			// No consumer gets a record that cannot be read.
-			_ = s.visit(st.queue, at, func(v *message.View) error {
+			_ = logstate.Read(s.opts.Store, st.queue, at, func(v *message.View) error {
 				if s.owns(r, st.span, st.queue.Topic(), v) {
 					status.Waiting++
 				}

@@ -9,10 +9,9 @@ import (
 	"sync"
 	"sync/atomic"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -23,26 +22,21 @@ const (
 	checkMs = 2000
 	// slackBytes of changes never cause a rewrite.
 	slackBytes = 4 << 20
-	// To release an old log file, the table is rewritten once the log has grown by growthFactor times the table's size,
-	// or after renewMs. Rewrites for growth thus take at most an eighth of the log.
-	growthFactor = 8
-	renewMs      = 60 * 60_000
 )
 
 // logState describes the table's records in the log. Rewrites keep these records little larger than the table, so that a
 // start is quick and old log files can go.
 type logState struct {
-	pin     atomic.Int64 // log offset of the record at from, or none
-	failure tasks.Failure
-	damage  tasks.Failure
+	queue    logstate.Queue
+	keepFrom atomic.Int64 // header.from, for readers without mu
+	failure  tasks.Failure
+	damage   tasks.Failure
 
 	mu sync.Mutex // orders reads and writes of the records, and guards the fields below
 	header
-	next        int64 // queue offset of the first record that the table lacks
-	bytes       int64 // of the records from header.from on
-	tableBytes  int64 // of the last rewrite
-	rewrittenTo int64 // the end of the log after the last rewrite
-	rewrittenMs int64 // on the wire clock
+	next       int64 // queue offset of the first record that the table lacks
+	bytes      int64 // of the records from header.from on
+	tableBytes int64 // of the last rewrite
 }
 
 // Start begins to write changes, or on a slave to follow the master's.
@@ -74,8 +68,7 @@ func (t *Table) Close() error {
 
 // Pinned returns the log offset from which a restart would replay the table. Retention must keep the log from there.
 func (t *Table) Pinned() (commitLogOffset int64, pinned bool) {
-	at := t.log.pin.Load()
-	return at, at != none
+	return t.log.queue.Pin(t.log.keepFrom.Load())
 }
 
 // Check is the table's health check.
@@ -91,14 +84,15 @@ func (t *Table) step(ctx context.Context) (pauseMs int64) {
 		t.follow()
 		return tasks.Idle
 	}
-	if t.pending() && t.tasks.Sleep(ctx, gatherMs) != nil {
+	changed := t.pending()
+	if changed && t.tasks.Sleep(ctx, gatherMs) != nil {
 		return tasks.Idle
 	}
 	known := t.log.failure.Err() != nil
 	if err := t.save(t.rewriteIsDue); err != nil && !known {
 		t.opts.Log.WithError(err).Error("cannot save the offsets of light queues; retrying")
 	}
-	if _, pinned := t.Pinned(); pinned || t.pending() {
+	if changed || t.log.queue.Units() != nil {
 		return checkMs
 	}
 	return tasks.Idle
@@ -139,14 +133,8 @@ func (t *Table) incomplete() bool {
 
 // rewriteIsDue reports whether most records are outdated, or keep an old log file. t.log.mu is held.
 func (t *Table) rewriteIsDue() bool {
-	l, end, fileSize := &t.log, t.opts.Store.LogEnd(), t.opts.Store.CommitLogFileSize()
-	if l.bytes > 2*l.tableBytes+slackBytes {
-		return true
-	}
-	if pin, pinned := t.Pinned(); !pinned || pin/fileSize == end/fileSize {
-		return false
-	}
-	return end-l.rewrittenTo > growthFactor*l.tableBytes || t.opts.WireClock.NowMillis()-l.rewrittenMs > renewMs
+	l := &t.log
+	return l.bytes > 2*l.tableBytes+slackBytes || l.queue.NeedsRenewal(l.from, l.tableBytes)
 }
 
 // write appends the changes that wait, and keeps those that the store refuses. t.log.mu is held.
@@ -169,16 +157,11 @@ func (t *Table) write() error {
 // put appends one record. t.log.mu is held.
 func (t *Table) put(h header, body []byte) (store.PutResult, error) {
 	h.put(body)
-	rec := message.Record{
-		Topic: message.TopicLightOffsets, Body: body, BornTimestamp: t.opts.WireClock.NowMillis(), Internal: true, Ordinary: true,
+	res, err := t.log.queue.Put(body)
+	if err == nil {
+		t.log.bytes += int64(len(body))
 	}
-	res, _ := t.opts.Store.Put(&rec, nil)
-	if err := appender.Refusal(res); err != nil {
-		return res, err
-	}
-	t.log.pin.CompareAndSwap(none, res.CommitLogOffset)
-	t.log.bytes += int64(len(body))
-	return res, nil
+	return res, err
 }
 
 // rewrite appends all offsets that are not void, between two records without entries. The closing record names the
@@ -205,16 +188,10 @@ func (t *Table) rewrite() error {
 		return err
 	}
 	l.header = renewed
-	l.pin.Store(first.CommitLogOffset)
+	l.keepFrom.Store(renewed.from)
 	l.bytes -= bytesBefore
-	t.rewritten(l.bytes)
+	l.tableBytes = l.bytes
 	return nil
-}
-
-func (t *Table) rewritten(tableBytes int64) {
-	t.log.tableBytes = tableBytes
-	t.log.rewrittenTo = t.opts.Store.LogEnd()
-	t.log.rewrittenMs = t.opts.WireClock.NowMillis()
 }
 
 // repeat adds a position to the changes, or drops it if it is void. t.mu is held.

@@ -29,18 +29,22 @@ func (h header) put(body []byte) {
 	binary.BigEndian.PutUint64(body[9:], uint64(h.imported))
 }
 
-func parseHeader(body []byte) (header, error) {
+func (h *header) parse(body []byte) error {
 	if len(body) < headerLength {
-		return header{}, errCutShort
+		return errCutShort
 	}
 	if body[0] != recordVersion {
-		return header{}, fmt.Errorf("the record has the unknown version %d", body[0])
+		return fmt.Errorf("the record has the unknown version %d", body[0])
 	}
-	return header{from: int64(binary.BigEndian.Uint64(body[1:])), imported: int64(binary.BigEndian.Uint64(body[9:]))}, nil
+	*h = header{from: int64(binary.BigEndian.Uint64(body[1:])), imported: int64(binary.BigEndian.Uint64(body[9:]))}
+	return nil
 }
 
-// eachEntry visits the entries of a record whose header is valid.
+// eachEntry visits the entries of a record.
 func eachEntry(body []byte, visit func(key []byte, at position)) error {
+	if err := new(header).parse(body); err != nil {
+		return err
+	}
 	for rest := body[headerLength:]; len(rest) > 0; {
 		var numbers [3]int64
 		for i := range numbers {

@@ -11,9 +11,11 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -69,7 +71,7 @@ func New(opts Options) *Table {
 	t.loop = t.tasks.NewLoop(t.step)
 	t.unwritten.recordBytes = int(min(maxRecordBytes, opts.Store.CommitLogFileSize()/4))
 	t.standby.Store(opts.Standby)
-	t.log.pin.Store(none)
+	t.log.queue = logstate.Queue{Store: opts.Store, Clock: opts.WireClock, Topic: message.TopicLightOffsets, Damaged: t.noteDamage}
 	t.follow()
 	return t
 }

@@ -123,7 +123,7 @@ func FuzzRecord(f *testing.F) {
 	header{from: 3}.put(c.bodies[0])
 	f.Add(c.bodies[0])
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if _, err := parseHeader(body); err != nil {
+		if err := new(header).parse(body); err != nil {
 			return
 		}
 		keyBytes := 0

@@ -3,11 +3,11 @@ package logstate
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"slices"
-	"sync"
+	"math"
+	"sync/atomic"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -23,35 +23,52 @@ const (
 	Inbox
 	Drain
 	Expiring
+	names
 )
 
-// renewMs is the age at which a value is written again, so that the value does not pin old log files.
-const renewMs = 30 * 60_000
+// firstPatchQueue plus a Name is the ID of the queue with that value's patches.
+const firstPatchQueue = 16
+
+// In reports whether a queue holds records of the value.
+func (n Name) In(queueID int32) bool { return queueID%firstPatchQueue == int32(n) }
 
 // A Log is safe for concurrent use.
 type Log struct {
-	store    *store.Store
-	appender *appender.Appender
-	tasks    *tasks.Group
-	renewal  *tasks.Loop
+	store   *store.Store
+	tasks   *tasks.Group
+	renewal *tasks.Loop
+	values  [names]value
 
-	mu      sync.Mutex // orders the puts, and guards the fields below
-	lastPut int64      // log offset
+	used       atomic.Bool  // this broker has written a value
+	inherited  atomic.Int64 // the end of the log at Start; math.MaxInt64 before
+	wholeUntil atomic.Int64 // see KeepWhole
 }
 
 // New returns the values of a store.
-func New(s *store.Store, a *appender.Appender, g *tasks.Group) *Log {
-	l := &Log{store: s, appender: a, tasks: g, lastPut: -1}
+func New(s *store.Store, g *tasks.Group) *Log {
+	l := &Log{store: s, tasks: g}
+	for id := range int32(names) {
+		l.values[id].wholes = Queue{Store: s, Clock: g.Clock, Topic: message.TopicCluster, ID: id}
+		l.values[id].patches = Queue{Store: s, Clock: g.Clock, Topic: message.TopicCluster, ID: firstPatchQueue + id}
+	}
+	l.inherited.Store(math.MaxInt64)
 	l.renewal = g.NewLoop(l.renew)
 	return l
 }
 
-// Start begins to renew the values. The broker must be the master.
-func (l *Log) Start() { l.renewal.Start() }
+// Start begins to fold and renew the values. The broker must be the master.
+func (l *Log) Start() {
+	l.inherited.Store(l.store.MaxCommitLogOffset())
+	l.renewal.Start()
+}
 
 // Peek decodes the last readable value into v, and skips damaged records. Without a value, v is unchanged.
 func (l *Log) Peek(name Name, v any) error {
-	body, err := l.last(l.store.Queue([]byte(message.TopicCluster), int32(name)))
+	var body []byte
+	found, err := l.values[name].read()
+	if err == nil {
+		body, err = found.merged()
+	}
 	if err == nil && body != nil {
 		err = json.Unmarshal(body, v)
 	}
@@ -59,27 +76,6 @@ func (l *Log) Peek(name Name, v any) error {
 		return fmt.Errorf("read queue %d of %s: %w", name, message.TopicCluster, err)
 	}
 	return nil
-}
-
-func (l *Log) last(q *store.ConsumeQueue) (body []byte, err error) {
-	if q == nil {
-		return nil, nil
-	}
-	var v message.View
-	for at := q.Max() - 1; at >= q.Min(); at-- {
-		u, unread := q.ReadUnit(at)
-		if store.MayReturn(unread) {
-			return nil, unread
-		}
-		if unread != nil {
-			continue
-		}
-		err = l.store.With(u.CommitLogOffset, u.Size, &v, func() { body = slices.Clone(v.Body) })
-		if err == nil || store.MayReturn(err) {
-			break
-		}
-	}
-	return body, err
 }
 
 // Load is Peek after Settle. A new master may have records that no slave has confirmed yet.
@@ -90,36 +86,57 @@ func (l *Log) Load(ctx context.Context, name Name, v any) error {
 	return l.Peek(name, v)
 }
 
-// Put appends a value and does not wait.
-func (l *Log) Put(name Name, v any) error {
-	body, err := json.Marshal(v)
+// Put appends a whole value and does not wait.
+func (l *Log) Put(name Name, whole any) error {
+	return l.write(name, whole, func(v *value, body []byte) error { return v.fold(&version{whole: body}) })
+}
+
+// Patch changes some rows of a value and does not wait. An earlier master's records must be published, as after Load.
+func (l *Log) Patch(name Name, rows Rows) error {
+	return l.write(name, rows, func(v *value, body []byte) error {
+		return v.change(body, l.tasks.Clock.NowMillis() < l.wholeUntil.Load())
+	})
+}
+
+func (l *Log) write(name Name, content any, put func(*value, []byte) error) error {
+	body, err := json.Marshal(content)
 	if err != nil {
 		return err
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.lastPut < 0 {
-		defer l.renewal.Wake()
+	v := &l.values[name]
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !l.used.Swap(true) {
+		l.renewal.Wake()
 	}
-	return l.put(int32(name), body)
+	return put(v, body)
 }
 
-func (l *Log) put(queueID int32, body []byte) error {
-	rec := message.Record{Topic: message.TopicCluster, QueueID: queueID, Body: body, BornTimestamp: l.tasks.Clock.NowMillis()}
-	res, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
-	if err == nil {
-		l.lastPut = res.CommitLogOffset
+// KeepWhole folds all values, and writes no patch for at least so long. The Log repeats a fold that fails.
+func (l *Log) KeepWhole(ms int64) {
+	now := l.tasks.Clock.NowMillis()
+	old := l.wholeUntil.Load()
+	for !l.wholeUntil.CompareAndSwap(old, max(old, now+ms)) {
+		old = l.wholeUntil.Load()
+	}
+	if old <= now && l.Fold() != nil {
+		l.renewal.Wake()
+	}
+}
+
+// Fold writes the values whole that have patches or pin an old log file. It does nothing on a slave, or while the log
+// may hold a value of an earlier master that is not readable yet.
+func (l *Log) Fold() (err error) {
+	if !l.leads() {
+		return nil
+	}
+	for name := range names {
+		err = errors.Join(err, l.values[name].renew())
 	}
 	return err
 }
 
-// Save is Put and Sync.
-func (l *Log) Save(ctx context.Context, name Name, v any) error {
-	if err := l.Put(name, v); err != nil {
-		return err
-	}
-	return l.Sync(ctx)
-}
+func (l *Log) leads() bool { return l.store.Published() >= l.inherited.Load() }
 
 // Settle waits until all records so far are published. Every slave that a send waits for then has these records.
 func (l *Log) Settle(ctx context.Context) error {
@@ -128,49 +145,26 @@ func (l *Log) Settle(ctx context.Context) error {
 
 // Sync is Settle, and also waits for the disk. What this group tells another group must survive a power cut.
 func (l *Log) Sync(ctx context.Context) error {
-	if err := l.Settle(ctx); err != nil {
-		return err
-	}
-	return l.store.Flush()
+	return Confirm(ctx, l.store, l.store.MaxCommitLogOffset())
 }
 
 // Pinned returns the log offset of the oldest value.
 func (l *Log) Pinned() (offset int64, ok bool) {
-	for _, q := range l.store.Queues(message.TopicCluster) {
-		if u, found := q.Unit(q.Max() - 1); found && (!ok || u.CommitLogOffset < offset) {
-			offset, ok = u.CommitLogOffset, true
+	for name := range names {
+		if at, found := l.values[name].wholes.Pin(math.MaxInt64); found && (!ok || at < offset) {
+			offset, ok = at, true
 		}
 	}
 	return offset, ok
 }
 
-// renew writes old values again. After a failure the old record stays pinned.
+// renew is the step of the loop. After a failure the old records stay pinned.
 func (l *Log) renew(context.Context) (pauseMs int64) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	queues := l.store.Queues(message.TopicCluster)
-	if len(queues) == 0 && l.lastPut < 0 {
-		return tasks.Idle
-	}
-	if l.unpublished() {
+	if !l.leads() || l.Fold() != nil {
 		return 1000
 	}
-	for _, q := range queues {
-		stored, ok := l.store.StoreTimestamp(q, q.Max()-1)
-		if !ok || l.tasks.Clock.NowMillis()-stored < renewMs {
-			continue
-		}
-		if body, err := l.last(q); err != nil || l.put(q.QueueID(), body) != nil {
-			break
-		}
+	if _, pinned := l.Pinned(); !pinned && !l.used.Load() {
+		return tasks.Idle
 	}
 	return renewMs
-}
-
-// unpublished reports whether the log may hold a value that is not readable yet.
-func (l *Log) unpublished() bool {
-	if l.lastPut < 0 {
-		return l.store.Published() < l.store.MaxCommitLogOffset()
-	}
-	return l.store.Published() <= l.lastPut
 }

@@ -1,7 +1,9 @@
 package logstate
 
 import (
+	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -11,8 +13,9 @@ import (
 
 func open(t *testing.T) (*rig.Rig, *Log) {
 	r := rig.New(t)
-	l := New(r.Store, r.Appender, tasks.New(r.Clock))
-	r.Must(l.Save(t.Context(), Members, 1))
+	l := New(r.Store, tasks.New(r.Clock))
+	l.inherited.Store(0)
+	r.Must(errors.Join(l.Put(Members, 1), l.Sync(t.Context())))
 	return r, l
 }
 
@@ -28,17 +31,21 @@ func TestPeek_ADamagedValueYieldsUnlessItMayReturn(t *testing.T) {
 	r.Says(l.Peek(Members, &got), "JSON")
 }
 
-func TestSave_NeedsTheDiskAndTheSlaves(t *testing.T) {
+func TestSync_NeedsTheDiskAndTheSlaves(t *testing.T) {
 	r, l := open(t)
 	r.Disk.Broken.Store(true)
-	r.Says(l.Save(t.Context(), Members, 2), rig.Failed)
+	r.Must(l.Put(Members, 2))
+	r.Says(l.Sync(t.Context()), rig.Failed)
 	r, l = open(t)
+	fillFile(r)
 	r.LoseSlave()
-	r.Says(l.Save(rig.Ended(), Members, 2), "not confirmed")
+	r.Must(l.Put(Members, 2))
+	r.Says(l.Sync(rig.Ended()), "not confirmed")
 	end := r.Store.LogEnd()
-	r.Advance(renewMs)
-	r.Is(l.renew(t.Context()), 1000)
-	New(r.Store, r.Appender, l.tasks).renew(t.Context())
+	r.Must(l.Fold())
+	successor := New(r.Store, l.tasks)
+	successor.inherited.Store(end)
+	r.Is(successor.renew(t.Context()), 1000)
 	r.Is(r.Store.LogEnd(), end) // the old value would overwrite the new one
 	r.Store.Abandon()
 	r.Says(l.Load(rig.Ended(), Members, new(int)), "stopped being the master")
@@ -46,10 +53,9 @@ func TestSave_NeedsTheDiskAndTheSlaves(t *testing.T) {
 
 func TestRenew_MovesThePinOnlyWithAWrite(t *testing.T) {
 	r, l := open(t)
-	r.Advance(1)
+	fillFile(r)
+	second := r.Store.LogEnd()
 	r.Must(l.Put(Drain, 2))
-	second := l.lastPut
-	r.Advance(renewMs - 1)
 	r.Store.Seal(rig.ErrFailed)
 	l.renew(t.Context())
 	r.Is(fmt.Sprint(l.Pinned()), "0 true")
@@ -57,4 +63,41 @@ func TestRenew_MovesThePinOnlyWithAWrite(t *testing.T) {
 	r.Is(l.renew(t.Context()), renewMs)
 	r.Is(fmt.Sprint(l.Pinned()), fmt.Sprint(second, true))
 	r.Is(r.Bodies(message.TopicCluster), "[1 1]")
+}
+
+func fillFile(r *rig.Rig) {
+	for r.Store.LogEnd() < r.Store.CommitLogFileSize() {
+		r.Put("T", strings.Repeat("x", 100_000), "")
+	}
+}
+
+func TestPatch_WritesOnlyItsRowsUnlessAnOlderReleaseReads(t *testing.T) {
+	r, l := open(t)
+	set := func(rows Rows) error { return l.Patch(Members, Rows{"rows": rows}) }
+	want := func(rows string, wholes int) {
+		t.Helper()
+		var got struct{ Rows map[string]int64 }
+		r.Must(New(r.Store, l.tasks).Peek(Members, &got))
+		r.Is(got.Rows, rows)
+		r.Is(r.Queue(message.TopicCluster).Max(), wholes)
+	}
+	r.Must(l.Put(Members, Rows{"large": strings.Repeat("x", smallBytes), "rows": Rows{"a": 1}}))
+	r.Must(set(Rows{"a": nil, "b": 1<<53 + 1}))
+	want("map[b:9007199254740993]", 2)
+	r.Store.Seal(rig.ErrFailed)
+	r.Says(set(Rows{"refused": 1}), rig.Failed)
+	r.Store.Seal(nil)
+	l.KeepWhole(10)
+	l.KeepWhole(0)
+	want("map[b:9007199254740993]", 3)
+	r.Must(set(Rows{"b": 2}))
+	patches := &l.values[Members].patches
+	r.Must(patches.Last(func(v *message.View) error { return rig.Err(patches.Put(v.Body)) })) // as 024f170a renews it
+	want("map[b:2]", 4)
+	r.Advance(10)
+	last := r.Store.LogEnd()
+	r.Must(set(Rows{"c": 3}))
+	want("map[b:2 c:3]", 4)
+	r.Damage(r.At(last), true)
+	r.Says(l.Peek(Members, new(Rows)), "being repaired")
 }
