@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
@@ -111,7 +112,7 @@ func (b *Broker) staying() (map[string]int64, error) {
 	})
 	for _, name := range b.store.QueueTopics() {
 		_, derived := topic.GroupOf(name)
-		own := b.topics.CheckChange(name) != nil && name != message.TopicTransCheckMax
+		own := b.topics.CheckChange(name) != nil && !declared.Topics[name].Stays
 		if derived || own {
 			continue
 		}

@@ -9,12 +9,12 @@ import (
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/broker/internal/state/inventory"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -104,7 +104,7 @@ func (e *exporter) run(dir string, fileSize int64) (done timer.Exported, err err
 	if err := errors.Join(err, e.store.Close()); err != nil {
 		return done, fmt.Errorf("broker: %w", err)
 	}
-	for _, name := range []string{"timer", "reserve", store.RetentionFile, inventory.File} {
+	for _, name := range declared.Names(declared.DroppedByExport) {
 		if err := e.fs.Remove(name); err != nil {
 			return done, fmt.Errorf("broker: %w", err)
 		}

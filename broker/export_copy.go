@@ -10,8 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/wheelmq/wheelmq/internal/disk/carried"
-	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 )
 
@@ -20,7 +19,7 @@ const copyStep = 1 << 20
 
 var zeros [copyStep]byte
 
-// copyStore copies a store, without its lock, abort, reserve, carried files and history, into an empty or new directory.
+// copyStore copies the files that an export takes into an empty or new directory.
 func copyStore(ctx context.Context, from, to string, done func(bytes, of int64)) error {
 	if err := emptyDir(to); err != nil {
 		return err
@@ -60,21 +59,13 @@ func eachFile(dir string, visit func(path, name string, info fs.FileInfo) error)
 		if err != nil {
 			return err
 		}
-		if path != dir && stray.Is(d.Name()) {
-			if d.IsDir() {
-				return filepath.SkipDir
-			}
-			return nil
-		}
 		name, err := filepath.Rel(dir, path)
-		if err != nil || d.IsDir() {
-			if name == "reserve" || name == carried.Dir || name == history.Dir {
-				return filepath.SkipDir
-			}
-			return err
+		skipped := path != dir && (stray.Is(d.Name()) || declared.Has(name, declared.NoExport))
+		if skipped && d.IsDir() {
+			return filepath.SkipDir
 		}
-		if name == "lock" || name == "abort" {
-			return nil
+		if err != nil || skipped || d.IsDir() {
+			return err
 		}
 		info, err := os.Stat(path) // follows links
 		if err != nil || !info.Mode().IsRegular() {

@@ -12,7 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// service is a row of the table of services. Every field but the name is optional.
+// service is a row of the table of services. Every field but the name is optional. The service's files and system
+// topics stand under that name in internal/disk/declared.
 type service struct {
 	name    string
 	start   func()

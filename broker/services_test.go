@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -209,6 +210,17 @@ func TestServices_HaveTheirPlaceInAPromotion(t *testing.T) {
 	wantSameNames(t, promoted, broker.PromotionOrder, "promotionOrder in services.go")
 }
 
+func TestServices_OwnWhatIsDeclared(t *testing.T) {
+	t.Parallel()
+	all, _ := newPair(t).slave.broker.Services()
+	for _, f := range declared.Files {
+		assert.True(t, f.Service == "server" || slices.Contains(all, f.Service), "%s belongs to no service", f.Name)
+	}
+	for name, row := range declared.Topics {
+		assert.True(t, slices.Contains(all, row.Service), "%s belongs to no service", name)
+	}
+}
+
 func wantSameNames(t *testing.T, rows, list []string, where string) {
 	t.Helper()
 	for i, name := range rows {
@@ -293,6 +305,7 @@ func (r *trial) leave() {
 func (r *trial) undergo(event func(*trial)) {
 	r.producer.leave()
 	event(r)
+	require.Equal(r.t, rig.Undeclared(r.broker.Store()), nil, "missing from internal/disk/declared")
 	r.producer = r.produce("P")
 }
 

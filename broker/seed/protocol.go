@@ -3,9 +3,8 @@ package seed
 import (
 	"encoding/binary"
 	"hash/crc32"
-	"slices"
 
-	"github.com/wheelmq/wheelmq/internal/disk/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -36,27 +35,15 @@ type order struct {
 	Carried bool `json:"carried,omitempty"`
 }
 
-// The replica keeps all other files: its identity, role, settings, clock and users.
-var (
-	timerFiles = []string{store.AbortFile, "epochFileCheckpoint", "timer", "timerwheel", "timerlog", "config/timercheck"}
-	otherFiles = []string{
-		store.ConsumeQueueDir, store.LightDir, store.IndexDir, store.CheckpointFile, store.MetaFile, "pop", "dedup",
-		"config/topics.json", "config/topicQueueMapping.json", "config/subscriptionGroup.json",
-		"config/consumerOffset.json", "config/delayOffset.json", "config/messageRequestMode.json",
-		"config/wheelmqSubscriptions.json", "config/wheelmqJobs.json", "config/wheelmqParked.json", "config/wheelmqDeletions.json",
-		"config/wheelmqLiteSubscriptions.json", store.ImportFile,
-	}
-)
-
 func (o order) selection() backup.Selection {
 	if o.TimersOnly {
-		return backup.Selection{Names: timerFiles, LogFrom: o.LogFrom}
+		return backup.Selection{Names: declared.Names(declared.TimerSeed), LogFrom: o.LogFrom}
 	}
-	names := slices.Concat(timerFiles, otherFiles)
+	rules := declared.TimerSeed | declared.Seed
 	if o.Carried {
-		names = append(names, carried.Dir, store.RetentionFile)
+		rules |= declared.CarriedSeed
 	}
-	return backup.Selection{Names: names}
+	return backup.Selection{Names: declared.Names(rules)}
 }
 
 // checksum returns the checksum of the record at a log offset, or 0 if there is none.

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -19,41 +20,14 @@ type SystemRule struct {
 	NoPull bool
 }
 
-// systemRules lists the system topics. Unlike RocketMQ, it forbids sends to rmq_sys_wheel_timer, where a foreign
-// record would stop every timer.
-var systemRules = map[string]SystemRule{
-	message.TopicAutoCreate:    {},
-	message.TopicBenchmark:     {},
-	message.TopicTrace:         {},
-	message.TopicSchedule:      {NoSend: true, NoPull: true},
-	message.TopicTimer:         {NoSend: true, NoPull: true},
-	message.TopicParked:        {NoSend: true},
-	message.TopicChanges:       {NoSend: true, NoPull: true},
-	message.TopicCluster:       {NoSend: true, NoPull: true},
-	message.TopicLightOffsets:  {NoSend: true, NoPull: true},
-	message.TopicLanes:         {NoSend: true, NoPull: true},
-	message.TopicDedup:         {NoSend: true, NoPull: true},
-	message.TopicTransHalf:     {NoSend: true, NoPull: true},
-	message.TopicTransOpHalf:   {NoSend: true, NoPull: true},
-	message.TopicTransCheckMax: {NoSend: true},
-	message.TopicSelfTest:      {NoSend: true},
-	message.TopicOffsetMoved:   {NoSend: true},
-	topicname.RocksTransHalf:   {NoPull: true},
-	topicname.RocksTransOpHalf: {NoPull: true},
-	topicname.Checkpoint:       {},
-}
-
-// Rule returns the rule of a topic by its name alone. WheelMQ's own topics are closed unless systemRules opens them.
+// Rule returns the rule of a topic by its name alone. WheelMQ's own topics are closed unless their row opens them.
 func Rule(name []byte) SystemRule {
 	if !topicname.Is(name, topicname.System) {
 		return SystemRule{}
 	}
-	rule, listed := systemRules[string(name)]
-	if !listed && topicname.IsOwn(name) {
-		rule = SystemRule{NoSend: true, NoPull: true}
-	}
-	rule.System = true
-	return rule
+	row, listed := declared.Topics[string(name)]
+	closed := listed || topicname.IsOwn(name)
+	return SystemRule{System: true, NoSend: closed && !row.Sends, NoPull: closed && !row.Pulls}
 }
 
 // CheckChange refuses to create, change or delete a system topic (code 29).
@@ -67,7 +41,7 @@ func (t *Table) CheckChange(name string) error {
 // SystemNames lists the system topics of this broker.
 func (t *Table) SystemNames() []string {
 	names := make(map[string]bool)
-	for name := range systemRules {
+	for name := range declared.Topics {
 		names[name] = true
 	}
 	for name := range t.own {

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
-	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -24,19 +24,10 @@ const (
 	tableAttempts = 100
 )
 
-// skipped holds no messages. Closing a descriptor of "lock" would also release the server's lock.
-var skipped = []string{"lock", "reserve", seedDir, history.Dir,
-	// A restored store is a new broker. With these it would pose as the original in the running group.
-	"wheelmqRole.json", "brokerIdentity", "brokerIdentity-temp", "controller",
-}
-
-// definitions must not be older than the log, whose records name topics and groups.
-var definitions = []string{"config/topics.json", "config/subscriptionGroup.json"}
-
 // capture lists the files. Progress comes before what it refers to: offsets, then the pop journal, then the log.
 func (s *Snapshot) capture(log Log) (err error) {
 	root := s.source.root
-	if s.files, err = list(root, "", append([]string{configDir, journalDir, store.CommitLogDir}, skipped...)...); err != nil {
+	if s.files, err = list(root, "", configDir, journalDir, store.CommitLogDir); err != nil {
 		return err
 	}
 	for _, f := range s.files {
@@ -61,14 +52,14 @@ func (s *Snapshot) capture(log Log) (err error) {
 	return nil
 }
 
-// captureTables opens the definitions or the other files of configDir. Their writers bypass Source, and the user
+// captureTables opens the files of configDir before or after the log. Their writers bypass Source, and the user
 // table spans several files, so it repeats until no name changes meanwhile.
-func (s *Snapshot) captureTables(wantDefinitions bool) error {
+func (s *Snapshot) captureTables(afterLog bool) error {
 	var opened []*liveFile
 	for range tableAttempts {
 		files, err := list(s.source.root, configDir)
 		files = slices.DeleteFunc(files, func(f *liveFile) bool {
-			return slices.Contains(definitions, f.Name) != wantDefinitions || strings.Contains(f.Name, ".bak")
+			return declared.Has(f.Name, declared.AfterLog) != afterLog || strings.Contains(f.Name, ".bak")
 		})
 		if err != nil || slices.EqualFunc(opened, files, func(a, b *liveFile) bool { return a.Name == b.Name }) {
 			s.files = append(s.files, opened...)
@@ -117,7 +108,7 @@ func (s *Snapshot) captureLog() error {
 	return err
 }
 
-// list returns the files below dir, without the named entries of dir itself. It follows symbolic links.
+// list returns the files to back up below dir, without the named entries of dir itself. It follows symbolic links.
 func list(root, dir string, without ...string) (files []*liveFile, err error) {
 	entries, err := stray.ReadDir(filepath.Join(root, dir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -131,7 +122,7 @@ func list(root, dir string, without ...string) (files []*liveFile, err error) {
 		at := filepath.Join(root, name)
 		info, err := os.Stat(at)
 		switch {
-		case slices.Contains(without, e.Name()), errors.Is(err, fs.ErrNotExist):
+		case slices.Contains(without, e.Name()), declared.Has(name, declared.NoBackup), errors.Is(err, fs.ErrNotExist):
 		case err != nil:
 			return nil, err
 		case info.IsDir():

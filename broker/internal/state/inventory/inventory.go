@@ -16,11 +16,21 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // File lies in the store's root, where it survives the loss of config/.
 const File = "wheelmqFiles.json"
+
+// The files whose loss can put retention in doubt, beside store.RetentionFile.
+const (
+	Topics   = "config/topics.json"
+	Settings = "config/wheelmqConfig.json"
+)
+
+// timers is the one name that the server removes by itself, when it stops without a pending timer.
+const timers = "timer"
 
 type saved struct {
 	Files []string `json:"files"`
@@ -58,7 +68,7 @@ func Read(tree region.FS, log logrus.FieldLogger) *Inventory {
 	return v
 }
 
-// list returns the keys of meanings that exist in the store.
+// list returns the files of the store whose loss has a declared meaning.
 func (v *Inventory) list(tree region.FS) (names []string) {
 	for _, dir := range []string{".", "config", "namesrv"} {
 		entries, err := tree.List(dir)
@@ -66,7 +76,7 @@ func (v *Inventory) list(tree region.FS) (names []string) {
 			v.log.WithError(err).Warn("cannot list the store's files")
 		}
 		for _, e := range entries {
-			if name := path.Join(dir, e.Name); meanings[name] != "" && (!e.Dir || lasts(tree, name)) {
+			if name := path.Join(dir, e.Name); declared.Named(name).Loss != "" && (!e.Dir || lasts(tree, name)) {
 				names = append(names, name)
 			}
 		}
@@ -81,12 +91,12 @@ func lasts(tree region.FS, dir string) bool {
 	return dir != carried.Dir && len(entries) > 0
 }
 
-// SetLost records whether a file is missing or damaged. Files that meanings does not list are ignored.
+// SetLost records whether a file is missing or damaged. Files that a start can rebuild are ignored.
 func (v *Inventory) SetLost(name string, lost bool) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	delete(v.lost, name)
-	if lost && meanings[name] != "" {
+	if lost && declared.Named(name).Loss != "" {
 		v.lost[name] = true
 	}
 }
@@ -114,7 +124,7 @@ func (v *Inventory) Renew() { v.change(func(s *saved) { s.Files = union(v.list(v
 
 // Add lists a file that was just written.
 func (v *Inventory) Add(name string) {
-	if meanings[name] != "" {
+	if declared.Named(name).Loss != "" {
 		v.change(func(s *saved) { s.Files = union(s.Files, []string{name}) })
 	}
 }
@@ -167,7 +177,7 @@ func (v *Inventory) Reasons() (reasons []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	for _, name := range slices.Sorted(maps.Keys(v.lost)) {
-		reasons = append(reasons, fmt.Sprintf("%s was missing or damaged at the start: %s", name, meanings[name]))
+		reasons = append(reasons, fmt.Sprintf("%s was missing or damaged at the start: %s", name, declared.Named(name).Loss))
 	}
 	if len(v.saved.Doubt) > 0 {
 		reasons = append(reasons, fmt.Sprintf("retention deletes nothing since the loss of %s: "+
