@@ -76,9 +76,12 @@ func (b *Broker) recoverChanges() error {
 		All: func() map[string]map[string]remoting.MessageRequestMode { return b.modes.All().Table },
 	})
 	changes.Add(log, change.Offsets, changes.Kind[offset.Move]{Then: b.repeatMove, Flush: func() error { return b.offsets.Save() }})
-	reserve.AddKinds(log, b.store)
+	recoverRules := reserve.AddKinds(log, b.store)
 	b.addSharedKinds()
 	log.Recover(b.topics.Covers())
+	if err := recoverRules(); err != nil {
+		b.opts.Log.WithError(err).Error("cannot save the topics' retention") // the store repeats the save
+	}
 	return nil
 }
 

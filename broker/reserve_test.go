@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -163,6 +164,7 @@ func TestReserve_OutlastsTheEvents(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := newReserveTrial(t, name == "backup and restore")
+			r.manyRules()
 			r.editTopic("long", "+reserve.time=2160")
 			r.send("long", 0, "carried", 0)
 			r.passLog(day)
@@ -349,4 +351,27 @@ func TestReserve_AnArchiveOutlivesTheTableOfTopics(t *testing.T) {
 	r.advance(day)
 	r.same(r.pulled("T"), "m")
 	r.same(r.broker.TopicConfig("T").Attributes["reserve.time"], "7776000s")
+}
+
+func (l *lab) manyRules() {
+	for n := range 70 {
+		l.editTopic(fmt.Sprint("many", n), "+reserve.time=90d")
+	}
+}
+
+func TestReserve_OneOfManyRulesIsLoggedAndNotSavedAtOnce(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.wireClock = clock.NewVirtual(startMs) // no loop saves
+	l.openUntilTheEnd()
+	l.manyRules()
+	require.NoError(t, l.broker.Save())
+	l.editTopic("many0", "-reserve.time")
+	l.editTopic("many1", "+reserve.time=1h")
+	l.editTopic("many1", "+reserve.time=91d")
+	want := l.broker.Store().TopicRules()
+	require.Equal(t, len(want), 69)
+	require.Equal(t, len(rig.Made(store.ReadTopicRules(l.disk))), 70)
+	l.kill()
+	require.Equal(t, rig.Made(store.ReadTopicRules(l.disk)), want)
 }

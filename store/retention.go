@@ -277,7 +277,7 @@ func (s *Store) notePin(pin Pin) {
 // deleteHead advances the queues past the first log file and removes it.
 func (s *Store) deleteHead(head *file, newMin int64) error {
 	for _, q := range s.queues.all() {
-		q.raiseMin(s.rulesNow().of(q.topic).Below, s.LogEnd())
+		q.raiseMin(s.ruleOrDefault(q.topic).Below, s.LogEnd())
 	}
 	s.logLightError(s.raiseLightMins(newMin))
 	s.mu.Lock()

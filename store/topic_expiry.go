@@ -9,7 +9,7 @@ import (
 // ExpireTopics hides the records that are older than their topics' time, and returns the argument for Hide that does the
 // same on a replica. Errors are as for SetReserve.
 func (s *Store) ExpireTopics() (below map[string]int64, err error) {
-	if len(s.TopicRules()) == 0 || s.inDoubt() {
+	if s.rules.topics.Len() == 0 || s.inDoubt() {
 		return nil, nil
 	}
 	below = make(map[string]int64)
@@ -28,6 +28,13 @@ func (s *Store) ExpireTopics() (below map[string]int64, err error) {
 		r.hide(below, s.Published())
 	})
 	return below, err
+}
+
+// HasExpired reports whether a topic has readable records that are older than its time.
+func (s *Store) HasExpired(topic string) bool {
+	rule, _ := s.RuleOf(topic)
+	now := s.opts.Clock.NowMillis()
+	return rule.ReserveMs > 0 && s.firstYoung(topic, now-rule.ReserveMs, now).hides
 }
 
 // A boundary parts the records of a topic.

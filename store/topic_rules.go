@@ -10,7 +10,9 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
+	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -50,7 +52,8 @@ func (r *savedRules) checksum() uint32 {
 
 // topicRules holds the rules. Readers need no lock.
 type topicRules struct {
-	current atomic.Pointer[savedRules] // never changed once stored
+	topics  rowmap.Map[TopicRule]
+	current atomic.Pointer[savedRules] // without Topics; never changed once stored
 	version atomic.Int64               // grows with every change
 	taken   atomic.Int64               // see Store.Taken
 
@@ -61,12 +64,55 @@ type topicRules struct {
 
 func (s *Store) rulesNow() *savedRules { return s.rules.current.Load() }
 
-// TopicRules returns the rules by topic. The map must not be modified.
-func (s *Store) TopicRules() map[string]TopicRule { return s.rulesNow().Topics }
+// TopicRules returns a copy of the rules by topic.
+func (s *Store) TopicRules() map[string]TopicRule {
+	all := make(map[string]TopicRule, s.rules.topics.Len())
+	for topic, rule := range s.rules.topics.All() {
+		all[topic] = *rule
+	}
+	return all
+}
+
+// RuleOf returns the rule of a topic, if it has one.
+func (s *Store) RuleOf(topic string) (rule TopicRule, ok bool) {
+	if s.rules.topics.Len() == 0 {
+		return rule, false // spares each read the hash
+	}
+	if found := s.rules.topics.Get(topic); found != nil {
+		return *found, true
+	}
+	return rule, false
+}
+
+// ruleOrDefault is savedRules.of for the rules in force.
+func (s *Store) ruleOrDefault(topic string) TopicRule {
+	if rule, ok := s.RuleOf(topic); ok {
+		return rule
+	}
+	return TopicRule{Below: s.rulesNow().LogStart}
+}
+
+// putInForce replaces the rules, whose topics were old.
+func (s *Store) putInForce(old map[string]TopicRule, r savedRules) {
+	changed := make(map[string]*TopicRule)
+	for topic := range old {
+		if _, stays := r.Topics[topic]; !stays {
+			changed[topic] = nil
+		}
+	}
+	for topic, rule := range r.Topics {
+		if rule != old[topic] {
+			changed[topic] = new(rule)
+		}
+	}
+	s.rules.topics.SetAll(changed)
+	r.Topics = nil
+	s.rules.current.Store(&r)
+}
 
 // HasRule reports whether a topic has a time of its own, or purged records.
 func (s *Store) HasRule(topic string) bool {
-	_, ok := s.TopicRules()[topic]
+	_, ok := s.RuleOf(topic)
 	return ok
 }
 
@@ -78,13 +124,13 @@ func (s *Store) StartsVersion() int64 { return 1 + s.RulesVersion() + s.MinCommi
 
 // HiddenAsTold reports whether Hide has asked for all that is gone of a topic. A slave's master then lacks that too.
 func (s *Store) HiddenAsTold(topic string) bool {
-	rule, ok := s.TopicRules()[topic]
+	rule, ok := s.RuleOf(topic)
 	return ok && rule.Told >= rule.Below
 }
 
 // KeptFrom returns the log offset from which a topic's records can be read.
 func (s *Store) KeptFrom(topic string) int64 {
-	if rule, ok := s.TopicRules()[topic]; ok {
+	if rule, ok := s.RuleOf(topic); ok {
 		return rule.Below
 	}
 	return s.commitLog.min()
@@ -93,7 +139,7 @@ func (s *Store) KeptFrom(topic string) int64 {
 // Hidden reports whether a record is past its topic's time or purged. Record still returns it while its bytes exist, so
 // that a consumer which holds the message can send it back.
 func (s *Store) Hidden(topic []byte, logOffset int64) bool {
-	if rule, ok := s.TopicRules()[string(topic)]; ok {
+	if rule, ok := s.RuleOf(unsafe.String(unsafe.SliceData(topic), len(topic))); ok {
 		return logOffset < rule.Below
 	}
 	return logOffset < s.commitLog.min()
@@ -111,6 +157,49 @@ func (s *Store) SetReserve(topic string, ms int64) error {
 		r.Topics[topic] = rule
 		delete(s.rules.quiet, topic)
 	})
+}
+
+// fewRules is the number of rules up to which every change writes RetentionFile.
+const fewRules = 64
+
+// SetLoggedReserve is SetReserve and Hide for a caller that has the change in the log. Among many rules, a change that
+// hides nothing is deferred: it reaches the file only with SaveRules, or before retention deletes anything.
+func (s *Store) SetLoggedReserve(topic string, ms, below int64) (deferred bool, err error) {
+	if s.deferReserve(topic, ms, below) {
+		return true, nil
+	}
+	return false, errors.Join(s.SetReserve(topic, ms), s.Hide(map[string]int64{topic: below}))
+}
+
+func (s *Store) deferReserve(topic string, ms, below int64) bool {
+	s.rules.mu.Lock()
+	defer s.rules.mu.Unlock()
+	rule, logStart := s.ruleOrDefault(topic), s.rulesNow().LogStart
+	hides := below > rule.Below || (ms == 0 && rule.Below < logStart)
+	if hides || s.rules.topics.Len() < fewRules || logStart != s.commitLog.min() || s.closing() {
+		return false
+	}
+	rule.ReserveMs, rule.Told = ms, max(rule.Told, below)
+	if ms == 0 && rule.Below == logStart {
+		s.rules.topics.Set(topic, nil)
+	} else {
+		s.rules.topics.Set(topic, &rule)
+	}
+	delete(s.rules.quiet, topic)
+	s.rules.unsaved = true
+	s.rules.version.Add(1)
+	return true
+}
+
+// SaveRules writes RetentionFile if the file lacks a change.
+func (s *Store) SaveRules() error {
+	s.rules.mu.Lock()
+	unsaved := s.rules.unsaved
+	s.rules.mu.Unlock()
+	if !unsaved {
+		return nil
+	}
+	return s.editRules(func(*savedRules) {})
 }
 
 // Hide hides the published records of topics below log offsets, for good. Errors are as for SetReserve.
@@ -149,9 +238,9 @@ func (s *Store) editRules(edit func(*savedRules)) error {
 	if s.closing() {
 		return errClosed
 	}
-	old := s.rulesNow()
-	r := &savedRules{Topics: make(map[string]TopicRule), LogStart: max(old.LogStart, s.commitLog.min()), Missed: old.Missed, Lost: old.Lost}
-	maps.Copy(r.Topics, old.Topics)
+	old := *s.rulesNow()
+	old.Topics = s.TopicRules()
+	r := &savedRules{Topics: maps.Clone(old.Topics), LogStart: max(old.LogStart, s.commitLog.min()), Missed: old.Missed, Lost: old.Lost}
 	edit(r)
 	maps.DeleteFunc(r.Topics, func(_ string, rule TopicRule) bool { return rule.ReserveMs == 0 && rule.Below <= s.commitLog.min() })
 	changed := !maps.Equal(r.Topics, old.Topics)
@@ -160,7 +249,7 @@ func (s *Store) editRules(edit func(*savedRules)) error {
 	if changed || moved || s.rules.unsaved {
 		err = s.saveRules(r)
 	}
-	s.rules.current.Store(r)
+	s.putInForce(old.Topics, *r)
 	if !changed {
 		return err
 	}
@@ -254,7 +343,7 @@ func (s *Store) loadRules() error {
 	r.LogStart = logStart
 	s.rules.unsaved = s.rules.unsaved || lost
 	s.rules.quiet = make(map[string]int64)
-	s.rules.current.Store(r)
+	s.putInForce(s.TopicRules(), *r)
 	return nil
 }
 

@@ -20,7 +20,8 @@ func (s *Service) outlivesSource(v *message.View) bool {
 	}
 	if s.standby.Load() {
 		// The master may still have what a slave's own retention has deleted.
-		return src.at < s.opts.Store.TopicRules()[string(v.Topic)].Told
+		rule, _ := s.opts.Store.RuleOf(string(v.Topic))
+		return src.at < rule.Told
 	}
 	return s.opts.Store.Hidden(v.Topic, src.at)
 }

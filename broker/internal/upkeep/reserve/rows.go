@@ -1,6 +1,7 @@
 package reserve
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"math"
@@ -37,9 +38,12 @@ func logHidden(log change.Journal, topic string, below int64) {
 	log.Append(math.MaxInt, change.Made{Kind: change.Hidden, Row: map[string]int64{topic: below}}) // the rule is saved
 }
 
-// AddKinds lets a store follow its master's rules. The store itself repeats a failed save.
-func AddKinds(log *changes.Service, s *store.Store) {
+// AddKinds lets a store follow the rules in the log. Call recovered after changes.Service.Recover. A start applies only
+// the last row of each topic, because an outdated removal of a rule would hide what was carried since.
+func AddKinds(log *changes.Service, s *store.Store) (recovered func() error) {
+	last := make(map[string]*Row) // nil after the start
 	changes.Add(log, change.Reserve, changes.Kind[Row]{
+		Snapshot: true, Flush: s.SaveRules,
 		All: func() map[string]Row {
 			rows := make(map[string]Row)
 			for name, rule := range s.TopicRules() {
@@ -47,22 +51,38 @@ func AddKinds(log *changes.Service, s *store.Store) {
 			}
 			return rows
 		},
-		Set: func(rows map[string]*Row) (err error) {
-			below := make(map[string]int64)
-			for name, row := range rows {
-				if row == nil {
-					row = new(Row)
-				}
-				below[name] = row.Below
-				if row.ReserveMs != s.TopicRules()[name].ReserveMs {
-					err = errors.Join(err, s.SetReserve(name, row.ReserveMs))
-				}
+		Set: func(rows map[string]*Row) error {
+			if last == nil {
+				return setRules(s, rows)
 			}
-			return errors.Join(err, s.Hide(below))
+			maps.Copy(last, rows)
+			return nil
 		},
 	})
 	// These records are needed even after a copy of the rows, which hides only the log that the slave has so far.
 	changes.Add(log, change.Hidden, changes.Kind[map[string]int64]{
 		Then: func(_ string, below map[string]int64, _ int64) error { return s.Hide(below) },
 	})
+	return func() error {
+		rows := last
+		last = nil
+		return setRules(s, rows)
+	}
+}
+
+func setRules(s *store.Store, rows map[string]*Row) (err error) {
+	below := make(map[string]int64)
+	for name, row := range rows {
+		row = cmp.Or(row, new(Row))
+		if old, _ := s.RuleOf(name); old.ReserveMs == row.ReserveMs {
+			below[name] = row.Below
+			continue
+		}
+		_, failed := s.SetLoggedReserve(name, row.ReserveMs, row.Below)
+		err = errors.Join(err, failed)
+	}
+	if len(below) == 0 {
+		return err
+	}
+	return errors.Join(err, s.Hide(below))
 }

@@ -9,6 +9,7 @@ package reserve
 import (
 	"context"
 	"errors"
+	"math"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -122,7 +123,9 @@ func (s *Service) logUnsaved(err error) {
 func (s *Service) expire() error {
 	below, err := s.opts.Store.ExpireTopics()
 	shareHidden(s.opts.Journal, below)
-	s.logShortened()
+	for name := range s.shortened {
+		s.logShortened(name)
+	}
 	s.tellMoved()
 	return err
 }
@@ -170,7 +173,7 @@ func (s *Service) align() (err error) {
 // follow makes a topic's rule equal to its attribute. Caller holds mu.
 func (s *Service) follow(name string) error {
 	ms := topic.ReserveTime(s.opts.Topics.GetString(name)).Milliseconds()
-	old := s.opts.Store.TopicRules()[name]
+	old, _ := s.opts.Store.RuleOf(name)
 	if ms == old.ReserveMs {
 		return nil
 	}
@@ -178,9 +181,19 @@ func (s *Service) follow(name string) error {
 		logHidden(s.opts.Journal, name, old.Below)
 	}
 	s.watchShortened(name, old.ReserveMs, ms)
-	err := s.opts.Store.SetReserve(name, ms)
-	s.opts.Journal.Share(change.Made{Kind: change.Reserve, Name: name, Row: Row{ms, s.opts.Store.KeptFrom(name)}})
-	return err
+	deferred, err := s.opts.Store.SetLoggedReserve(name, ms, 0)
+	size := 0
+	if deferred {
+		size = math.MaxInt // even a broker without replicas must log the change
+	}
+	save := s.opts.Journal.Append(size, change.Made{Kind: change.Reserve, Name: name, Row: Row{ms, s.opts.Store.KeptFrom(name)}})
+	switch {
+	case !deferred:
+		return err
+	case save:
+		return s.opts.Store.SaveRules()
+	}
+	return s.opts.Store.Flush()
 }
 
 // Check refuses the edits of a topic that would ask for what the broker cannot keep.
@@ -213,7 +226,17 @@ func (s *Service) Edited(edited *topic.Config) error {
 		return nil
 	}
 	// Expire under the old time first, so that a longer time brings no message back.
-	return errors.Join(s.expire(), s.follow(edited.TopicName), s.expire())
+	return errors.Join(s.expireFor(edited.TopicName), s.follow(edited.TopicName), s.expireFor(edited.TopicName))
+}
+
+// expireFor calls expire, which visits all rules, only if one topic needs it. Caller holds mu.
+func (s *Service) expireFor(name string) error {
+	if s.opts.Store.HasExpired(name) {
+		return s.expire()
+	}
+	s.logShortened(name)
+	s.tellMoved()
+	return nil
 }
 
 // DeleteTopic implements processor.TopicRows. A deletion replayed from the log must spare a recreated topic.

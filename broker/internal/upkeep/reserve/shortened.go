@@ -23,13 +23,12 @@ func (s *Service) watchShortened(name string, oldMs, newMs int64) {
 	}
 }
 
-// logShortened reports the first messages that each shorter time has deleted. Caller holds mu.
-func (s *Service) logShortened() {
-	for name, before := range s.shortened {
-		if messages := s.passed(name) - before; messages > 0 {
-			delete(s.shortened, name)
-			s.opts.Log.WithFields(logrus.Fields{"topic": name, "messages": messages}).
-				Warn("a shorter or removed reserve.time has deleted its first messages")
-		}
+// logShortened reports the first messages that a topic's shorter time has deleted. Caller holds mu.
+func (s *Service) logShortened(name string) {
+	before, watched := s.shortened[name]
+	if messages := s.passed(name) - before; watched && messages > 0 {
+		delete(s.shortened, name)
+		s.opts.Log.WithFields(logrus.Fields{"topic": name, "messages": messages}).
+			Warn("a shorter or removed reserve.time has deleted its first messages")
 	}
 }

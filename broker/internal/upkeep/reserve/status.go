@@ -30,7 +30,7 @@ const (
 // Summary describes the retention of a topic, or returns nil if the topic sets none. It may wait for the disk.
 func (s *Service) Summary(config *topic.Config) *remoting.TopicRetention {
 	st := s.opts.Store
-	rule := st.TopicRules()[config.TopicName]
+	rule, _ := st.RuleOf(config.TopicName)
 	if rule.ReserveMs == 0 && topic.ReserveTime(config) == 0 {
 		return nil
 	}
