@@ -59,6 +59,7 @@ func (b *Broker) assembleCluster() (err error) {
 	}
 	c.homes = homes.New(homes.Options{
 		Names: b.timer, Rank: b.rank, Holds: b.jobs.Holds, HoldsKeys: b.dedup.HoldsKeys, Store: b.store,
+		Lacks:    func(name string) bool { return b.topics.GetString(name) == nil },
 		Transfer: c.transfer, State: c.state, Peers: c.peers, Members: c.members, Tasks: c.tasks, Log: log,
 	})
 	c.left = sync.OnceValue(b.newLeft)
@@ -76,7 +77,7 @@ func (b *Broker) assembleCluster() (err error) {
 	o.Health.Register("keys", c.homes.Check)
 	o.Health.Register("transfer", c.transfer.Check)
 	b.add(service{
-		name: "cluster", start: b.startCluster, close: b.closeCluster, pin: c.pinned,
+		name: "cluster", start: b.startCluster, close: b.closeCluster, pin: c.pinned, topics: c,
 		promote: func() error { b.leadCluster(); return nil },
 	})
 	return err
@@ -109,6 +110,12 @@ func (b *Broker) closeCluster() error {
 		b.opts.Log.WithError(unfolded).Warn("cannot write the cluster's state whole; start and stop this version again before going back")
 	}
 	return err
+}
+
+// DeleteTopic implements processor.TopicRows.
+func (c *cluster) DeleteTopic(name string) {
+	c.homes.DeleteTopic(name)
+	c.transfer.DeleteTopic(name)
 }
 
 func (c *cluster) pinned() (store.Pin, bool) {

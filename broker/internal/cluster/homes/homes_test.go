@@ -19,7 +19,8 @@ func open(t *testing.T, ofB any) (*clusterrig.Group, *Service) {
 	g.Answer(remoting.SurveyKeys, ofB)
 	return g, New(Options{
 		Names: g.Pending.Timers, Transfer: g.Transfer, State: g.State, Peers: g.Peers, Members: g.Members, Tasks: g.Tasks, Log: g.Log,
-		Rank: func(string) Rank { return ReadOnly }, Holds: func(string) error { return nil }, HoldsKeys: func(string, uint32) bool { return false },
+		Lacks: func(name string) bool { return name == "deleted" },
+		Rank:  func(string) Rank { return ReadOnly }, Holds: func(string) error { return nil }, HoldsKeys: func(string, uint32) bool { return false },
 	})
 }
 
@@ -210,4 +211,19 @@ func TestReviewAll_RenewsTheViewOfATopicWithoutKeys(t *testing.T) {
 	s.ReviewAll()
 	s.step(t.Context())
 	g.Is(s.topic("T").view.Load().homes, "[a b]")
+}
+
+func TestDeletedTopic_IsForgottenOnceItsMembersLackItToo(t *testing.T) {
+	g, s := open(t, nil)
+	s.opts.Rank = func(string) Rank { return Absent }
+	g.Must(g.Members.Update(t.Context(), "deleted", []string{"b"}, nil))
+	state := s.topic("deleted")
+	for _, ofB := range []any{clusterrig.ErrDown, answer{Rank: Writable}, answer{Rank: Absent}} {
+		g.Is(g.Members.Any(), true)
+		g.Answer(remoting.SurveyKeys, ofB)
+		g.Advance(calmMs)
+		s.step(t.Context())
+	}
+	g.Is(g.Members.Any() || s.topic("deleted") == state, false)
+	g.Is(rig.Err(s.agreed(t.Context(), state)), errDeleted)
 }

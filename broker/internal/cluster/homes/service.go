@@ -42,6 +42,7 @@ type Names interface {
 type Options struct {
 	Names Names
 	Rank  func(topic string) Rank // must not block
+	Lacks func(topic string) bool // this group has no such topic
 	// Holds returns why a topic's keys should stay for now, or nil. A key that its home needs at once moves anyway.
 	Holds func(topic string) error
 	// HoldsKeys reports whether this group holds dedup keys taken under other homes; see Placing.
@@ -72,6 +73,8 @@ type topicState struct {
 	lookAt  atomic.Int64 // when the loop next looks at the topic
 	failure atomic.Pointer[error]
 	stuck   atomic.Pointer[error] // why the last move has failed
+	deleted atomic.Bool           // the topic was deleted, and may exist again
+	dropped atomic.Bool           // no question reaches this state any more, so nothing may act under its view
 
 	mu        sync.Mutex // guards the fields below
 	surveying *survey
@@ -128,7 +131,7 @@ func (s *Service) eachTopic(yield func(*topicState) bool) {
 
 // current returns the view under which this group may act, or nil.
 func (s *Service) current(t *topicState) *view {
-	if v := t.view.Load(); v != nil && v.agreed && v.rank == s.opts.Rank(t.name) {
+	if v := t.view.Load(); v != nil && v.agreed && v.rank == s.opts.Rank(t.name) && !t.dropped.Load() {
 		return v
 	}
 	return nil

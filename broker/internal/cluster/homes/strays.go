@@ -184,7 +184,7 @@ func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	return max(0, next-wire.NowMillis())
 }
 
-// listTopics finds the topics that have keys, at a start and for ReviewAll.
+// listTopics finds the topics that have keys or were deleted, at a start and for ReviewAll.
 func (s *Service) listTopics(now int64) {
 	if s.listAt.Load() > now {
 		return
@@ -197,12 +197,18 @@ func (s *Service) listTopics(now int64) {
 	for _, topic := range topics {
 		s.topic(topic).lookAt.Store(now)
 	}
+	for _, topic := range s.opts.Members.Topics(s.opts.Lacks) {
+		s.DeleteTopic(topic)
+	}
 }
 
 // look renews a topic's view and sends its strays home. It reports whether work is left.
 func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
 	if s.opts.Rank(t.name) == Absent {
 		t.failure.Store(nil)
+		if t.deleted.Load() && s.opts.Lacks(t.name) {
+			s.dropDeleted(ctx, t)
+		}
 		return false
 	}
 	v := s.current(t)

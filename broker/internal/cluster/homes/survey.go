@@ -50,7 +50,7 @@ type survey struct {
 
 // agreed returns the current view, after a survey if there is none.
 func (s *Service) agreed(ctx context.Context, t *topicState) (*view, error) {
-	for {
+	for !t.dropped.Load() {
 		if v := s.current(t); v != nil {
 			return v, nil
 		}
@@ -58,6 +58,7 @@ func (s *Service) agreed(ctx context.Context, t *topicState) (*view, error) {
 			return nil, err
 		}
 	}
+	return nil, errDeleted
 }
 
 // survey starts or joins a survey, and waits for it.

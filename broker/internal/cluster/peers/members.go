@@ -77,6 +77,9 @@ func (m *Members) All() map[string]bool {
 	return all
 }
 
+// Topics returns the topics with remembered groups that match.
+func (m *Members) Topics(match func(topic string) bool) []string { return m.topics.Names(match) }
+
 // Any reports whether a group is remembered.
 func (m *Members) Any() bool { return m.topics.Len() > 0 }
 

@@ -37,12 +37,15 @@ type inbox struct {
 	unsaved bool // the log lacks a change of state
 }
 
-func (s *Service) recoverInbox(ctx context.Context) error {
+func (s *Service) maintainInbox(ctx context.Context) error {
 	if err := s.inbox.lock.Lock(ctx); err != nil {
 		return err
 	}
 	defer s.inbox.lock.Unlock()
-	return s.loadInbox(ctx)
+	if err := s.loadInbox(ctx); err != nil {
+		return err
+	}
+	return dropDeleted(s, logstate.Inbox, "streams", s.inbox.state.Streams)
 }
 
 // loadInbox reads the state, and finds out how far an unfinished batch got. The caller holds the lock.

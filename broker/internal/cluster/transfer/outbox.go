@@ -232,7 +232,7 @@ func (s *Service) fill(b *batch, owed []departure) (records []byte, n int, err e
 func (s *Service) maintainOutbox(ctx context.Context) (open bool, err error) {
 	err = s.withOutbox(ctx, func(o *outbox) error {
 		if open = o.state.Open; !open {
-			return nil
+			return dropDeleted(s, logstate.Outbox, "targets", o.state.Targets)
 		}
 		// A later call of Give waits for the lock, and opens the outbox again.
 		unused := o.givers.Load() == 0

@@ -112,7 +112,7 @@ func (s *Service) Check() health.Result {
 
 func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	open, err := s.maintainOutbox(ctx)
-	err = errors.Join(err, s.recoverInbox(ctx))
+	err = errors.Join(err, s.maintainInbox(ctx))
 	if ctx.Err() == nil && s.failure.Note(err) {
 		s.opts.Log.WithError(err).Warn("cannot move messages to another broker group; retrying")
 	}

@@ -239,3 +239,37 @@ func TestSendQueue_MovesALongQueueInBatchesWithoutTracesOfItsStore(t *testing.T)
 	target.Is(target.At(first.CommitLogOffset).SysFlag, 0)
 	target.Is(target.At(first.CommitLogOffset).Properties, rig.Props("KEYS=k __WMQ_JOB=from:0:0:1900000000000"))
 }
+
+func TestRows_CostTheSameAmongManyAndGoWithTheirTopic(t *testing.T) {
+	source, target := pair(rig.New(t), rig.New(t))
+	logged := func() int64 { return source.Store.LogEnd() + target.Store.LogEnd() }
+	drain := func(letter *message.View, name string) {
+		source.Must(source.Transfer.SendQueue(t.Context(), transfer.Queue{
+			Name: name, Handled: func([]int64) error { return nil },
+			Each: func(_ int64, visit func(*message.View) error) error { return visit(letter) },
+		}, func() (string, error) { return "b", nil }))
+	}
+	const topic, many = "%DLQ%tenant-reminders", 2000
+	letter := source.Put(topic, "m", "")
+	var costs []int64
+	for n := range many {
+		before := logged()
+		source.Must(source.Members.Update(t.Context(), fmt.Sprint("tenant-reminders", n), []string{"b"}, nil))
+		drain(letter, fmt.Sprint(topic, "@", n))
+		costs = append(costs, logged()-before)
+	}
+	t.Log(costs[many/10], costs[many-1])
+	source.Is(costs[many-1] <= 2*costs[many/10], true)
+
+	source, target = pair(source.Rig, target.Rig) // a kill
+	drain(letter, fmt.Sprint(topic, "@", many-1))
+	target.Is(target.Queue(topic).Max(), many)
+	for value, g := range map[logstate.Name]*clusterrig.Group{logstate.Outbox: source, logstate.Inbox: target} {
+		g.Must(errors.Join(rig.Err(g.Topics.Delete(topic)), g.Transfer.Start()))
+		await.Until(t, "the removal of the rows", func() bool {
+			var state struct{ Targets, Streams map[string]any }
+			g.Must(g.State.Peek(value, &state))
+			return len(state.Targets)+len(state.Streams) == 0
+		})
+	}
+}
