@@ -373,5 +373,5 @@ func TestReserve_OneOfManyRulesIsLoggedAndNotSavedAtOnce(t *testing.T) {
 	require.Equal(t, len(want), 69)
 	require.Equal(t, len(rig.Made(store.ReadTopicRules(l.disk))), 70)
 	l.kill()
-	require.Equal(t, rig.Made(store.ReadTopicRules(l.disk)), want)
+	rig.Check(t).Is(rig.Made(store.ReadTopicRules(l.disk)), want)
 }

@@ -305,7 +305,7 @@ func (r *trial) leave() {
 func (r *trial) undergo(event func(*trial)) {
 	r.producer.leave()
 	event(r)
-	require.Equal(r.t, rig.Undeclared(r.broker.Store()), nil, "missing from internal/disk/declared")
+	require.Equal(r.t, strings.Join(rig.Undeclared(r.broker.Store()), " "), "", "missing from internal/disk/declared")
 	r.producer = r.produce("P")
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -342,5 +343,29 @@ func TestStandby_Subscriptions(t *testing.T) {
 	})
 	if v, err := message.Parse(reply.Body); err != nil || string(v.Body) != "wanted" {
 		t.Errorf("pulled %q: %v, %s", v.Body, err, reply.Remark)
+	}
+}
+
+func TestState_IsWholeWhenAnOlderReleaseMayReadIt(t *testing.T) {
+	t.Parallel()
+	for name, event := range map[string]func(*lab){
+		"stop":      func(l *lab) { l.close(); l.assemble(startMs) },
+		"hand-over": func(l *lab) { require.NoError(t, l.broker.FlushRecords()) },
+		"older replica": func(l *lab) {
+			l.call(remoting.GetSeedOffer, new(remoting.ExtWriter), fmt.Appendf(nil, `{"brokerName":%q}`, l.config.BrokerName))
+		},
+	} {
+		l := newLab(t)
+		l.openUntilTheEnd()
+		wholes := func() int64 {
+			return l.broker.Store().Queue([]byte(message.TopicCluster), int32(logstate.Expiring)).Max()
+		}
+		for n := range 60 {
+			l.sendTimer(fmt.Sprintf("T%0120d", n), "m", "WMQ_TTL", "1h")
+		}
+		before := wholes()
+		require.AtMost(t, before, 40)
+		event(l)
+		require.Equal(t, wholes(), before+1, name)
 	}
 }

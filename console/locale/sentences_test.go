@@ -26,7 +26,7 @@ var shown = []string{
 	"internal/text/instant", "internal/text/duration",
 	"internal/app/operations/cluster.go", "internal/app/operations/view.go", "internal/app/operations/outsiders.go",
 	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue",
-	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "broker/internal/state/inventory:meanings", "broker/internal/state/inventory:Reasons",
+	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "internal/disk/declared:Files", "broker/internal/state/inventory:Reasons",
 	"admin:ErrAbsent", "control:ErrDown", "broker/internal/cluster/peers/call.go", "broker/internal/cluster/peers:exchange", "broker/internal/cluster/homes/survey.go",
 	"broker/filter/sql", "broker/filter/compile.go", "broker/topic/system.go", "broker/topic/ttl.go",
 	"broker/attribute/attribute.go", "broker/attribute/edits.go", "broker/processor/topic_admin.go", "admin/put_topic.go",

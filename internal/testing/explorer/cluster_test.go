@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
@@ -195,10 +196,14 @@ func (s *server) crash() {
 func (c *cluster) close() (err error) {
 	c.disconnect()
 	for _, s := range c.servers() {
+		if b := s.Control().Broker(); b != nil {
+			names := rig.Undeclared(b.Store())
+			err = errors.Join(err, errorUnless(names == nil, "internal/disk/declared lacks %v", names))
+		}
 		s.crash()
 	}
 	if c.nameServer != nil {
-		err = c.nameServer.Close(context.Background())
+		err = errors.Join(err, c.nameServer.Close(context.Background()))
 	}
 	return errors.Join(err, os.RemoveAll(c.dir))
 }

@@ -123,9 +123,6 @@ func FuzzRecord(f *testing.F) {
 	header{from: 3}.put(c.bodies[0])
 	f.Add(c.bodies[0])
 	f.Fuzz(func(t *testing.T, body []byte) {
-		if err := new(header).parse(body); err != nil {
-			return
-		}
 		keyBytes := 0
 		if eachEntry(body, func(key []byte, _ position) { keyBytes += len(key) }) == nil && keyBytes > len(body)-headerLength {
 			t.Errorf("%d bytes of keys in %d", keyBytes, len(body))

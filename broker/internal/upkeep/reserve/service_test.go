@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // open returns a service that is not started, so only a call hides messages. The log is kept for an hour.
@@ -105,7 +106,8 @@ func TestRows_GiveASlaveTheTimesAndPurgesOfItsMaster(t *testing.T) {
 	for i, r := range []*rig.Rig{master, slave} {
 		r.Put("T", "purged", "")
 		logs = append(logs, changes.New(changes.Options{Store: r.Store, Unsaved: new(changes.Unsaved), Snapshot: func(int64) error { return nil }}))
-		AddKinds(logs[i], r.Store)
+		recovered := AddKinds(logs[i], r.Store)
+		r.Must(recovered())
 	}
 	master.Must(errors.Join(edit(long), rig.Err(s.Purge("T", clock.Never, false)), slave.Store.SetReserve("removed", 1)))
 	slave.Must(logs[1].Import(rig.Made(logs[0].Export())))
@@ -135,8 +137,12 @@ func TestAlign_KeepsARuleWithoutItsAttributeOnlyForAnArchive(t *testing.T) {
 
 func TestHealth_TellsForADayWhatAFullDiskHasTaken(t *testing.T) {
 	r, s, _ := open(t)
-	r.Must(r.Store.SetReserve("T", 9))
-	r.Store.TopicRules()["T"] = store.TopicRule{ReserveMs: 9, Taken: 2, TakenAtMs: r.Clock.NowMillis()} // as the store notes it
+	disk := region.NewMemory()
+	r.Must(disk.WriteFile(store.RetentionFile, []byte(`{"topics":{"T":{"reserveMs":9,"taken":2,"takenAtMs":1900000000000}}}`)))
+	s.opts.Store = rig.Made(store.Open(store.Options{
+		Memory: disk, StoreHost: rig.Host, Clock: r.Clock, WireClock: r.Clock, Log: r.Log, TagsCode: func(string, []byte) int64 { return 0 },
+	}))
+	defer s.opts.Store.Close()
 	r.Is(s.Summary(r.Topics.GetString("T")), &remoting.TopicRetention{ReserveMs: 9, Taken: 2, TakenAtMs: r.Clock.NowMillis()})
 	r.Advance(86_399_999)
 	r.Is(s.Health().State, health.Degraded)
