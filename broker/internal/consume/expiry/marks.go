@@ -2,6 +2,7 @@ package expiry
 
 import (
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -44,10 +45,13 @@ func (m *marks) has(name string) bool {
 
 // read takes the last marks of the log.
 func (m *marks) read() {
-	if m.written.Load() {
-		return // add may be the caller, and holds mu
+	// While add holds mu, add may be the caller, or may wait for the caller's append.
+	for !m.mu.TryLock() {
+		if m.written.Load() {
+			return
+		}
+		runtime.Gosched()
 	}
-	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.written.Load() {
 		return
