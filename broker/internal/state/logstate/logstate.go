@@ -78,9 +78,9 @@ func (l *Log) Peek(name Name, v any) error {
 	return nil
 }
 
-// Load is Peek after Settle. A new master may have records that no slave has confirmed yet.
+// Load is Peek after AwaitPublished. A new master may have records that no slave has confirmed yet.
 func (l *Log) Load(ctx context.Context, name Name, v any) error {
-	if err := l.Settle(ctx); err != nil {
+	if err := l.AwaitPublished(ctx); err != nil {
 		return err
 	}
 	return l.Peek(name, v)
@@ -138,12 +138,12 @@ func (l *Log) Fold() (err error) {
 
 func (l *Log) leads() bool { return l.store.Published() >= l.inherited.Load() }
 
-// Settle waits until all records so far are published. Every slave that a send waits for then has these records.
-func (l *Log) Settle(ctx context.Context) error {
+// AwaitPublished waits until all records so far are published. Every slave that a send waits for then has these records.
+func (l *Log) AwaitPublished(ctx context.Context) error {
 	return l.store.AwaitPublished(ctx, l.store.MaxCommitLogOffset())
 }
 
-// Sync is Settle, and also waits for the disk. What this group tells another group must survive a power cut.
+// Sync is AwaitPublished, and also waits for the disk. What this group tells another group must survive a power cut.
 func (l *Log) Sync(ctx context.Context) error {
 	return Confirm(ctx, l.store, l.store.MaxCommitLogOffset())
 }
