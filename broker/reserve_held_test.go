@@ -63,6 +63,17 @@ func TestReserve_AHeldMessageThatIsGoneBlocksNothing(t *testing.T) {
 	}
 }
 
+func TestReserve_AJumpOfTheClockPassesTheExpiryBeforeTheRetry(t *testing.T) {
+	t.Parallel()
+	r := newReserveTrial(t, false)
+	r.editTopic("T", "+reserve.time=1s")
+	for range 200 { // the wrong order is a race
+		r.send("T", 0, "m", 0)
+		r.same(r.popAll("pops", "T", false), "m")
+		r.advance(time.Minute)
+	}
+}
+
 func TestReserve_TheRestOfABlockKeepsItsOrder(t *testing.T) {
 	t.Parallel()
 	r := newReserveTrial(t, false)

@@ -41,6 +41,8 @@ type Options struct {
 	WireClock clock.Clock // real time
 	// Settle waits until all due messages are delivered and returns the next due time in ms, or math.MaxInt64.
 	Settle func(ctx context.Context) (next int64, err error)
+	// Expire removes what is too old, and may be nil. An expiry is no due time, so the clock does not stop at one.
+	Expire func()
 	// Delivered counts the messages that came due since the start.
 	Delivered func() int64
 	// Save persists the clock.
@@ -226,6 +228,10 @@ func (e *Engine) save() error {
 
 // goTo sets the clock, settles, and returns the next due time.
 func (e *Engine) goTo(ctx context.Context, at int64, m *Moved) (next int64, err error) {
+	if e.opts.Expire != nil {
+		e.opts.Clock.Set(at - 1) // what expires on the way must be gone before the deliveries begin
+		e.opts.Expire()
+	}
 	e.opts.Clock.Set(at)
 	m.Steps++
 	return e.settle(ctx)

@@ -86,21 +86,25 @@ func (s *Service) Promote() error {
 	return nil
 }
 
-func (s *Service) step(ctx context.Context) (pauseMs int64) {
-	_, _ = s.Settle(ctx) // Settle never fails
+func (s *Service) step(context.Context) (pauseMs int64) {
+	s.Expire()
 	return s.opts.IntervalMs()
 }
 
-// Settle hides what has expired. It reports no next due time, so that a virtual clock does not skip ahead to an expiry.
+// Settle calls Expire. Settle reports no next due time, so that a virtual clock does not skip ahead to an expiry.
 func (s *Service) Settle(context.Context) (next int64, err error) {
+	s.Expire()
+	return clock.Never, nil
+}
+
+// Expire hides what has expired, unless the broker is a slave.
+func (s *Service) Expire() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.standby {
-		return clock.Never, nil
+	if !s.standby {
+		s.alignOnce()
+		s.logUnsaved(s.hideExpired())
 	}
-	s.alignOnce()
-	s.logUnsaved(s.expire())
-	return clock.Never, nil
 }
 
 // alignOnce calls align once on a master, and again whenever InDoubt changes. Caller holds mu.
@@ -119,8 +123,8 @@ func (s *Service) logUnsaved(err error) {
 	}
 }
 
-// expire hides the expired messages, and tells the slaves. Caller holds mu.
-func (s *Service) expire() error {
+// hideExpired hides the expired messages, and tells the slaves. Caller holds mu.
+func (s *Service) hideExpired() error {
 	below, err := s.opts.Store.ExpireTopics()
 	shareHidden(s.opts.Journal, below)
 	for name := range s.shortened {
@@ -232,7 +236,7 @@ func (s *Service) Edited(edited *topic.Config) error {
 // expireFor calls expire, which visits all rules, only if one topic needs it. Caller holds mu.
 func (s *Service) expireFor(name string) error {
 	if s.opts.Store.HasExpired(name) {
-		return s.expire()
+		return s.hideExpired()
 	}
 	s.logShortened(name)
 	s.tellMoved()
