@@ -54,6 +54,16 @@ func (c *Client) WhyOrphaned(ctx context.Context, b Broker, topic string, waitin
 	return string(text), nil
 }
 
+// Waits asks a broker whether a delayed record of a topic is still pending. known is false if the broker does not say.
+func (c *Client) Waits(ctx context.Context, b Broker, topic string, waiting *Message) (waits, known bool, err error) {
+	reply, err := c.askIndex(ctx, b, remoting.IndexWaits, topic, waiting.OffsetMsgID)
+	if reply == nil {
+		return false, false, err
+	}
+	text, known := reply.Ext.Get(remoting.FieldWaits)
+	return string(text) == "true", known, nil
+}
+
 // askIndex sends a QUERY_MESSAGE of an index type that answers with fields. The reply is nil if the broker has no answer, or
 // the user may not ask.
 func (c *Client) askIndex(ctx context.Context, b Broker, indexType, topic, id string) (*remoting.Command, error) {

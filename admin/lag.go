@@ -111,6 +111,17 @@ func (c *Client) addUncommitted(ctx context.Context, brokers []Broker, g *GroupL
 
 // addLag adds the queues of one broker: those of a topic, or for "" all that the broker counts for the group.
 func (c *Client) addLag(ctx context.Context, b Broker, topic string, g *GroupLag) error {
+	return c.addStats(ctx, b, &remoting.GetConsumeStatsRequest{ConsumerGroup: g.Group, Topic: topic, Waiting: true}, g)
+}
+
+// TopicLag returns a group's lag in one topic of one broker, even if the group's members subscribe only to other topics.
+func (c *Client) TopicLag(ctx context.Context, b Broker, group, topic string) (GroupLag, error) {
+	g := GroupLag{Group: group, Queues: []QueueLag{}}
+	err := c.addStats(ctx, b, &remoting.GetConsumeStatsRequest{ConsumerGroup: group, Topic: topic, TopicList: topic, Waiting: true}, &g)
+	return g, err
+}
+
+func (c *Client) addStats(ctx context.Context, b Broker, request *remoting.GetConsumeStatsRequest, g *GroupLag) error {
 	var got struct {
 		ConsumeTPS  float64                           `json:"consumeTps"`
 		OffsetTable map[string]remoting.OffsetWrapper `json:"offsetTable"`
@@ -118,7 +129,7 @@ func (c *Client) addLag(ctx context.Context, b Broker, topic string, g *GroupLag
 		Pace        *Pace                             `json:"pace"`
 		Standing    *history.Standing                 `json:"standing"`
 	}
-	request := &remoting.GetConsumeStatsRequest{ConsumerGroup: g.Group, Topic: topic, Waiting: true}
+	topic := request.Topic
 	if err := c.read(ctx, b.Addr, remoting.GetConsumeStats, request, &got); err != nil {
 		return err
 	}

@@ -6,9 +6,11 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -168,6 +170,32 @@ func (b *Broker) whyOrphaned(topic, id string) (reason string, err error) {
 		return "", nil // the user's permission covers only topic
 	}
 	return p.WhyOrphaned(&rec), nil
+}
+
+// waits reports whether the delayed record of a topic with an offset message ID is pending. known is false if the broker
+// cannot tell, or if the message waits on in a later record.
+func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
+	s := b.newSearch(context.Background())
+	record, err := s.recordOf(id)
+	if record == nil {
+		return false, false, err
+	}
+	v, err := message.Parse(record)
+	if err != nil {
+		return false, false, fmt.Errorf("broker: the record of %s: %w", id, err)
+	}
+	// The user's permission covers only topic. In a deleted topic, nobody could tell a delivery from a cancel.
+	if string(provenance.Origin(&v)) != topic || b.topics.Get([]byte(topic)) == nil || !b.finder.Covers(v.CommitLogOffset) {
+		return false, false, nil
+	}
+	if err := s.byID(id); err != nil || len(s.seen) > 0 || s.found.Unread > 0 {
+		waits = s.seen[v.CommitLogOffset]
+		return waits, waits, err
+	}
+	// The caller searches for a delivered copy next, and would miss a copy that is not confirmed.
+	ctx, cancel := context.WithTimeout(s.ctx, time.Second)
+	defer cancel()
+	return false, b.store.AwaitPublished(ctx, b.store.LogEnd()) == nil, nil
 }
 
 // outlivedWithKey returns the timers' records for a query that retention has deleted from the commit log.

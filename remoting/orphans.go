@@ -6,3 +6,10 @@ const (
 	IndexOrphaned = "WMQ_ORPHANED"
 	FieldOrphaned = "wheelmqOrphaned"
 )
+
+// A QUERY_MESSAGE with the index type IndexWaits asks whether the delayed message with an offset message ID is still
+// pending. The answer is in FieldWaits. A broker that cannot tell answers QUERY_NOT_FOUND.
+const (
+	IndexWaits = "WMQ_WAITS"
+	FieldWaits = "wheelmqWaits"
+)

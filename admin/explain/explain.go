@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -85,15 +86,48 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 	if topics := admin.Origins(records); len(topics) > 1 {
 		records, others = admin.OfTopic(records, topics[0]), topics[1:]
 	}
-	x.h = historyOf(records)
+	records, err := x.classify(ctx, records)
+	if err != nil {
+		return x.e, err
+	}
 	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
 	x.e.LiteTopic, x.e.OtherTopics = records[0].LiteTopic, others
-	err := x.explain(ctx)
+	err = x.explain(ctx)
 	if err == nil {
 		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)
 		x.e.Duplicates = x.e.Duplicates.In(records[0].Origin())
 	}
 	return x.e, err
+}
+
+// classify sets x.h, with the broker's verdict. If the message was delivered since the search, classify adds the copy.
+func (x *explainer) classify(ctx context.Context, records []admin.Message) ([]admin.Message, error) {
+	x.h = historyOf(records)
+	w := x.h.waiting
+	if w == nil || x.h.left {
+		return records, nil
+	}
+	switch pending, known, err := x.c.Waits(ctx, x.brokers[w.Broker], w.Origin(), w); {
+	case !known:
+		return records, err
+	case pending:
+		x.h.verdict = waits
+		return records, nil
+	}
+	onlyTarget := func(string) ([]string, error) { return []string{target(w)}, nil }
+	copies, err := x.c.FindAmong(ctx, w.MsgID, "", onlyTarget, func(_, _ int64) {})
+	if err != nil && !errors.Is(err, admin.ErrNotFound) {
+		return nil, err
+	}
+	for _, m := range copies {
+		seen := slices.ContainsFunc(records, func(r admin.Message) bool { return r.OffsetMsgID == m.OffsetMsgID })
+		if !seen && m.BornMs == w.BornMs {
+			records = append(slices.Clip(records), m)
+		}
+	}
+	x.h = historyOf(records)
+	x.h.verdict = ended
+	return records, nil
 }
 
 // explain derives the state from the most advanced record.
@@ -111,7 +145,7 @@ func (x *explainer) explain(ctx context.Context) error {
 		x.e.State = Parked
 		x.e.Sentence = fmt.Sprintf("was parked at %s: its topic refused it: %s; 'wheelmq parked' lists it unless it was dropped",
 			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason])
-	case h.recall != nil && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs):
+	case h.recalled():
 		x.e.State, x.e.Sentence = Cancelled, "was cancelled at "+instant(h.recall.StoreMs)+", before it was due"
 	case h.waiting != nil:
 		return x.pending(ctx)
@@ -135,6 +169,15 @@ func (x *explainer) pending(ctx context.Context) error {
 		x.e.State = Delayed
 	}
 	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now)
+	// Without a unique key, the search would miss the delivered copy of a message that was due.
+	if x.h.verdict == ended && (w.MsgID != w.OffsetMsgID || x.e.DueMs > x.now) {
+		x.e.State, x.e.DueMs = Cancelled, 0
+		x.e.Sentence = "was cancelled before it was due"
+		if key := w.Properties[message.PropertyTimerName]; key != "" {
+			x.e.Sentence = fmt.Sprintf("was replaced or cancelled before it was due: its timer key is %q", key)
+		}
+		return nil
+	}
 	x.e.Sentence, err = x.withParking(ctx, x.e.Sentence)
 	return err
 }

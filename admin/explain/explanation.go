@@ -10,7 +10,7 @@ const (
 	Stored     State = "stored"     // in its topic, to be consumed
 	Delayed    State = "delayed"    // waits at a delay level
 	Timer      State = "timer"      // waits for its due time
-	Cancelled  State = "cancelled"  // recalled before it was due
+	Cancelled  State = "cancelled"  // recalled, cancelled or replaced before it was due
 	Half       State = "half"       // its transaction is open
 	RolledBack State = "rolledBack" // the producer rolled it back
 	GivenUp    State = "givenUp"    // the producer answered no check
@@ -81,4 +81,4 @@ type Group struct {
 }
 
 // rank orders the groups' states by urgency; the highest becomes the message's state.
-var rank = map[State]int{Expired: 1, Filtered: 2, OtherLane: 1, Unsubscribed: 3, Consumed: 4, Stored: 5, InFlight: 6, Retried: 7, Dead: 8}
+var rank = map[State]int{Expired: 1, Cancelled: 1, Filtered: 2, OtherLane: 1, Unsubscribed: 3, Consumed: 4, Stored: 5, InFlight: 6, Retried: 7, Dead: 8}

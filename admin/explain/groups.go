@@ -136,19 +136,15 @@ func (x *explainer) group(ctx context.Context, name string) (Group, error) {
 	if g, ok := x.inLane(&details); ok {
 		return g, nil
 	}
-	lag, err := x.c.Lag(ctx, name)
-	if err != nil {
-		return Group{}, err
-	}
 	if m := x.h.retries[name]; m != nil {
-		return x.groupState(ctx, name, &details, m, &lag)
+		return x.groupState(ctx, name, &details, m)
 	}
 	if m := x.h.handed[name]; m != nil {
-		g, err := x.groupState(ctx, name, &details, m, &lag)
+		g, err := x.groupState(ctx, name, &details, m)
 		g.Says = "got it from a closed lane and " + g.Says
 		return g, err
 	}
-	return x.groupState(ctx, name, &details, x.h.visible, &lag)
+	return x.groupState(ctx, name, &details, x.h.visible)
 }
 
 // detailsOf returns nothing for a group that has only offsets left.
@@ -163,6 +159,10 @@ func (x *explainer) detailsOf(name string) (admin.Group, error) {
 // pendingRetry explains a retry that is not due yet.
 func (x *explainer) pendingRetry(ctx context.Context, name string) (Group, error) {
 	w := x.h.waiting
+	if x.h.verdict == ended && x.h.recalled() {
+		says := fmt.Sprintf("%s and will not retry: the retry was cancelled at %s", whyAgain(w.ReconsumeTimes), instant(x.h.recall.StoreMs))
+		return Group{Group: name, State: Cancelled, Says: says}, nil
+	}
 	d, err := x.delaysOf(ctx, w.Broker)
 	if err != nil {
 		return Group{}, err
@@ -202,9 +202,7 @@ func times(n int32) string {
 }
 
 // groupState returns a group's state for m, the message itself or its last retry.
-func (x *explainer) groupState(
-	ctx context.Context, name string, details *admin.Group, m *admin.Message, lag *admin.GroupLag,
-) (Group, error) {
+func (x *explainer) groupState(ctx context.Context, name string, details *admin.Group, m *admin.Message) (Group, error) {
 	g := Group{Group: name}
 	f, inFlight, known, err := x.c.Flight(ctx, x.brokers[m.Broker], name, m)
 	if err != nil {
@@ -217,8 +215,12 @@ func (x *explainer) groupState(
 	if inFlight {
 		return x.inFlight(g, f), nil
 	}
+	lag, err := x.c.TopicLag(ctx, x.brokers[m.Broker], name, m.Topic)
+	if err != nil {
+		return g, err
+	}
 	unwanted, why := x.filteredOut(details, m)
-	row := rowOf(lag, m)
+	row := rowOf(&lag, m)
 	passed := row != nil && row.Committed > m.QueueOffset
 	switch {
 	case unwanted:

@@ -27,6 +27,23 @@ type history struct {
 	dead    map[string]*admin.Message // by group: in its dead letters
 	handed  map[string]*admin.Message // by base: the copy that a closed lane has handed over
 	lanes   laneFacts
+	left    bool // the waiting record is on its way to another broker group
+	verdict verdict
+}
+
+// A verdict is what the broker says of the waiting record. The records cannot show that: a cancel by timer key has none of
+// the message's keys, and a cancel that names the wrong time has no effect.
+type verdict uint8
+
+const (
+	unknown verdict = iota
+	waits
+	ended
+)
+
+// recalled reports whether a record has cancelled the waiting record.
+func (h *history) recalled() bool {
+	return h.recall != nil && h.verdict != waits && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs)
 }
 
 // historyOf classifies records, which must be in store order.
@@ -37,7 +54,8 @@ func historyOf(records []admin.Message) *history {
 	for i := range records {
 		m := &records[i]
 		if strings.HasPrefix(m.Properties[message.PropertyJob], message.JobLeft) {
-			continue // the message waits on at another broker group
+			h.left = h.waiting != nil && h.waiting.Broker == m.Broker
+			continue
 		}
 		delivered := h.visible != nil
 		h.arrived(m)
@@ -104,7 +122,7 @@ func (h *history) takeWaiting(m *admin.Message) {
 	if m.Properties[message.PropertyJob] != "" {
 		h.recall = nil // a job undid the cancel
 	}
-	h.waiting = m
+	h.waiting, h.left = m, false
 	h.setTopic(target(m))
 }
 

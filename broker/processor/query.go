@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/difference"
@@ -28,6 +29,8 @@ type Query struct {
 	Hidden func(id string) (topic string, storeMs int64, ok bool)
 	// Orphaned, if set, answers remoting.IndexOrphaned.
 	Orphaned func(topic, id string) (reason string, err error)
+	// Waits, if set, answers remoting.IndexWaits.
+	Waits func(topic, id string) (waits, known bool, err error)
 	// Outlived, if set, returns the matching records of pending timers that are older than the commit log.
 	Outlived func(q store.KeyQuery) [][]byte
 	Rights   Rights // may be nil
@@ -51,6 +54,9 @@ func (q *Query) query(ex *remoting.Exchange) error {
 	}
 	if req.IndexType == remoting.IndexOrphaned && q.Orphaned != nil {
 		return q.orphaned(ex, &req)
+	}
+	if req.IndexType == remoting.IndexWaits && q.Waits != nil {
+		return q.waits(ex, &req)
 	}
 	maxNum := int(req.MaxNum)
 	if req.UniqueKey {
@@ -108,6 +114,18 @@ func (q *Query) orphaned(ex *remoting.Exchange, req *remoting.QueryMessageReques
 		return remoting.Errorf(remoting.QueryNotFound, nothingFound)
 	}
 	ex.Reply.Ext.String(remoting.FieldOrphaned, reason)
+	return nil
+}
+
+func (q *Query) waits(ex *remoting.Exchange, req *remoting.QueryMessageRequest) error {
+	waits, known, err := q.Waits(req.Topic, req.Key)
+	if err != nil && !errors.Is(err, store.ErrNotIndexed) {
+		return err
+	}
+	if err != nil || !known {
+		return remoting.Errorf(remoting.QueryNotFound, nothingFound)
+	}
+	ex.Reply.Ext.Bool(remoting.FieldWaits, waits)
 	return nil
 }
 

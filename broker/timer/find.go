@@ -116,6 +116,18 @@ func (f *Finder) newLookup(ctx context.Context, matches func(*message.View, int6
 	}
 }
 
+// Covers reports whether searches see the record at a log offset. They miss a record that is not enqueued, as on a full disk.
+func (f *Finder) Covers(commitLogOffset int64) bool {
+	s := f.service
+	if !s.opts.Enabled {
+		return false
+	}
+	s.enqueuer.enqueue(s.clock.NowMillis())
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	return commitLogOffset < s.enqueuer.oldest()
+}
+
 // ByKey finds the messages that have key as their UNIQ_KEY or among their KEYS. With names, it also finds those with that
 // name, and a series of which an earlier run had the key.
 func (f *Finder) ByKey(ctx context.Context, key string, names bool) (Found, error) {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -52,5 +53,22 @@ func TestWhy_NamesTheRestartThatMadeAMessageLate(t *testing.T) {
 		for _, want := range []string{" late (due ", "waiting for its due time", "overdue until the broker started"} {
 			assert.Contains(t, out, want)
 		}
+	}
+}
+
+func TestWhy_AsksTheBrokerWhetherATimerWaits(t *testing.T) {
+	l, _ := newOrdersLab(t)
+	dueMs := time.Now().Add(time.Hour).UnixMilli()
+	at, later := fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs), fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs+60_000)
+	for _, c := range []struct{ first, second, want string }{
+		{"--in 1h -p WMQ_TIMER_KEY=a", "--in 5h -p WMQ_TIMER_KEY=a", "cancelled: was replaced or cancelled"},
+		{"--in 70h -p WMQ_TIMER_KEY=b", "-p WMQ_TIMER_KEY=b -p WMQ_TIMER_CANCEL=true", "cancelled: was replaced or cancelled"},
+		{at, at + " -p TIMER_DEL_UNIQKEY={id}", "cancelled: was cancelled"},
+		{at, later + " -p TIMER_DEL_UNIQKEY={id}", "timer: due"},
+	} {
+		id := printed[admin.Sent](l, "send orders x "+c.first).MsgID
+		l.expect(0, "timer: due", "why "+id)
+		l.expect(0, "", "send orders x "+strings.ReplaceAll(c.second, "{id}", id))
+		l.expect(0, c.want, "why "+id)
 	}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
-// notProperties are a prefix and the names of two indexes.
-var notProperties = []string{"WMQ_DEDUP", "WMQ_HIDDEN", "WMQ_ORPHANED"}
+// notProperties are a prefix and the names of indexes.
+var notProperties = []string{"WMQ_DEDUP", "WMQ_HIDDEN", "WMQ_ORPHANED", "WMQ_WAITS"}
 
 func TestProperties_HaveARow(t *testing.T) {
 	list, _ := files(t)

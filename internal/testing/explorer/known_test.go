@@ -4,11 +4,8 @@ package explorer
 // unless it runs with -known. Whoever mends one deletes its name here, and the compiler shows where it was avoided.
 type knownFault string
 
-const (
-	whyMissesCancelByKey   knownFault = "why calls a message pending or overdue that was replaced or cancelled by its timer key"
-	whyMissesMarker        knownFault = "why calls a message pending or overdue that TIMER_DEL_UNIQKEY has cancelled"
-	whyMisjudgesMixedGroup knownFault = "why calls a message unread that a group has consumed over HTTP, while a member subscribes to another topic"
-)
+// No fault is known.
+var _ = avoid
 
 // met reports whether the explorer goes where the fault shows.
 func (knownFault) met() bool { return *meetKnown }

@@ -55,9 +55,6 @@ func askWhy(w *world) {
 	need(m.fate == pending || !w.logExpired)
 	entries := where(w.entries, func(e *entry) bool { return e.message == m })
 	need(len(entries) == 0 || (len(entries) == 1 && !entries[0].gone))
-	avoid(whyMissesCancelByKey, m.fate == cancelled && m.key != "")
-	avoid(whyMissesMarker, m.recalled && m.has("absolute"))
-	avoid(whyMisjudgesMixedGroup, m.fate == delivered && slices.ContainsFunc(w.groups, func(g *group) bool { return g.has("mixed") }))
 	w.tell("ask why about %s", m.body)
 	w.eventually("why tells where a message is", func() error {
 		got, err := explain.Explain(w.ctx, w.admin, explain.Options{ID: m.id, Topic: topic, Clock: clock.NewVirtual(w.now), Show: noProgress})
