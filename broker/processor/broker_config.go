@@ -21,7 +21,7 @@ type BrokerConfig struct {
 	Log         logrus.FieldLogger
 }
 
-// A KeyListener hears of the keys that a request has set, even to the value that they had.
+// A KeyListener hears of the keys that a request has set, even to a key's present value.
 type KeyListener interface{ KeySet(key string) }
 
 // Routes returns the request codes and their handlers.

@@ -11,7 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// ColdAdmin serves the requests about reads from the disk, 2001 to 2004. They change live keys, so what they set
+// ColdAdmin serves the requests about reads from the disk, 2001 to 2004. The requests change live keys, so each setting
 // survives a restart and reaches the slaves.
 type ColdAdmin struct {
 	Cold     *cold.Service

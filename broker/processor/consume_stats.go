@@ -72,9 +72,9 @@ func (c *ConsumeStats) Routes() []remoting.Route {
 	}
 }
 
-// ofGroup returns a group's progress in a list of topics, in one topic, or in every topic where it has offsets.
-// Unless a list is given, it omits topics that an online group does not subscribe to. With showWaiting it reports
-// the lag, in the topics that count for it.
+// ofGroup returns a group's progress in a list of topics, in one topic, or in every topic where the group has offsets.
+// Without a list, the answer omits topics that an online group does not subscribe to. With showWaiting, the answer has
+// the lag, in the topics that lag.Meter counts for the group.
 func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
 	var req remoting.GetConsumeStatsRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {

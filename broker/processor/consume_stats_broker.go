@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// diffs counts unconsumed messages, and those among them that were already pulled.
+// diffs counts the unconsumed messages, and how many of the unconsumed messages were already pulled.
 type diffs struct{ total, inFlight int64 }
 
 // ofBroker returns the progress of every group, optionally for ordered topics only:

@@ -6,7 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 )
 
-// owner returns the member that reads a queue, or that the members share it. Clients divide the queues among themselves,
+// owner returns the member that reads a queue, or reports a shared queue. Clients divide the queues among themselves,
 // so the broker knows an owner only by its pulls.
 func (c *ConsumeStats) owner(online *client.ConsumerGroup, topicName string, queueID int32, q *lag.Queue) (clientID string, shared bool) {
 	if online != nil && online.Broadcast() {

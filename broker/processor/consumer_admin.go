@@ -159,7 +159,7 @@ type producerInfo struct {
 	ClientID            string `json:"clientId"`
 	Language            string `json:"language"`
 	LastUpdateTimestamp int64  `json:"lastUpdateTimestamp"` // ms, wall clock
-	RemoteIP            string `json:"remoteIP"`            // with a slash before it, as Java prints addresses
+	RemoteIP            string `json:"remoteIP"`            // with a leading slash, as Java prints addresses
 	Version             int32  `json:"version"`
 }
 

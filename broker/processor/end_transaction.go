@@ -83,7 +83,7 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 	return nil
 }
 
-// needsDisk reports whether the half message at a log offset, or the one that replaces it, is not in memory.
+// needsDisk reports whether the half message at a log offset, or a later copy of that message, is not in memory.
 func (p *EndTransaction) needsDisk(at int64) bool {
 	return p.Cold.MissesRecord(at) || p.Cold.MissesMessage(p.transactions.Replacement(at))
 }

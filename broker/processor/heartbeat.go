@@ -88,7 +88,7 @@ func checkNames(data *remoting.HeartbeatData) error {
 	return err
 }
 
-// consumer converts a heartbeat entry and creates the group's retry topic. Like RocketMQ, it skips a group that does
+// consumer converts a heartbeat entry and creates the group's retry topic. Like RocketMQ, consumer skips a group that does
 // not exist and cannot be created.
 func (h *Heartbeat) consumer(data *remoting.ConsumerData) (client.Consumer, bool) {
 	if h.RejectPullConsumer != nil && h.RejectPullConsumer() && data.ConsumeType == client.ConsumeActively {

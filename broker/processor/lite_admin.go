@@ -29,7 +29,7 @@ type LiteAdmin struct {
 	OffsetRows func() int
 	// MaxLightQueues is maxLmqConsumeQueueNum.
 	MaxLightQueues func() int
-	// RequireGet, if set, refuses a sender who may not inspect a parent. Whoever owns a group can bind it to any.
+	// RequireGet, if set, refuses a sender who may not inspect a parent. A group's owner can bind the group to any parent.
 	RequireGet func(ex *remoting.Exchange, topic string) error
 	Rights     Rights // may be nil
 }

@@ -18,8 +18,8 @@ import (
 
 // OffsetReset serves INVOKE_BROKER_TO_RESET_OFFSET (222) and CLONE_GROUP_OFFSET (314).
 //
-// With ServerSide the broker sets the offsets and redirects the next pulls. Otherwise, as before RocketMQ 5.1, it
-// pushes them to the online clients (RESET_CONSUMER_CLIENT_OFFSET, 220) and changes nothing until they commit.
+// With ServerSide the broker sets the offsets and redirects the next pulls. Otherwise, as before RocketMQ 5.1, the broker
+// pushes the offsets to the online clients (RESET_CONSUMER_CLIENT_OFFSET, 220) and changes nothing until the clients commit.
 type OffsetReset struct {
 	BrokerName  string
 	ServerSide  func() bool // useServerSideResetOffset
@@ -100,7 +100,7 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 	return o.answer(ex, req.Topic, targets)
 }
 
-// resetLite moves a lite group in all its lite topics, because it does not read the queues of their parent.
+// resetLite moves a lite group in all its lite topics, because the group does not read the parent's queues.
 func (o *OffsetReset) resetLite(ex *remoting.Exchange, req *remoting.InvokeBrokerToResetOffsetRequest) error {
 	group := o.Groups.Lookup([]byte(req.Group))
 	if group == nil {
@@ -160,7 +160,7 @@ func (o *OffsetReset) targets(req *remoting.InvokeBrokerToResetOffsetRequest, co
 	return targets, nil
 }
 
-// target returns the new offset of one queue. Like RocketMQ, it accepts an offset one past the end.
+// target returns the new offset of one queue. Like RocketMQ, target accepts an offset one past the end.
 func (o *OffsetReset) target(req *remoting.InvokeBrokerToResetOffsetRequest) (int64, error) {
 	if req.Offset == -1 {
 		return o.at(req.Topic, req.QueueID, req.Timestamp), nil
@@ -288,7 +288,7 @@ type listedOffset struct {
 	Topic      string `json:"topic"`
 }
 
-// clone copies offsets between groups. Unless the request says offline, it skips topics that the online source group
+// clone copies offsets between groups. Unless the request says offline, clone skips topics that the online source group
 // does not subscribe to.
 func (o *OffsetReset) clone(ex *remoting.Exchange) error {
 	var req remoting.CloneGroupOffsetRequest

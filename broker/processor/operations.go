@@ -3,7 +3,7 @@ package processor
 import "github.com/wheelmq/wheelmq/remoting"
 
 // Operations returns the routes by which the command line and other servers work on this broker. A broker that is part of
-// no server has no handler for them.
+// no server passes a nil handler.
 func Operations(handler remoting.Handler) []remoting.Route {
 	if handler == nil {
 		handler = func(*remoting.Exchange) error {
@@ -12,7 +12,7 @@ func Operations(handler remoting.Handler) []remoting.Route {
 	}
 	const test = "cmd/wheelmq/several_groups_test.go"
 	return []remoting.Route{
-		// Each operation knows itself whether it needs a master.
+		// An operation that needs a master checks the role by itself.
 		{Code: remoting.Operate, Does: remoting.ChangesOwn, Class: remoting.Query, Handler: handler, Since: "WheelMQ", Test: test},
 		{Code: remoting.ReadBackup, Does: remoting.Reads, Class: remoting.Query, Handler: handler, Since: "WheelMQ", Test: test},
 	}

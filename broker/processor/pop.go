@@ -35,7 +35,7 @@ const (
 	popLateMs = 500
 	// popEarlyMs is how long before that deadline a held pop is answered (RocketMQ 5.5.0).
 	popEarlyMs = 50
-	// maxInvisibleMs bounds invisible times; it is 34 years.
+	// maxInvisibleMs bounds invisible times to 34 years.
 	maxInvisibleMs = 1 << 40
 )
 
@@ -91,7 +91,7 @@ type PopSettings struct {
 	// ActualRetryTopic is popResponseReturnActualRetryTopic: retries are delivered as stored.
 	ActualRetryTopic bool
 	// RetryPercent is the share of pops that read retry topics first (popFromRetryProbability). RetryPercentPriority
-	// replaces it for priority topics.
+	// replaces RetryPercent for priority topics.
 	RetryPercent, RetryPercentPriority int
 	// LowQueuesFirst is priorityOrderAsc=false: queue 0 has the highest priority.
 	LowQueuesFirst bool
@@ -233,7 +233,7 @@ func (p *poll) setDeadline(bornTime, pollTime int64) (lateMs int64) {
 	return now - bornTime - pollTime
 }
 
-// group finds the group of a request. One that only looks does not create it.
+// group finds the group of a request. A request that only looks does not create the group.
 func (p *Pop) group(code int32, name []byte) *subscription.Config {
 	if code == remoting.PeekMessage || code == remoting.PollingInfo {
 		if table, ok := p.opts.Groups.(*subscription.Table); ok {

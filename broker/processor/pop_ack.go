@@ -184,8 +184,8 @@ func (a *PopAck) missesUnit(ex *remoting.Exchange, h *handle, topicName []byte, 
 	return nil
 }
 
-// expireForeign makes a handle stale if it names another record than the one at its queue offset. The pop time alone
-// does not tell that under a virtual clock, which may stand still while a topic is made anew.
+// expireForeign makes a handle stale whose log offset and queue offset name different records. The pop time alone
+// does not reveal a stale handle under a virtual clock, which may stand still while a topic is made anew.
 func (a *PopAck) expireForeign(h *handle, topicName []byte, queueID int32, offset int64) {
 	if h.logOffset < 0 {
 		return
@@ -198,7 +198,7 @@ func (a *PopAck) expireForeign(h *handle, topicName []byte, queueID int32, offse
 }
 
 // topicOfHandle returns the topic in which the message of a handle lies. Clients that are older than the second form
-// of retry topics name the original topic for it.
+// of retry topics name the original topic instead of a retry topic of that form.
 func (a *PopAck) topicOfHandle(group, topicName, text []byte) []byte {
 	if topicname.IsRetry(topicName) {
 		return a.storedTopic(group, topicName)
@@ -209,7 +209,7 @@ func (a *PopAck) topicOfHandle(group, topicName, text []byte) []byte {
 	return topicName
 }
 
-// storedTopic undoes the second retry prefix that a client adds when it has popped a retry topic directly.
+// storedTopic undoes the second retry prefix that a client adds after popping a retry topic directly.
 func (a *PopAck) storedTopic(group, topicName []byte) []byte {
 	inner := topicName[min(len(message.PrefixRetry)+len(group)+1, len(topicName)):]
 	if topicname.IsRetry(topicName) && topicname.IsRetry(inner) && a.Topics.Get(topicName) == nil &&
@@ -232,8 +232,8 @@ func (a *PopAck) check(ex *remoting.Exchange, topicName []byte, queueID int32) (
 	return config, nil
 }
 
-// gone reports whether a purge or retention has taken a message from its queue. Its flight has ended with that, and
-// the consumer that holds it is answered as if it had not.
+// gone reports whether a purge or retention has taken a message from its queue. The message is then no longer in flight,
+// but the consumer gets the same answer as for a message in flight.
 func (a *PopAck) gone(topicName []byte, queueID int32, offset int64) bool {
 	q := a.Store.Queue(topicName, queueID)
 	return q != nil && offset >= 0 && offset < q.Min() && a.Differences.Use(difference.DeletedFlightsEnd)

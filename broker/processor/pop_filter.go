@@ -14,13 +14,13 @@ type subscriptionKey struct{ group, topic, kind, expression string }
 // maxBroken bounds the size of brokenFilters.
 const maxBroken = 1024
 
-// brokenFilters holds the invalid filters that were logged. Consumers repeat them many times a second.
+// brokenFilters holds the invalid filters that were logged. Consumers repeat a refused pop many times a second.
 type brokenFilters struct {
 	mu     sync.Mutex // guards logged
 	logged map[subscriptionKey]struct{}
 }
 
-// first reports whether k is new, and records it.
+// first reports whether k is new, and records k.
 func (b *brokenFilters) first(k subscriptionKey) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -11,7 +11,7 @@ type handle struct {
 	popTime   int64
 	reviveQid int32
 	retryV2   bool  // the message lies in the retry topic %RETRY%group+topic
-	logOffset int64 // of the message; only proxies state it, otherwise it is negative
+	logOffset int64 // of the message; negative unless a proxy has written the handle
 }
 
 // stale is a pop time that no message has.

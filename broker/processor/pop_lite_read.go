@@ -15,7 +15,7 @@ import (
 // maxClaims bounds the lite topics that one read looks at. Some may yield nothing.
 const maxClaims = 4 * maxPop
 
-// readTopics reads the lite topics for which the poll has waited, or else those that are ready.
+// readTopics reads the lite topics for which the poll has waited, or else the ready lite topics.
 func (r *litePoll) readTopics() {
 	started, wallOffset := r.wireClock.NowMillis(), clock.WallOffsetMillis(r.p.opts.Clock)
 	r.now = r.p.opts.Clock.NowMillis()
@@ -35,8 +35,8 @@ func (r *litePoll) readTopics() {
 	r.p.opts.Stats.GotTook(r.wireClock.NowMillis() - started)
 }
 
-// readReady reads lite topics in turn. If the first needs the disk, it only claims as many as a reply can hold, so that
-// one wait serves them all.
+// readReady reads lite topics in the order of the ready list. If the first needs the disk, readReady only claims enough
+// lite topics to fill a reply, so that one wait loads all their messages.
 func (r *litePoll) readReady() {
 	var waiting int64
 	for i := 0; i < maxClaims && !r.ended() && waiting < int64(r.most); i++ {
@@ -47,7 +47,7 @@ func (r *litePoll) readReady() {
 		r.text = append(r.text[:0], claim.Name...)
 		switch queue := r.p.opts.Store.Queue(r.text, 0); {
 		case queue == nil:
-			r.p.opts.Lite.Return(claim) // it was deleted a moment ago
+			r.p.opts.Lite.Return(claim) // the lite topic was deleted a moment ago
 		case len(r.cold) > 0:
 			r.keep(claim, queue)
 		default:

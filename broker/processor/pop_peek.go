@@ -6,7 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// peek returns the next messages without popping them. Retries are returned as stored. It may wait for the disk.
+// peek returns the next messages without popping them. Retries are returned as stored. A peek may wait for the disk.
 func (p *Pop) peek(ex *remoting.Exchange) error {
 	var req remoting.PeekMessageRequest
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {

@@ -187,7 +187,7 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 		return
 	}
 	if !ok {
-		// Another pop holds the window. If ordered, it will block the remaining messages.
+		// Another pop holds the window. An ordered pop will block the remaining messages.
 		r.incomplete = true
 		if !r.order {
 			waiting, _ := r.waiting()
@@ -200,7 +200,7 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 	r.take(w)
 }
 
-// waiting counts the queue's unpopped messages and reports whether the group has an offset in it.
+// waiting counts the queue's unpopped messages and reports whether the group has an offset in the queue.
 func (r *popPoll) waiting() (n int64, begun bool) {
 	at := r.p.opts.Offsets.Query(r.groupName, r.source.name, r.source.key.QueueID)
 	if begun = at != offset.None; !begun {
@@ -224,7 +224,7 @@ func (r *popPoll) initialOffset() int64 {
 	return max(r.got.max-1, r.got.min)
 }
 
-// take reads from an acquired window unless it is blocked or a limit is reached.
+// take reads from an acquired window unless an ordered pop blocks the queue or a limit is reached.
 func (r *popPoll) take(w *pop.Window) {
 	if w.Blocked(r.attemptID, r.now) && (r.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
 		return

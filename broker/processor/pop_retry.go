@@ -30,7 +30,7 @@ func (r *popPoll) byPriority(dice int) bool {
 }
 
 // readsRetries reports whether a pop reads the group's retry topics. An ordered pop makes no retries, but the group may
-// have some from the time when it was not ordered.
+// have retries from earlier pops without order.
 func (r *popPoll) readsRetries() bool {
 	return !r.order || r.p.opts.Differences.On(difference.RetriesFollowTheGroup)
 }
@@ -56,7 +56,7 @@ func (r *popPoll) readRetries(shift int) {
 	}
 }
 
-// retryFlag returns a stored topic's flag in handles and reply headers. Clients derive it from the name alone, also
+// retryFlag returns a stored topic's flag in handles and reply headers. Clients derive the flag from the name alone, also
 // when they pop a retry topic directly.
 func retryFlag(topicName string) byte {
 	switch {
@@ -87,7 +87,7 @@ func (r *popPoll) rewriteRetries(cursor int64, parts int) {
 	for i, part := range r.reply.Parts[parts:] {
 		v, err := message.Parse(part)
 		if err != nil {
-			// The store has validated the record, so deliver it unchanged.
+			// The store has validated the record, so deliver the record unchanged.
 			r.p.opts.Log.WithError(err).WithField("topic", r.source.key.Topic).Error("cannot parse a message of a retry topic")
 			continue
 		}

@@ -44,7 +44,7 @@ type (
 		Get(name []byte) *topic.Config
 	}
 	groupFinder interface {
-		// Find may create the group; nil when it does not exist.
+		// Find may create the group, and returns nil for a group that does not exist.
 		Find(name []byte) *subscription.Config
 		// Forbids reports whether a group may not read a topic.
 		Forbids(group, topicName []byte) bool
@@ -101,7 +101,7 @@ type PullSettings struct {
 	NoLitePull bool
 	// SlaveRead is slaveReadEnable.
 	SlaveRead bool
-	// LongPolling is longPollingEnable; without it a pull is held ShortPollingMs at most.
+	// LongPolling is longPollingEnable. If false, a pull is held ShortPollingMs at most.
 	LongPolling    bool
 	ShortPollingMs int64 // 0: 1,000
 	Limits         PullLimits
@@ -109,8 +109,8 @@ type PullSettings struct {
 
 // Pull serves PULL_MESSAGE (11) and LITE_PULL_MESSAGE (361).
 //
-// It runs on the event loop. A pull with a slow filter moves to the long-poll goroutines, and so does one whose
-// messages are not in memory, after they are loaded. Like RocketMQ, it ignores the request field maxMsgBytes.
+// A pull begins on the event loop, and goes on elsewhere if the filter is slow or the messages are not in memory; see poll.
+// Like RocketMQ, Pull ignores the request field maxMsgBytes.
 type Pull struct {
 	opts     PullOptions
 	settings atomic.Pointer[PullSettings]
@@ -165,7 +165,7 @@ type pullPoll struct {
 	holdMs       int64                // how long the broker may hold the pull
 	passingUntil int64                // when the pull stops passing records, on the wire clock; see goesOn
 
-	groupName, topicName []byte // as lookups want them
+	groupName, topicName []byte // as bytes, which the tables take
 }
 
 var pullPolls = sync.Pool{New: func() any { return new(pullPoll) }}
@@ -239,7 +239,7 @@ func (r *pullPoll) slowDown() error {
 	return nil
 }
 
-// recordPull records how far a group has pulled and, until it commits, where it began. Tools and broadcasting groups
+// recordPull records how far a group has pulled and, until the first commit, where the group began. Tools and broadcasting groups
 // keep their own offsets.
 func (r *pullPoll) recordPull(next int64) {
 	if r.p.opts.Offsets.Pulled(r.groupName, r.topicName, r.queueID, next) || r.group.GroupName == subscription.ToolsGroup {

@@ -10,7 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// subscribed returns the filter from the request or, if it has none, from the heartbeats.
+// subscribed returns the request's filter, or else the filter from the heartbeats.
 func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageRequest, r *pullPoll) (*filter.Filter, error) {
 	group := r.group
 	if req.SysFlag&remoting.PullFlagSubscription != 0 {

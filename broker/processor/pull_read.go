@@ -200,7 +200,7 @@ func (r *pullPoll) reportDeniedRetry() {
 	}
 }
 
-// ownRetries reports whether a group pulls the retry topic that is named after it.
+// ownRetries reports whether a group pulls the retry topic with the group's name.
 func (r *pullPoll) ownRetries() bool {
 	group, retry := topicname.CutRetry(r.topic.TopicName)
 	return retry && group == r.group.GroupName

@@ -16,7 +16,7 @@ func (r *pullPoll) masterHid() bool {
 	return r.offset < r.got.min && r.p.opts.HiddenAsTold != nil && r.p.opts.HiddenAsTold(name)
 }
 
-// keepOffset undoes the correction of an offset outside a slave's queue: the master may have those messages.
+// keepOffset undoes the correction of an offset outside a slave's queue: the master may have a message at that offset.
 func (got *pulled) keepOffset(offset int64) {
 	got.code, got.next = remoting.PullRetryImmediately, offset
 	if offset > got.max {
@@ -24,8 +24,8 @@ func (got *pulled) keepOffset(offset int64) {
 	}
 }
 
-// withholdUnconfirmed ends a read before the messages that a failover may take back. A pull that reaches them gets an
-// error instead of a long poll, because they are in the queue already and no arrival would end the poll.
+// withholdUnconfirmed ends a read before the messages that a failover may take back. A pull at that point gets an
+// error instead of a long poll, because the messages are in the queue already and no arrival would end the poll.
 func (r *pullPoll) withholdUnconfirmed() {
 	if r.p.opts.ConfirmedMax == nil {
 		return

@@ -25,7 +25,7 @@ func (p *Pull) unannounced(
 	return f, nil
 }
 
-// safeFilter returns the filter for such a pull, or nil if it must wait for the heartbeat.
+// safeFilter returns the filter for a pull that precedes its heartbeat, or nil if the pull must wait for the heartbeat.
 func safeFilter(req *remoting.PullMessageRequest, remembered *client.Subscription) *filter.Filter {
 	byTag := filter.ByTag(req.ExpressionType)
 	switch {

@@ -19,7 +19,7 @@ const indexTypeTags = "T"
 // default, 16 MiB: a larger one ends the connection.
 const maxQueryBytes = 16<<20 - 64<<10
 
-// Query serves QUERY_MESSAGE (12), which finds messages by unique key, key or tag. Unlike RocketMQ, it filters out
+// Query serves QUERY_MESSAGE (12), which finds messages by unique key, key or tag. Unlike RocketMQ, Query filters out
 // hash collisions.
 type Query struct {
 	Index         *store.Store

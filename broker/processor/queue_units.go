@@ -14,7 +14,7 @@ import (
 // maxQueueUnits limits a reply so that it fits a frame.
 const maxQueueUnits = 65_536
 
-// QueueUnits serves QUERY_CONSUME_QUEUE (321), which returns a queue's units. As an extension it marks the messages
+// QueueUnits serves QUERY_CONSUME_QUEUE (321), which returns a queue's units. As an extension, the answer marks the messages
 // that the given group has popped and not acknowledged.
 type QueueUnits struct {
 	Clients onlineGroups

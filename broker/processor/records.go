@@ -111,16 +111,16 @@ type want struct {
 	offset  int64
 	maxNums int32   // of the whole answer
 	skip    []int64 // offsets to leave out
-	// owner, if not "", is the group whose retries are wanted from a topic that may also hold those of others.
+	// owner, if not "", is the group whose retries are wanted from a topic that may also hold other groups' retries.
 	owner string
-	// joined lets records share a part of the reply, and leaves batch.offsets incomplete. It needs a filter by tags.
+	// joined lets records share a part of the reply, and leaves batch.offsets incomplete. The filter must be by tags.
 	joined bool
-	// loaded is the queue offset below which the read may wait for the disk. It is 0 on an event loop.
+	// loaded is the queue offset below which the read may wait for the disk. On an event loop, loaded is 0.
 	loaded int64
 }
 
-// collect adds records from w.offset up to got.max to the reply until it is full, and sets got.next. It reports
-// whether any record was missing from the log or withheld. It stops at one that is being repaired or is
+// collect adds records from w.offset up to got.max to the reply until the reply is full, and sets got.next. removed says
+// whether any record was missing from the log or withheld. The read stops at a record that is being repaired or is
 // not in memory.
 func (p *poll) collect(queue *store.ConsumeQueue, w *want) (removed bool) {
 	b, got := p.prepare(queue, w), &p.got
@@ -220,7 +220,7 @@ func (p *poll) endBatch() {
 	p.batch = nil
 }
 
-// reach reports whether a record is in memory, after waiting for it if it may.
+// reach reports whether a record is in memory. With mayWait, reach loads a missing record first.
 func (r *records) reach(probe *store.Probe, u store.Unit, mayWait bool) bool {
 	if probe.Holds(u.CommitLogOffset, u.Size) {
 		return true
@@ -260,7 +260,7 @@ func (p *poll) takeRun(w *want, units []store.Unit, probe *store.Probe) int {
 	return n
 }
 
-// record returns the record at a queue offset. It skips the checks for one that this process wrote.
+// record returns the record at a queue offset. A record that this process wrote needs no checks.
 func (r *records) record(queue *store.ConsumeQueue, offset int64, unit *store.Unit) (store.Slice, error) {
 	if !r.store.Suspect(queue, offset, *unit) {
 		if record, err := r.store.Peek(unit.CommitLogOffset, unit.Size); err == nil {
@@ -270,14 +270,14 @@ func (r *records) record(queue *store.ConsumeQueue, offset int64, unit *store.Un
 	return r.store.Message(queue, offset, *unit)
 }
 
-// missing logs a record that cannot be read, unless it has expired or the store has reported it.
+// missing logs a record that cannot be read, unless retention has deleted the record or the store has logged the damage.
 func (r *records) missing(w *want, offset int64, unit *store.Unit, err error) {
 	if unit.CommitLogOffset >= r.store.MinCommitLogOffset() && !errors.Is(err, store.ErrDamaged) {
 		r.unreadable(w, offset, err)
 	}
 }
 
-// takeRecord adds a record to the reply if it passes the filter and the deciders.
+// takeRecord adds a record that passes the filter and the deciders to the reply.
 func (p *poll) takeRecord(w *want, record store.Slice) {
 	b, got := p.batch, &p.got
 	if w.owner != "" && isForeign(record.Bytes, w.owner) {
@@ -311,7 +311,7 @@ func (p *poll) takeRecord(w *want, record store.Slice) {
 func (b *batch) decide(group string, w *want, record []byte, offset int64) decide.Decision {
 	b.judged = decide.Record{Group: group, Stored: w.topic, Queue: w.queueID, Offset: offset}
 	if b.judged.Parse(record) != nil {
-		return decide.Take // the client reports it, as without deciders
+		return decide.Take // the client reports the damage, as without deciders
 	}
 	return b.deciders.Decide(&b.judged)
 }
@@ -340,7 +340,8 @@ func (r *records) full(got *pulled, maxNums int32, size int64, hot bool) bool {
 	return got.msgs >= min(maxNums, limit.DiskMsgs) || got.bytes+size > limit.DiskSize
 }
 
-// smallBelow returns the CommitLog offset below which the limits for the disk apply. They do only after a wait for it.
+// smallBelow returns the CommitLog offset below which the limits for the disk apply. The offset is 0 unless the poll has waited
+// for the disk.
 func (r *records) smallBelow(w *want) int64 {
 	if w.loaded == 0 {
 		return 0
@@ -357,7 +358,7 @@ func (r *records) hotFrom() int64 {
 	return r.store.MaxCommitLogOffset() - hot
 }
 
-// old reports whether a message is not recent. One whose unit is not in memory counts as old.
+// old reports whether a message is not recent. A message whose unit is not in memory counts as old.
 func (r *records) old(queue *store.ConsumeQueue, offset int64) bool {
 	hotFrom := r.hotFrom()
 	if queue == nil || hotFrom <= 0 || offset < queue.Min() || offset >= queue.Max() {

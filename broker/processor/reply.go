@@ -49,7 +49,7 @@ type replyState struct {
 	topic   string
 	queueID int32
 	stored  *remoting.Command // the answer of the send; nil if replies are not stored
-	steps   atomic.Int32      // of the push and the send, those that have not ended
+	steps   atomic.Int32      // how many of the two steps, the push and the send, still run
 }
 
 func (r *Reply) push(ex *remoting.Exchange) error {

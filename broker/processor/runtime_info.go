@@ -199,7 +199,7 @@ func (r *RuntimeInfo) earliest(first int64) int64 {
 }
 
 // addPools reports RocketMQ's thread pools. Only queries have a queue here; the other requests run on the event loop.
-// Their keys stay, with capacity 0, because mqadmin and the exporter parse them unconditionally.
+// Their keys stay, with capacity 0, because mqadmin and the exporter require the keys.
 func (r *RuntimeInfo) addPools(t map[string]string) {
 	for _, pool := range []string{"send", "pull", "litePull", "query", "ack"} {
 		var queue remoting.QueueStats

@@ -40,7 +40,7 @@ type SendOptions struct {
 	WireClock   clock.Clock // measures put latency; may be nil
 	Differences *difference.Set
 
-	// Writable reports whether brokerPermission has the write bit; nil means true. As in RocketMQ, it only guards
+	// Writable reports whether brokerPermission has the write bit; nil means true. As in RocketMQ, the bit only guards
 	// ordered topics: the routes keep clients away from the others.
 	Writable func() bool
 
@@ -50,7 +50,7 @@ type SendOptions struct {
 	Broker    string         // brokerName, part of recall handles
 	TraceOn   bool
 	Waits     func() bool // whether replies wait for the disk or for slaves
-	// MaxMessageSize is maxMessageSize, bytes; it bounds a batch as a whole.
+	// MaxMessageSize is maxMessageSize in bytes, and bounds a batch as a whole.
 	MaxMessageSize int
 	// Prepared counts a half message that was stored for a topic.
 	Prepared func(topic []byte)
@@ -67,7 +67,7 @@ type SendOptions struct {
 	Placer  Placer         // may be nil
 	Budget  *memory.Budget // may be nil
 	Notices *notice.Board  // may be nil
-	// Dedup drops duplicates, and may be nil. With a Placer it needs Homes.
+	// Dedup drops duplicates, and may be nil. With a Placer, Dedup needs Homes.
 	Dedup *dedup.Service
 	Homes *homes.Service
 	// Quota limits the rates of topics and users. It may be nil.
@@ -80,9 +80,9 @@ type SendOptions struct {
 
 // A Placer decides which broker group stores a send. It must not block.
 type Placer interface {
-	// Draining reports whether Place must see every send. Otherwise it sees those that may have a key or cancel by ID.
+	// Draining reports whether Place must see every send. Otherwise Place sees the sends that may have a key or cancel by ID.
 	Draining() bool
-	// Place serves a send whose topic exists; store stores it here.
+	// Place serves a send whose topic exists. Place calls store to keep the message on this broker.
 	Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, store remoting.Handler) error
 }
 
@@ -152,7 +152,7 @@ type sendState struct {
 	header     remoting.SendMessageRequest
 	rec        message.Record
 	recs       []message.Record // of a batch
-	holding    *memory.Holding  // for recs, if they are many
+	holding    *memory.Holding  // for the recs of a long batch
 	props      []byte
 	lightProps []byte // a second buffer, for messages of light queues
 	uniqKey    []byte

@@ -100,7 +100,7 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	if req.UnitMode {
 		s.Topics.MarkUnitSub(message.PrefixRetry + group.GroupName)
 	}
-	// The consumer commits past the message once it has the answer, so the answer waits for the disk and the replicas.
+	// The consumer commits past the message on getting the answer, so the answer waits for the disk and the replicas.
 	done := putAnswer{ex.Defer()}
 	res, pending, err := s.put(rec, &req, group, done)
 	if !pending {
@@ -130,7 +130,7 @@ func (d putAnswer) answer(err error) {
 }
 
 // put stores a copy. If the client chose no delay level and the group has its own retry policy, the retry waits on a
-// timer. If the timer rejects it, the copy's delay level applies, so the retry is not lost.
+// timer. If the timer rejects the copy, the copy's delay level applies, so the retry is not lost.
 func (s *SendBack) put(
 	rec *message.Record, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config, done putAnswer,
 ) (store.PutResult, bool, error) {
@@ -152,7 +152,7 @@ func (s *SendBack) put(
 	return s.Appender.Put(rec, appender.FromBroker, done)
 }
 
-// count counts the send-back for the original topic and the copy for the topic that holds it.
+// count counts the send-back for the original topic and the copy for the copy's topic.
 func (s *SendBack) count(v *message.View, group string, rec *message.Record, size int64) {
 	counters := s.Stats.GroupCounters([]byte(group), provenance.RetryTopic(v))
 	counters.SentBack()
@@ -196,7 +196,7 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 	if level == 0 {
 		level = firstRetryLevel + v.ReconsumeTimes
 	}
-	// An expired message does not wait: the group's next read counts it, or makes it a dead letter.
+	// An expired message does not wait: the group's next read counts the message as expired, or stores a dead letter.
 	if !s.Expiry.Expired(v) {
 		rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyDelay, strconv.Itoa(int(level)))
 	}

@@ -100,7 +100,7 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 	return nil
 }
 
-// lightInBatch gives a message of a batch the light queues that it names.
+// lightInBatch gives a message of a batch the light queues that the message's properties name.
 func (s *Send) lightInBatch(st *sendState, rec *message.Record) (err error) {
 	_, named := message.PropertyGet(rec.Properties, lightname.PropertyNames)
 	if _, lite := message.PropertyGet(rec.Properties, lightname.PropertyLite); !named && !lite {

@@ -49,7 +49,7 @@ func (s *Send) flush(t *sendTally) {
 	t.Flush(took)
 }
 
-// count counts a stored send, at the end of its burst if it has one.
+// count counts a stored send. A send within a burst is counted at the burst's end.
 func (st *sendState) count() {
 	if st.found.transaction {
 		st.prepared(int64(st.rec.Size))

@@ -6,7 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// withoutInherited returns the properties of a surveyed record without those that would repeat an earlier delivery.
+// withoutInherited returns a surveyed record's properties, except the properties that would repeat an earlier delivery.
 func (st *sendState) withoutInherited(rec *message.Record, props []byte) []byte {
 	if rec.Ordinary || rec.OnlyTimer || message.IsDerived(rec.Topic) {
 		return props

@@ -56,7 +56,7 @@ func (s *Send) checkLite(lite []byte, config *topic.Config) error {
 	return nil
 }
 
-// checkLightNames checks the value of INNER_MULTI_DISPATCH. Without any light queue it is an ordinary property.
+// checkLightNames checks the value of INNER_MULTI_DISPATCH. A value that names no light queue is an ordinary property.
 func (s *Send) checkLightNames(names []byte) error {
 	if !bytes.Contains(names, []byte(lightname.Prefix)) {
 		return nil

@@ -18,7 +18,7 @@ func (s *Send) dedups(st *sendState) bool {
 	return s.opts.Dedup != nil && !dedup.Exempt(st.config.TopicName) && s.opts.Differences.On(difference.DuplicatesDropped)
 }
 
-// putOnce serves a send that may be a duplicate. props are those of its first message.
+// putOnce serves a send that may be a duplicate. props are the first message's properties.
 func (s *Send) putOnce(ex *remoting.Exchange, st *sendState, props []byte) (waits bool, err error) {
 	name := st.config.TopicName
 	homed := !dedup.Ordered(st.config, props) && placement.HasHomes(s.opts.Topics, name)
@@ -100,7 +100,7 @@ func (s *Send) addBatch(ex *remoting.Exchange, st *sendState) error {
 	return nil
 }
 
-// order names the sends that this one must not overtake while they wait for the table, or is "". Requests from within
+// order names the sends that this send must not overtake while they wait for the table, or is "". Requests from within
 // the process each wait for their answer.
 func (st *sendState) order(conn remoting.Conn) string {
 	if conn.ID() == remoting.LocalConnID {
@@ -165,7 +165,7 @@ func (st *sendState) replyWithDuplicates(reply *remoting.Reply) {
 	}
 }
 
-// listAnswers returns a part of each message's answer, with commas between them. It is valid until the next call.
+// listAnswers returns a part of each message's answer, joined by commas. The result is valid until the next call.
 func (st *sendState) listAnswers(appendPart func([]byte, *dedup.Answer) []byte) []byte {
 	st.id = st.id[:0]
 	for i := range st.once.Len() {

@@ -64,12 +64,12 @@ func (s *Send) properties(st *sendState) error {
 	return nil
 }
 
-// takeProperty inspects one entry and reports whether it is stored: it is valid and not reserved for the broker.
+// takeProperty inspects one entry and reports whether to store the entry, which must be valid and not reserved for the broker.
 func (st *sendState) takeProperty(entry []byte) (keep bool) {
 	nameLen := bytes.IndexByte(entry, 0x01)
 	if nameLen <= 0 || nameLen == len(entry)-1 {
 		st.noticeEmptyKey(entry)
-		return string(entry) == ttl.EmptyEntry // for the hook that refuses it
+		return string(entry) == ttl.EmptyEntry // for the hook that refuses the property
 	}
 	value := entry[nameLen+1:]
 	switch string(entry[:nameLen]) {

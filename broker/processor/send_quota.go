@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// charge charges a send to its limits. Retries, dead letters and plain traces are free, because no program decides on them.
+// charge charges a send to its limits. Retries, dead letters and plain traces are free, because client libraries send them unasked.
 func (s *Send) charge(ex *remoting.Exchange, h *remoting.SendMessageRequest, config *topic.Config, limit *quota.Limit) error {
 	if message.IsDerived(config.TopicName) || (config.TopicName == message.TopicTrace && plainsend.Is(h.SysFlag, h.Properties)) {
 		return nil
@@ -20,7 +20,7 @@ func (s *Send) charge(ex *remoting.Exchange, h *remoting.SendMessageRequest, con
 	return s.opts.Quota.Admit(ex, limit, messages)
 }
 
-// countBatch counts the messages of a batch, up to one more than it may have.
+// countBatch counts the messages of a batch, and stops at one above the limit.
 func countBatch(body []byte) (count int) {
 	for ; len(body) > 0 && count <= message.MaxBatchMessages; count++ {
 		_, body, _ = message.NextInBatch(body) // readBatch reports the damage that ends this loop

@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// reply writes the send result. For a delayed message it names the client's queue but the system queue's offset, as
+// reply writes the send result. For a delayed message the result names the client's queue but the system queue's offset, as
 // RocketMQ does.
 func (st *sendState) reply(reply *remoting.Reply, res store.PutResult) {
 	switch res.Status {

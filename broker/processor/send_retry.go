@@ -12,7 +12,7 @@ import (
 )
 
 // retry redirects a send to a retry topic to the dead-letter topic if its retries are exhausted or the group consumes
-// in order. An orderly consumer only sends there when it gives up.
+// in order. An orderly consumer sends to the retry topic only to give a message up.
 func (s *Send) retry(st *sendState, groupName []byte) error {
 	group := s.opts.Groups.Find(groupName)
 	if group == nil {

@@ -35,7 +35,7 @@ func (s *Send) transaction(conn remoting.Conn, st *sendState) error {
 	return nil
 }
 
-// prepared counts a half message. It counts for its own topic when it is committed.
+// prepared counts a half message. The message counts for the real topic only at the commit.
 func (st *sendState) prepared(size int64) {
 	s := st.send
 	half := s.opts.Stats.TopicCounters(topicHalf)

@@ -25,7 +25,7 @@ type TimerTopic struct {
 }
 
 // TimerAdmin serves GET_TIMER_CHECK_POINT (60), GET_TIMER_METRICS (61) and SWITCH_TIMER_ENGINE (5001).
-// Without a State and Topics it answers as a real broker whose timers are off.
+// Without a State and Topics, the handler answers as a real broker whose timers are off.
 type TimerAdmin struct {
 	State  func() TimerState
 	Topics func() map[string]TimerTopic
@@ -46,7 +46,7 @@ func (a *TimerAdmin) Routes() []remoting.Route {
 }
 
 // checkpoint returns the layout of RocketMQ's config/timercheck. The timer log position is 0 because a slave could
-// not use it.
+// not use the position.
 func (a *TimerAdmin) checkpoint(ex *remoting.Exchange) error {
 	if a.State == nil {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "The checkpoint is null"}

@@ -39,13 +39,13 @@ type TopicAdmin struct {
 	Data   topicData
 	// Rows are the tables that drop their entries for a deleted topic.
 	Rows []TopicRows
-	// Consumed, if set, lists a topic's groups so that their pop retry topics are deleted with it
+	// Consumed, if set, lists a topic's groups so that their pop retry topics are deleted with the topic
 	// (clearRetryTopicWhenDeleteTopic).
 	Consumed topicGroups
 	// Leave, if set, reports whether a group's pop retry topic must stay for other groups, and then hides the group's
-	// retries in it.
+	// retries in that topic.
 	Leave func(group, retryTopic string) (shared bool)
-	// Guard, if set, runs the removal of the topic that a request names, and first saves what others keep in it.
+	// Guard, if set, runs the removal of the topic that a request names, and first saves what other services keep in the topic.
 	Guard func(topic string, remove func(topic string) error) error
 	// Shrunk, if set, is told of a topic that has lost read queues.
 	Shrunk func(topic string, queues, before int32)
@@ -54,7 +54,7 @@ type TopicAdmin struct {
 		Check(edited *topic.Config) error
 		Edited(edited *topic.Config) error
 	}
-	// SaveRows, if set, makes the Rows durable. A successor of the topic must not find them after a kill.
+	// SaveRows, if set, makes the Rows durable. A successor of the topic must not find the old rows after a kill.
 	SaveRows    func() error
 	Differences *difference.Set
 	AllowMixed  func() bool // enableMixedMessageType; nil means false
@@ -176,7 +176,7 @@ func (a *TopicAdmin) check(config *topic.Config) error {
 	return nil
 }
 
-// isLightQueue reports whether a name is that of a light queue. An older store may have a topic of such a name.
+// isLightQueue reports whether a name is that of a light queue. An older store may have an ordinary topic with that prefix.
 func (a *TopicAdmin) isLightQueue(name string) bool {
 	return lightname.Is(name) && a.Topics.GetString(name) == nil
 }

@@ -9,7 +9,7 @@ import (
 // noRecordAt is RocketMQ's remark.
 const noRecordAt = "can not find message by the offset, %d"
 
-// View serves VIEW_MESSAGE_BY_ID (33). Unlike RocketMQ, it verifies that a record starts at the offset.
+// View serves VIEW_MESSAGE_BY_ID (33). Unlike RocketMQ, View verifies that a record starts at the offset.
 type View struct {
 	Store       logReader
 	Differences *difference.Set

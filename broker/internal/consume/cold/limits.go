@@ -15,7 +15,7 @@ const (
 	forgetMs = 60_000
 	// adaptiveSuffix marks a threshold that the broker has chosen.
 	adaptiveSuffix = "||adaptive"
-	// maxSlowed is how many such thresholds fall in one period.
+	// maxSlowed is how many adapted thresholds fall in one period.
 	maxSlowed = 3
 )
 
@@ -102,7 +102,7 @@ func (u *usage) roll(s *Settings, now int64) {
 	u.period, u.total = now/periodMs, 0
 }
 
-// adapt adds 50 % to each threshold that was reached, unless Settings.Groups fixes it. If all groups together read too
+// adapt adds 50 % to each threshold that was reached, unless Settings.Groups fixes the threshold. If all groups together read too
 // much, adapt takes 20 % off the highest thresholds instead.
 func (u *usage) adapt(s *Settings) {
 	aim := s.Total

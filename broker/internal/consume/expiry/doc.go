@@ -1,14 +1,14 @@
 // Package expiry keeps expired messages from consumers.
 //
-// Nothing is deleted and no offset is moved. A group's read leaves an expired record out, as a filter does, and counts it
-// or makes it a dead letter. Lag subtracts the expired records that a group has not come to yet.
+// Nothing is deleted and no offset is moved. A group's read leaves an expired record out, as a filter does, and counts the
+// record or stores a dead letter. Lag subtracts the expired records that a group has not come to yet.
 //
-// Only reads of topics that may hold such a record look at records: topics with message.ttl, and marked topics. A mark is
+// Only reads of topics that may hold an expiring record look at records: topics with message.ttl, and marked topics. A mark is
 // a topic's name in the log, and says that records of the topic may have their own time to live.
 //
 // Invariants:
 //   - In the log, a mark precedes the first record that needs the mark. So a broker that has the record has the mark.
-//   - If a group keeps expired messages, a read passes such a message only after appending the dead letter.
+//   - If a group keeps expired messages, a read passes an expired message only after appending the dead letter.
 //   - A record counts once for each group, as long as the ledger remembers the record. The ledger is bounded, and
 //     outlives only a clean stop.
 //

@@ -124,18 +124,18 @@ func (s *Service) Recall(entries []Entry) {
 	}
 }
 
-// once runs the callback and counts the record, unless the ledger has the record. The lock serializes concurrent reads.
-func (l *ledger) once(r *decide.Record, settle func() error) error {
+// once runs leaveOut and counts the record, unless the ledger has the record. The lock serializes concurrent reads.
+func (l *ledger) once(r *decide.Record, leaveOut func() error) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	a := l.account(place{r.Group, r.Stored, r.Queue})
 	if a.isOfEarlierQueue(r.Offset, r.CommitLogOffset) {
 		*a = account{Last: -1}
 	}
-	if _, settled := a.find(r.Offset); settled {
+	if _, counted := a.find(r.Offset); counted {
 		return nil
 	}
-	if err := settle(); err != nil {
+	if err := leaveOut(); err != nil {
 		return err
 	}
 	before := len(a.Runs)

@@ -115,7 +115,7 @@ type Queue struct {
 }
 
 // Queues returns a group's progress in the readable queues of a topic, by queue ID. A group that has not committed is
-// behind by all that is stored, unless it broadcasts: then its members keep their own offsets.
+// behind by all that is stored, unless the group broadcasts: then the members keep their own offsets.
 // A lite group does not read its parent's queues, and has one entry for all its lite topics.
 func (m Meter) Queues(group, name string) []Queue {
 	if name != "" && m.Lite.Parent(group) == name {

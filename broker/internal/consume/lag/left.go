@@ -60,7 +60,7 @@ type run struct {
 	logEnd int64 // a log offset, which stays valid if the topic is recreated
 }
 
-// Each visits every group with each topic and light queue that it reads. It may wait for the disk. visit must not wait.
+// Each visits every group with each topic and light queue that the group reads. Each may wait for the disk. visit must not wait.
 func (l *Left) Each(visit func(Rest)) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,7 +2,7 @@ package lite
 
 import "slices"
 
-// dropGone marks as done the messages in flight that a purge or retention has removed. Such a message would otherwise
+// dropGone marks as done the messages in flight that a purge or retention has removed. A removed message would otherwise
 // block its lite topic.
 func (s *Service) dropGone(now int64) {
 	version := s.opts.Store.StartsVersion()

@@ -12,7 +12,7 @@ import (
 // groupKey includes the parent, because a client may subscribe while the group is bound to no parent or to another.
 type groupKey struct{ name, parent string }
 
-// group exists while it has clients or pairs.
+// group is the state of a lite group, and is dropped with the group's last client and pair.
 type group struct {
 	groupKey
 	prefix   string // of the parent's light queues

@@ -35,7 +35,7 @@ func (s *Service) BoundTo(parent string) (groups []*subscription.Config) {
 	return groups
 }
 
-// Waiting returns a lite topic that a client's next pop would get. Without one, it returns the parent's name while a pop
+// Waiting returns a lite topic that a client's next pop would get. If none is ready, Waiting returns the parent's name while a pop
 // of the group is reading or a sweep runs.
 func (s *Service) Waiting(groupName, parent, clientID string) (name string, from, to int64) {
 	s.mu.Lock()

@@ -69,7 +69,7 @@ type Service struct {
 	saved         savedSets
 	renewer       atomic.Pointer[pop.Renewer]
 
-	// control serializes the changes of whole sets, which release mu now and then. The event loops never take it.
+	// control serializes the changes of whole sets, which release mu now and then. The event loops never take control.
 	control sync.Mutex
 
 	mu            sync.Mutex // guards all below, and every group, client, pair and batch

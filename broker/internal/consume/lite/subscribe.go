@@ -228,7 +228,7 @@ func (s *Service) replaceSet(c *Client, ch *change) error {
 	return nil
 }
 
-// subscribe returns a client's subscription, which it creates or revives. s.mu is held.
+// subscribe finds, creates or revives a client's subscription. s.mu is held.
 func (s *Service) subscribe(c *Client, lite string) *entry {
 	e := c.set[lite]
 	if e != nil && !e.evicted() {

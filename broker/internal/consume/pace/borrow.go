@@ -129,7 +129,7 @@ func (r *Rates) called(name string, g *group, lent bool, err error) []*Bucket {
 	case err == nil:
 		g.seenAt, g.foreign = now, false
 		if !lent {
-			g.askAt = now + tickMs + turnMs // the group has nothing to spare, so skip it in the next round
+			g.askAt = now + tickMs + turnMs // the group has nothing to spare, so skip the group in the next round
 		}
 	case errors.Is(err, peers.ErrUnsupported):
 		g.askAt, g.foreign = now+forgetMs, true

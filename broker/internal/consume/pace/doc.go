@@ -16,6 +16,6 @@
 // # Holding polls
 //
 // A consumer group with a limit or a pause has a [Gate], which each read passes. A poll that has messages and no tokens
-// waits in the gate's line, ordered by how long the poll's queue and member have waited. One such wait is a [Turn].
+// waits in the gate's line, ordered by how long the poll's queue and member have waited. Each wait in the line is a [Turn].
 // Package longpoll keeps the poll's deadline and runs the poll again.
 package pace

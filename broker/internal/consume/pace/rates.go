@@ -33,7 +33,7 @@ type RatesOptions struct {
 	Log     logrus.FieldLogger
 }
 
-// Rates holds the buckets of a broker. Without buckets it does nothing. It is safe for concurrent use.
+// Rates holds the buckets of a broker. Rates is idle without buckets, and is safe for concurrent use.
 type Rates struct {
 	opts      RatesOptions
 	looking   *tasks.Loop
