@@ -193,8 +193,8 @@ func BenchmarkPull32(b *testing.B) {
 		}
 		router.Serve(&ex)
 		out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply)
-		if next := ex.Reply.Ext.Value("nextBeginOffset"); string(next) != "32" {
-			b.Fatalf("%s messages, want 32: %s", next, ex.Reply.Remark)
+		if next := ex.Reply.Ext.Value("nextBeginOffset"); string(next) != "48" {
+			b.Fatalf("the next offset is %s, want 48: %s", next, ex.Reply.Remark)
 		}
 		ex.Reply.Release()
 	}
