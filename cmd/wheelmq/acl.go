@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 const grantHelp = "Name roles by their flags, or actions and resources. The actions are Pub, Sub, Create, Update, Delete,\n" +
@@ -41,7 +42,7 @@ func (f *userFlags) listRules(_ context.Context, cmd *cobra.Command, users *admi
 			return err
 		}
 	}
-	return f.print(cmd, userList{Users: list}, func(out *table) {
+	return f.print(cmd, operations.UserList{Users: list}, func(out *table) {
 		last := lastColumn(slices.ContainsFunc(list, func(u admin.User) bool { return u.Differs != nil }))
 		out.row(last.after("DIFFERENCE", "USER", "DECISION", "ACTIONS", "RESOURCE", "FROM")...)
 		for _, u := range list {

@@ -178,25 +178,7 @@ func (a address) isHTTP(ctx context.Context, credentials *credentialFlags) bool 
 
 // get asks an HTTP port for its name servers.
 func (a address) get(ctx context.Context, credentials *credentialFlags, token string) (*http.Response, error) {
-	client, scheme, err := credentials.tls.httpClient()
-	if err != nil {
-		return nil, err
-	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+a.hostPorts+httpauth.NameServersPath, nil)
-	if err != nil {
-		return nil, err
-	}
-	if err := credentials.authorize(request); err != nil {
-		return nil, err
-	}
-	if token != "" {
-		request.Header.Set("Authorization", "Bearer "+token)
-	}
-	reply, err := client.Do(request)
-	if err != nil {
-		return nil, &exitError{exitUnreachable, unreachableHTTP(a.hostPorts, err)}
-	}
-	return reply, nil
+	return httpRequest{addr: a.hostPorts, path: httpauth.NameServersPath, token: token}.send(ctx, credentials)
 }
 
 func (a address) nameServers(ctx context.Context, credentials *credentialFlags, token string) (string, error) {

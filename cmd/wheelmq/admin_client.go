@@ -4,56 +4,58 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
-	"slices"
-	"strconv"
+	"os"
+	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
-	"github.com/wheelmq/wheelmq/message"
 )
 
 // timersTimeout bounds one request; scanning millions of messages is slow.
 const timersTimeout = 5 * time.Minute
 
-// adminClient calls the routes below /admin/: on a server or, given name servers, in this process.
+// adminClient performs actions: over a server's HTTP port, or in this process with name servers or a stopped store.
 type adminClient struct {
+	*askFlags
 	addr, token string
 	store       string // directory to read instead, if set
-	json        bool
-	credentials credentialFlags
-
-	namesrv, broker string
-	timeout         time.Duration       // with namesrv
-	cluster         *operations.Cluster // of namesrv, once it is used
-	leftOut         *leftOut            // set while a command runs
-	header          http.Header         // of the last response
+	broker      string
+	cluster     *operations.Cluster // of namesrv, once it is used
+	header      http.Header         // of the last response
 }
 
-func (t *adminClient) add(cmd *cobra.Command) {
-	t.credentials.add(cmd)
-	addServerFlag(cmd)
+// newAdminClient gives a command and its subcommands the flags that lead to a cluster.
+func newAdminClient(cmd *cobra.Command) *adminClient {
+	f := new(askFlags)
+	f.add(cmd)
+	cmd.Flag("json").Usage = "print the server's answer as JSON"
+	cmd.Flag("namesrv").Usage = "name servers host:port;host:port, in place of --http (or $" + namesrvEnv + ", if no server runs on this machine)"
+	cmd.Flag("timeout").Usage = "with -n, how long a server may be silent"
+	t := f.adminClient(cmd)
 	cmd.PersistentFlags().StringVar(&t.addr, "http", "127.0.0.1:"+defaultOf("httpPort"), "host:port of the server's HTTP port")
+	return t
+}
+
+// adminClient is newAdminClient for a subcommand of a command that has these flags, such as topics. It asks the name servers.
+func (f *askFlags) adminClient(cmd *cobra.Command) *adminClient {
+	t := &adminClient{askFlags: f}
 	addTokenFlag(cmd, &t.token)
-	cmd.PersistentFlags().BoolVar(&t.json, "json", false, "print the server's answer as JSON")
-	cmd.PersistentFlags().StringVarP(&t.namesrv, "namesrv", "n", "",
-		"name servers host:port;host:port, in place of --http (or $"+namesrvEnv+", if no server runs on this machine)")
 	cmd.PersistentFlags().StringVar(&t.broker, "broker", "", "cover only the broker group of this name")
-	cmd.PersistentFlags().Var(newDuration(&t.timeout, admin.DefaultTimeout), "timeout", "with -n, how long a server may be silent")
 	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
 		if err := locate(cmd); err != nil { // this hook replaces the root's
 			return err
@@ -62,122 +64,158 @@ func (t *adminClient) add(cmd *cobra.Command) {
 		t.token = adminToken(t.token)
 		return t.chooseWay(cmd)
 	}
+	return t
 }
 
-// call sends a request and decodes the response into got, unless got is nil.
-func (t *adminClient) call(ctx context.Context, method, path string, query url.Values, got any) (body []byte, err error) {
-	return t.send(ctx, method, path, query, nil, got)
-}
-
-// send is call with a JSON body, unless content is nil.
-func (t *adminClient) send(ctx context.Context, method, path string, query url.Values, content, got any) (body []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timersTimeout)
-	defer cancel()
-	reply, err := t.open(ctx, method, path, query, content)
-	if err != nil {
-		return nil, err
+// chooseWay decides between a server's HTTP port and the name servers. Without either flag it keeps to the HTTP port of
+// this machine, unless nothing listens there and the environment names name servers.
+func (t *adminClient) chooseWay(cmd *cobra.Command) error {
+	if !hasFlag(cmd, "http") {
+		t.namesrv = t.nameServers()
 	}
-	defer func() { err = errors.Join(err, reply.Close()) }()
-	if body, err = io.ReadAll(reply); err != nil {
-		return nil, fmt.Errorf("the answer of %s: %w", t.addr, err)
-	}
-	if got == nil {
-		return body, nil
-	}
-	if err := json.Unmarshal(body, got); err != nil {
-		return nil, fmt.Errorf("cannot decode the response of %s: %w", t.addr, err)
-	}
-	return body, nil
-}
-
-// open sends a request and returns the body of a successful response.
-func (t *adminClient) open(ctx context.Context, method, path string, query url.Values, content any) (_ io.ReadCloser, err error) {
-	var body []byte
-	if content != nil {
-		if body, err = json.Marshal(content); err != nil {
-			return nil, err
-		}
-	}
-	if t.store != "" {
-		return nil, errors.New("--store: a stopped store is read-only: use list, count or find")
-	}
-	client, scheme, err := t.credentials.tls.httpClient()
-	if err != nil {
-		return nil, err
-	}
-	target := scheme + "://" + t.addr + "/admin/" + path
-	if t.broker != "" {
-		query = maps.Collect(maps.All(query))
-		query.Set("broker", t.broker)
-	}
-	if len(query) > 0 {
-		target += "?" + query.Encode()
-	}
-	request, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
-	if err != nil {
-		return nil, fmt.Errorf("--http=%s: %w", t.addr, err)
-	}
-	if err := t.credentials.authorize(request); err != nil {
-		return nil, err
-	}
-	if t.token != "" {
-		request.Header.Set("Authorization", "Bearer "+t.token)
-	}
-	reply, err := t.do(client, request)
-	if err != nil {
-		return nil, err
-	}
-	t.header = reply.Header
-	if reply.StatusCode < http.StatusBadRequest {
-		var omitted []operations.LeftOut
-		_ = json.Unmarshal([]byte(reply.Header.Get(httpapi.LeftOutHeader)), &omitted) // most responses lack it
-		t.name(omitted)
-		if httpapi.Changes(method, path) {
-			t.leftOut.advise(repeatOnlyFor)
-		}
-		return reply.Body, nil
-	}
-	body, err = io.ReadAll(reply.Body)
-	return nil, errors.Join(refusedHTTP(t.addr, reply.StatusCode, body), err, reply.Body.Close())
-}
-
-// unreachableHTTP adds the likely remedy to the error of a request that got no response.
-func unreachableHTTP(addr string, err error) error {
-	var untrusted *tls.CertificateVerificationError
-	var op *net.OpError
-	switch {
-	case errors.As(err, &untrusted):
-		return fmt.Errorf("cannot verify the certificate of %s, check --tls-ca and --tls-server-name: %w", addr, err)
-	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert
-		return fmt.Errorf("%s refused the TLS handshake, check --tls-cert and --tls-key: %w", addr, err)
-	}
-	return fmt.Errorf("no server answers at %s, name its HTTP port with --http, or a name server with -n: %w", addr, err)
-}
-
-// exitCodes translates the kinds and causes of the API's errors.
-var exitCodes = map[string]int{
-	"not-found": exitNotFound, "too-late": exitTooLate, "refused": exitRefused, "invalid": exitRefused,
-	"unreachable": exitUnreachable, "left-out": exitDown,
-}
-
-// refusedHTTP converts an error response into an error with an exit code.
-func refusedHTTP(addr string, status int, body []byte) error {
-	var said struct{ Error, Kind, Cause string }
-	if err := json.Unmarshal(body, &said); err != nil || said.Error == "" {
-		return fmt.Errorf("what answers at %s with status %d is not the HTTP port of a server", addr, status)
-	}
-	err := errors.New(said.Error)
-	if status == http.StatusUnauthorized {
-		err = fmt.Errorf("%w (pass --access-key and --secret-key, or --token)", err)
-	}
-	if said.Cause == "incomplete-id" {
-		return fmt.Errorf("%w, or name the group with --broker", err)
-	}
-	code, known := exitCodes[cmp.Or(said.Cause, said.Kind)]
-	if !known {
+	if err := refuseEmpty(cmd, "namesrv", "broker"); err != nil {
 		return err
 	}
-	return &exitError{code, err}
+	given := cmd.Flags().Changed("http")
+	switch {
+	case t.store != "" && t.namesrv+t.broker != "":
+		return errors.New("--store reads one stopped store: it takes neither --namesrv nor --broker")
+	case !given && t.store == "" && t.namesrv == "" && os.Getenv(namesrvEnv) != "" && nobodyListens(t.addr):
+		t.namesrv = os.Getenv(namesrvEnv)
+	}
+	return nil
+}
+
+func nobodyListens(addr string) bool {
+	conn, err := net.DialTimeout("tcp", addr, admin.DefaultTimeout)
+	if err == nil {
+		_ = conn.Close() // nothing was sent
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
+}
+
+// connect returns the cluster of the name servers. Its connections last as long as the program.
+func (t *adminClient) connect() (*operations.Cluster, error) {
+	if t.cluster != nil {
+		return t.cluster, nil
+	}
+	client, err := (&askFlags{namesrv: t.namesrv, timeout: t.timeout, credentials: t.credentials}).client()
+	if err != nil {
+		return nil, err
+	}
+	t.cluster = clusterOf(client, t.token)
+	return t.cluster, nil
+}
+
+// clusterOf returns the broker groups that the name servers of a client list.
+func clusterOf(client *admin.Client, token string) *operations.Cluster {
+	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
+	return &operations.Cluster{Client: client, Groups: groups, Token: token}
+}
+
+// call performs an action, decodes the answer into got, and returns the answer's JSON. content is the body, or nil.
+func (t *adminClient) call(cmd *cobra.Command, action *operations.Action, values url.Values, content, got any) (answer []byte, err error) {
+	ctx, cancel := context.WithTimeout(cmd.Context(), timersTimeout)
+	defer cancel()
+	var body []byte
+	if content != nil {
+		body, _ = json.Marshal(content) // plain data cannot fail
+	}
+	switch {
+	case t.store != "":
+		answer, err = t.inStore(cmd, action, values)
+	case t.namesrv != "":
+		answer, err = t.inProcess(ctx, action, values, body)
+	default:
+		answer, err = t.overHTTP(ctx, action, values, body)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if action.Changes() {
+		t.leftOut.advise(repeatOnlyFor)
+	}
+	if _, none := got.(*operations.None); none {
+		return []byte("{}\n"), nil
+	}
+	if err := json.Unmarshal(answer, got); err != nil {
+		return nil, fmt.Errorf("cannot decode the response of %s: %w", t.addr, err)
+	}
+	return answer, nil
+}
+
+func (t *adminClient) inProcess(ctx context.Context, action *operations.Action, values url.Values, body []byte) ([]byte, error) {
+	cluster, err := t.connect()
+	if err != nil {
+		return nil, err
+	}
+	view, err := cluster.View(ctx, t.broker)
+	if err != nil {
+		return nil, actionFailed(operations.KindOf(err), err.Error())
+	}
+	input := operations.Input{Values: values}
+	input.Time = func(name, text string) (instant.Reading, error) {
+		return action.ReadTime(view, clock.Real{}, name, text)
+	}
+	if body != nil {
+		input.Body = json.NewDecoder(bytes.NewReader(body)).Decode
+	}
+	result, err := action.Do(ctx, view, input)
+	if err != nil {
+		return nil, actionFailed(operations.KindOf(err), err.Error())
+	}
+	t.leftOut.addAll(view.LeftOut)
+	return action.Report(view, result)
+}
+
+func (t *adminClient) overHTTP(ctx context.Context, action *operations.Action, values url.Values, body []byte) ([]byte, error) {
+	reply, err := t.open(ctx, action, values, body)
+	if err != nil {
+		return nil, err
+	}
+	defer reply.Close()
+	answer, err := io.ReadAll(reply)
+	if err != nil {
+		return nil, fmt.Errorf("the answer of %s: %w", t.addr, err)
+	}
+	return answer, nil
+}
+
+// open sends an action to the HTTP port, and returns the body of a successful response.
+func (t *adminClient) open(ctx context.Context, action *operations.Action, values url.Values, body []byte) (io.ReadCloser, error) {
+	path, query := httpapi.OperationsPrefix+action.Path(), url.Values{}
+	for name := range values {
+		if place := "{" + name + "}"; strings.Contains(path, place) {
+			path = strings.Replace(path, place, url.PathEscape(values.Get(name)), 1)
+		} else {
+			query[name] = values[name]
+		}
+	}
+	if t.broker != "" {
+		query.Set("broker", t.broker)
+	}
+	path = strings.TrimSuffix(path+"?"+query.Encode(), "?")
+	reply, err := httpRequest{method: action.Method(), addr: t.addr, path: path, token: t.token, body: body}.send(ctx, &t.credentials)
+	if err != nil {
+		return nil, err
+	}
+	if reply.StatusCode >= http.StatusBadRequest {
+		said, err := io.ReadAll(reply.Body)
+		return nil, errors.Join(refusedHTTP(t.addr, reply.StatusCode, said), err, reply.Body.Close())
+	}
+	t.header = reply.Header
+	var omitted []operations.LeftOut
+	_ = json.Unmarshal([]byte(reply.Header.Get(httpapi.LeftOutHeader)), &omitted) // most responses lack the header
+	t.leftOut.addAll(omitted)
+	return reply.Body, nil
+}
+
+// refuseBroker refuses --broker for a command that covers only the server at --http.
+func (t *adminClient) refuseBroker(cmd *cobra.Command) error {
+	if t.broker != "" {
+		return fmt.Errorf("--broker needs --namesrv: over HTTP, wheelmq %s covers the one server that it asks", cmd.Name())
+	}
+	return nil
 }
 
 // show prints an answer as JSON, or as a table for people. It then fails if a broker group was left out.
@@ -186,48 +224,8 @@ func (t *adminClient) show(cmd *cobra.Command, body []byte, err error, print fun
 		return err
 	}
 	if t.json {
-		if len(body) == 0 {
-			body = []byte("{}\n")
-		}
 		_, err := plaintext.JSON(cmd.OutOrStdout()).Write(body)
 		return cmp.Or(err, t.leftOut.take())
 	}
 	return cmp.Or(printTable(cmd.OutOrStdout(), print), t.leftOut.take())
-}
-
-func (t *table) pending(page *control.PendingPage) {
-	heads := []string{"ID", "DUE", "TOPIC", "MESSAGE ID", "KEYS", "WAITS FOR"}
-	if slices.ContainsFunc(page.Pending, func(p control.Pending) bool { return p.Properties[message.PropertyTimerName] != "" }) {
-		heads = append(heads, "TIMER KEY")
-	}
-	t.row(heads...)
-	for _, p := range page.Pending {
-		due, waits := instantText(p.DueMs), "its instant"
-		switch {
-		case p.Orphaned != "":
-			waits = "being parked: its topic was deleted"
-		case p.Properties[message.PropertyTimerPaused] != "":
-			due, waits = "paused", "its resumption"
-		case p.Level > 0:
-			waits = "delay level " + strconv.Itoa(p.Level)
-		}
-		cells := []string{p.ID, due, p.Topic, p.MsgID, p.Keys, waits, p.Properties[message.PropertyTimerName]}
-		t.row(cells[:len(heads)]...)
-	}
-	switch {
-	case page.AtLeast:
-		t.row("over "+strconv.FormatInt(page.Total, 10), "in all, wheelmq timers count counts them")
-	case page.Total > 0 || (page.Next == "" && len(page.Pending) == 0):
-		t.row(strconv.FormatInt(page.Total, 10), "in all")
-	}
-	t.pageEnd(page.Unread, page.Next)
-}
-
-func (t *table) pageEnd(unread int64, next string) {
-	if unread > 0 {
-		t.row(number(unread), "unreadable, see the server's log")
-	}
-	if next != "" {
-		t.row("more:", "--after="+next)
-	}
 }

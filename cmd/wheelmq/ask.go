@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // namesrvEnv is RocketMQ's own variable.
@@ -66,7 +67,7 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
 		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
 		coversAll := coverageOf(cmd) == allGroups && !cmd.Flags().Changed("broker")
-		takesAny := coverageOf(cmd) == anyGroup
+		takesAny := coverageOf(cmd) == operations.AnyGroup
 		// Without the offsets of every group, grow could open a topic in which consumers skip messages.
 		f.skipSilent = takesAny || (coversAll && cmd.Name() != "grow")
 		c, err := f.client()

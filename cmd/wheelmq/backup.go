@@ -2,10 +2,10 @@ package main
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -62,7 +62,6 @@ func withBackup(
 }
 
 func backupCommand() *cobra.Command {
-	var server adminClient
 	cmd := &cobra.Command{
 		Use: "backup DIR", Short: "Copy the store of a running server", Args: cobra.ExactArgs(1),
 		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
@@ -70,7 +69,7 @@ func backupCommand() *cobra.Command {
 			"With -n and several broker groups, copy each master into DIR/NAME. Over HTTP, copy the one server that is asked.\n\n" +
 			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 9 a broker group was left out, 1 anything else.",
 	}
-	server.add(cmd)
+	server := newAdminClient(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if server.namesrv != "" {
 			return withExitCode(server.backUpGroups(cmd, args[0]))
@@ -101,7 +100,8 @@ func (t *adminClient) backUpServer(cmd *cobra.Command, path string) error {
 		return err
 	}
 	result, err := receiveBackup(cmd, path, func(known []string) (io.ReadCloser, error) {
-		return t.open(cmd.Context(), http.MethodPost, "backup", nil, map[string][]string{"known": known})
+		body, _ := json.Marshal(map[string][]string{"known": known}) // plain data cannot fail
+		return t.open(cmd.Context(), httpapi.Backup, nil, body)
 	})
 	if err != nil {
 		return err
@@ -123,7 +123,7 @@ func (t *adminClient) backUpGroups(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	t.name(view.LeftOut)
+	t.leftOut.addAll(view.LeftOut)
 	receive := func(m *operations.Member, path string) (backupResult, error) {
 		result, err := receiveBackup(cmd, path, func(known []string) (io.ReadCloser, error) { return m.Backup(cmd.Context(), known) })
 		result.Broker = m.Name

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/http"
 	"os"
 	"slices"
 	"strings"
@@ -15,20 +14,20 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 // changeFlags describe a change to many messages.
 type changeFlags struct {
-	selection
 	change              control.Change
 	dryRun, yes, detach bool
 }
 
-func (t *adminClient) addChange(cmd *cobra.Command, action bulk.Action, event string) *changeFlags {
+func addChange(cmd *cobra.Command, action bulk.Action, event string) *changeFlags {
 	c := &changeFlags{change: control.Change{Action: action}}
-	t.addFilter(cmd, &c.selection, event)
+	addFilter(cmd, event)
 	cmd.Flags().BoolVar(&c.change.All, "all", false, "select every message")
 	cmd.Flags().Int64Var(&c.change.Rate, "rate", 0, "messages per second (default: no limit)")
 	cmd.Flags().BoolVar(&c.dryRun, "dry-run", false, "count the messages and change nothing")
@@ -38,17 +37,17 @@ func (t *adminClient) addChange(cmd *cobra.Command, action bulk.Action, event st
 }
 
 // single reports whether the command line names just one message, which needs no job.
-func (c *changeFlags) single(ids []string) bool {
-	return len(ids) == 1 && c.selection == selection{} && !c.dryRun && !c.detach && !c.change.All &&
+func (c *changeFlags) single(cmd *cobra.Command, ids []string) bool {
+	return len(ids) == 1 && !hasFilter(cmd) && !c.dryRun && !c.detach && !c.change.All &&
 		c.change.ShiftMs == 0 && c.change.SpreadMs == 0
 }
 
 // orMany extends a command for one ID to several IDs and to filters.
 func (t *adminClient) orMany(cmd *cobra.Command, action bulk.Action, event string) *cobra.Command {
-	c, one := t.addChange(cmd, action, event), cmd.RunE
+	c, one := addChange(cmd, action, event), cmd.RunE
 	cmd.Args = cobra.ArbitraryArgs
 	cmd.RunE = func(cmd *cobra.Command, ids []string) error {
-		if c.single(ids) {
+		if c.single(cmd, ids) {
 			return one(cmd, ids)
 		}
 		return t.runChange(cmd, c, ids)
@@ -57,12 +56,16 @@ func (t *adminClient) orMany(cmd *cobra.Command, action bulk.Action, event strin
 }
 
 // complete sets the change's selection from the flags.
-func (c *changeFlags) complete(cmd *cobra.Command, ids []string) error {
-	f, err := filterOf(c.query())
-	if err := errors.Join(err, refuseEmpty(cmd, "topic", "key", "tag", "property", "from", "to")); err != nil {
+func (t *adminClient) complete(cmd *cobra.Command, c *changeFlags, ids []string) error {
+	values, err := t.parameters(cmd, operations.CountPending, nil) // that action has the parameters of a filter
+	if err != nil {
 		return err
 	}
-	if c.change.Selection, err = f.Selection(); err != nil {
+	selector, err := operations.Bind[operations.Selector](absoluteInput(values))
+	if err := errors.Join(err, refuseEmpty(cmd, filterFlags...)); err != nil {
+		return err
+	}
+	if c.change.Selection, err = selector.Filter().Selection(); err != nil {
 		return err
 	}
 	c.change.IDs = ids
@@ -89,17 +92,17 @@ func (t *adminClient) raiseEarlyTimes(cmd *cobra.Command, times ...*int64) error
 
 // runChange counts the selected messages, and then changes those and no later ones.
 func (t *adminClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string) error {
-	if err := c.complete(cmd, ids); err != nil {
+	if err := t.complete(cmd, c, ids); err != nil {
 		return err
 	}
 	if err := t.raiseEarlyTimes(cmd, &c.change.FromMs, &c.change.ToMs, &c.change.AtMs); err != nil {
 		return err
 	}
 	var p control.Preview
-	body, err := t.send(cmd.Context(), http.MethodPost, "jobs/preview", nil, c.change, &p)
+	body, err := t.call(cmd, operations.PreviewJob, nil, c.change, &p)
 	ofPending := c.change.Action != bulk.Resend && c.change.Action != bulk.Redrive
 	if err == nil && p.Messages == 0 && ofPending {
-		t.pointToNamed(cmd, c.topic, c.key)
+		t.pointToNamed(cmd)
 	}
 	if err != nil || c.dryRun {
 		return t.show(cmd, body, err, func(out *table) { out.preview(&p) })
@@ -120,7 +123,7 @@ func (t *adminClient) runChange(cmd *cobra.Command, c *changeFlags, ids []string
 		return errors.New("nothing was changed")
 	}
 	c.change.Before, c.change.BeforeByBroker = p.Before, p.BeforeByBroker
-	return t.runJob(cmd, "jobs", nil, c.change, c.detach)
+	return t.runJob(cmd, operations.StartJob, nil, c.change, c.detach)
 }
 
 // confirmChange asks a person at a terminal. Scripts are not asked.

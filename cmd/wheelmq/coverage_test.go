@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
@@ -20,7 +21,7 @@ func TestEveryCommandSaysHowItCoversTheCluster(t *testing.T) {
 			switch covers := coverageOf(cmd); {
 			case covers == 0:
 				t.Errorf("%s needs a row in coverage.go", path)
-			case covers >= anyGroup && !cmd.HasSubCommands() && cmd.Flag("namesrv") == nil:
+			case covers >= operations.AnyGroup && !cmd.HasSubCommands() && cmd.Flag("namesrv") == nil:
 				t.Errorf("%s covers several groups, but takes no name server", path)
 			}
 			check(cmd)

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"net/http"
 	"os"
 
 	"github.com/spf13/cobra"
@@ -59,15 +58,6 @@ func (f *credentialFlags) dialer() (d client.Dialer, err error) {
 		d.AccessKey, d.Key = name, signature.NewKey(password)
 	}
 	return d, err
-}
-
-// authorize adds the user, if any, to an HTTP request.
-func (f *credentialFlags) authorize(request *http.Request) error {
-	name, password, err := f.user()
-	if name != "" {
-		request.SetBasicAuth(name, password)
-	}
-	return err
 }
 
 func addTokenFlag(cmd *cobra.Command, token *string) {

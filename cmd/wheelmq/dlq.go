@@ -1,56 +1,48 @@
 package main
 
 import (
-	"net/http"
-	"net/url"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func dlqCommand() *cobra.Command {
-	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "dlq", Short: "List dead letters and send them back", Args: noArgs,
 		Long: "List the messages whose retries are exhausted, and send them back to their group.\n\n" + jobExitCodes,
-		RunE: func(cmd *cobra.Command, _ []string) error { return t.deadLetterGroups(cmd) },
 	}
-	t.add(cmd)
+	t := newAdminClient(cmd)
+	cmd.RunE = performing(t, operations.CountDeadLetters, (*table).deadLetterGroups)
 	cmd.AddCommand(t.dlqList(), t.dlqResend())
 	return cmd
 }
 
-func (t *adminClient) deadLetterGroups(cmd *cobra.Command) error {
-	var got struct{ Groups []control.DeadLetterGroup }
-	body, err := t.call(cmd.Context(), http.MethodGet, "dead-letters", nil, &got)
-	return t.show(cmd, body, err, func(out *table) {
-		out.row("GROUP", "DEAD LETTERS", "SENT BACK", "NEWEST")
-		for _, g := range got.Groups {
-			out.row(g.Group, number(g.Messages), number(g.Resent), instantOrDash(g.LastMs))
-		}
-	})
+func (t *table) deadLetterGroups(got *struct{ Groups []control.DeadLetterGroup }) {
+	t.row("GROUP", "DEAD LETTERS", "SENT BACK", "NEWEST")
+	for _, g := range got.Groups {
+		t.row(g.Group, number(g.Messages), number(g.Resent), instantOrDash(g.LastMs))
+	}
 }
 
 func (t *adminClient) dlqList() *cobra.Command {
-	var s selection
 	cmd := &cobra.Command{Use: "list [GROUP]", Short: "Count dead letters by group, or list those of one group"}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
-		if s != (selection{limit: s.limit}) { // a filter needs a group
+		if hasFilter(cmd) || flagText(cmd, "after") != "" { // a filter needs a group
 			return cobra.ExactArgs(1)(cmd, args)
 		}
 		return cobra.MaximumNArgs(1)(cmd, args)
 	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 0 {
-			return t.deadLetterGroups(cmd)
+			return cmd.Parent().RunE(cmd, nil)
 		}
 		var page control.DeadLetterPage
-		path := "dead-letters/" + url.PathEscape(strings.TrimPrefix(args[0], message.PrefixDLQ))
-		body, err := t.call(cmd.Context(), http.MethodGet, path, s.query(), &page)
+		body, err := t.perform(cmd, operations.ListDeadLetters, []string{strings.TrimPrefix(args[0], message.PrefixDLQ)}, &page)
 		return t.show(cmd, body, err, func(out *table) {
 			out.row("ID", "STORED", "TOPIC", "MESSAGE ID", "KEYS", "TRIES")
 			for _, d := range page.DeadLetters {
@@ -59,8 +51,8 @@ func (t *adminClient) dlqList() *cobra.Command {
 			out.pageEnd(page.Unread, page.Next)
 		})
 	}
-	t.addFilter(cmd, &s, "stored")
-	s.addPaging(cmd)
+	addFilter(cmd, "stored")
+	addPaging(cmd)
 	return cmd
 }
 
@@ -69,7 +61,7 @@ func (t *adminClient) dlqResend() *cobra.Command {
 		Use: "resend GROUP [ID...]", Short: "Send dead letters back to their group, each once", Args: cobra.MinimumNArgs(1),
 		Example: "  wheelmq dlq resend billing --all --rate 500\n  wheelmq dlq resend billing --topic orders --from -2h --dry-run",
 	}
-	c := t.addChange(cmd, bulk.Resend, "stored")
+	c := addChange(cmd, bulk.Resend, "stored")
 	cmd.Flags().BoolVar(&c.change.ToTopic, "to-topic", false, "send to the original topic, where every group receives them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c.change.Group = strings.TrimPrefix(args[0], message.PrefixDLQ)
@@ -79,27 +71,17 @@ func (t *adminClient) dlqResend() *cobra.Command {
 }
 
 func resendCommand() *cobra.Command {
-	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "resend ID", Short: "Send a stored message again", Args: cobra.ExactArgs(1),
 		Long: "Send a message again, without its delay. ID is the client's or the offset message ID. The copy goes to the\n" +
 			"message's topic; with --group, or for an ID from wheelmq dlq list, to that group alone.\n" +
 			"An ID that several topics have is refused without --topic.\n\n" + jobExitCodes,
 	}
-	t.add(cmd)
-	group := cmd.Flags().String("group", "", "deliver it only to this consumer group")
-	topic := cmd.Flags().StringP("topic", "t", "", "the message's topic, if several have the ID")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		query := url.Values{}
-		if cmd.Flags().Changed("group") {
-			query.Set("group", *group)
-		}
-		if cmd.Flags().Changed("topic") {
-			query.Set("topic", *topic)
-		}
-		var sent control.Resent
-		body, err := t.call(cmd.Context(), http.MethodPost, "messages/"+url.PathEscape(args[0])+"/resend", query, &sent)
-		return t.show(cmd, body, err, func(out *table) { out.row("sent to " + sent.Topic + " as " + sent.OffsetMsgID) })
-	}
+	t := newAdminClient(cmd)
+	cmd.Flags().String("group", "", "deliver it only to this consumer group")
+	cmd.Flags().StringP("topic", "t", "", "the message's topic, if several have the ID")
+	cmd.RunE = performing(t, operations.Resend, func(out *table, sent *control.Resent) {
+		out.row("sent to " + sent.Topic + " as " + sent.OffsetMsgID)
+	})
 	return cmd
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/text/duration"
@@ -29,19 +28,4 @@ func (d *durationFlag) Set(text string) error {
 func newDuration(d *time.Duration, initial time.Duration) *durationFlag {
 	*d = initial
 	return (*durationFlag)(d)
-}
-
-// stepOf reads --step; "" yields 0.
-func stepOf(text string) (time.Duration, error) {
-	if text == "" {
-		return 0, nil
-	}
-	step, err := duration.Parse(text)
-	if err != nil {
-		return 0, fmt.Errorf("--step=%s: %w", text, err)
-	}
-	if step <= 0 {
-		return 0, fmt.Errorf("--step=%s: want a step of time, for example 1h", text)
-	}
-	return step, nil
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/control"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
@@ -14,13 +13,13 @@ import (
 
 // Exit codes besides 0 for success and 1 for any other error.
 const (
-	exitNotFound    = 3 // the topic, group or pending message does not exist
-	exitTooLate     = 4 // the message is already being delivered
-	exitRefused     = 5 // a server refused the request
-	exitUnreachable = 6 // no server answers
+	exitNotFound    = operations.ExitNotFound
+	exitTooLate     = operations.ExitTooLate
+	exitRefused     = operations.ExitRefused
+	exitUnreachable = operations.ExitUnreachable
 	exitOverLimit   = 7 // the lag exceeds --limit
 	exitDegraded    = 8 // the cluster serves, but something is wrong
-	exitDown        = 9 // a part of the cluster does not serve
+	exitDown        = operations.ExitDown
 )
 
 // Exit codes of the store commands, beside 0 for a sound store.
@@ -41,30 +40,36 @@ func (e *exitError) Error() string { return e.err.Error() }
 // Unwrap returns the cause.
 func (e *exitError) Unwrap() error { return e.err }
 
-// withExitCode attaches the matching exit code to err.
+// withExitCode gives the error of a direct request to a server its exit code, and a hint at the remedy.
 func withExitCode(err error) error {
-	var (
-		exit    *exitError
-		gone    *admin.UnreachableError
-		refusal *remoting.Error
-	)
-	switch {
-	case err == nil || errors.As(err, &exit):
+	if _, coded := errors.AsType[*exitError](err); coded || err == nil {
 		return err
-	case errors.Is(err, operations.ErrLeftOut) || errors.Is(err, admin.ErrAbsent):
-		return &exitError{exitDown, err}
-	case errors.Is(err, admin.ErrNotFound) || errors.Is(err, control.ErrNotFound):
-		return &exitError{exitNotFound, err}
+	}
+	refusal, refused := errors.AsType[*remoting.Error](err)
+	switch kind := operations.KindOf(err); {
+	case kind.Exit == exitDown || kind.Exit == exitNotFound:
+		return &exitError{kind.Exit, err}
 	case errors.Is(err, controllers.ErrNoLeader):
 		return &exitError{exitUnreachable, err}
-	case errors.As(err, &gone):
+	case kind.Exit == exitUnreachable:
 		return &exitError{exitUnreachable, fmt.Errorf("%w: run wheelmq doctor to find the cause", err)}
-	case errors.As(err, &refusal) && refusal.Code == remoting.RequestCodeNotSupported:
+	case refused && refusal.Code == remoting.RequestCodeNotSupported:
 		return &exitError{exitRefused, fmt.Errorf("%w: is it the port of a name server? Run wheelmq doctor", err)}
-	case errors.As(err, &refusal) && auth.ParseRefusal(refusal.Remark) != nil:
+	case refused && auth.ParseRefusal(refusal.Remark) != nil:
 		return &exitError{exitRefused, fmt.Errorf("%w (--access-key and --secret-key name the user)", err)}
-	case errors.As(err, &refusal) || errors.Is(err, control.ErrRefused):
+	case refused || kind.Err == control.ErrRefused: // but an input that the command itself finds invalid exits with 1
 		return &exitError{exitRefused, err}
 	}
 	return err
+}
+
+// actionFailed returns the error of an action, which is the same over HTTP and in this process.
+func actionFailed(kind operations.Kind, text string) error {
+	if kind.Err == operations.ErrIncompleteID {
+		text += ", or name the group with --broker"
+	}
+	if kind.Exit == 1 {
+		return errors.New(text)
+	}
+	return &exitError{kind.Exit, errors.New(text)}
 }

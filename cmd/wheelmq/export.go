@@ -163,20 +163,13 @@ func (f *exportFlags) exportPending(ctx context.Context, cmd *cobra.Command, c *
 	if err != nil {
 		return err
 	}
-	defer func() {
-		for _, g := range view.LeftOut {
-			f.leftOut.add(g.Broker, errors.New(g.Reason))
-		}
-	}()
+	defer func() { f.leftOut.addAll(view.LeftOut) }()
 	counts, err := view.CountPending(ctx, control.PendingFilter{Topic: topic}, 0)
 	if err != nil {
 		return err
 	}
 	// Each message takes two steps: it is fetched, and then it is written.
-	var done, steps int64
-	for _, count := range counts {
-		steps += 2 * count.Messages
-	}
+	done, steps := int64(0), 2*counts.Total
 	bar := newProgress(cmd.ErrOrStderr(), "of the pending messages exported")
 	defer bar.end()
 	step := func() {

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/http"
+	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -82,18 +83,10 @@ func (f *healthcheckFlags) ask(ctx context.Context) ([]byte, error) {
 	if !strings.HasPrefix(f.path, "/") {
 		return nil, fmt.Errorf("--path=%q: want a path such as /health", f.path)
 	}
-	client, scheme, err := f.credentials.tls.httpClient()
-	if err != nil {
-		return nil, err
+	reply, err := httpRequest{addr: f.addr, path: f.path}.send(ctx, &f.credentials)
+	if unanswered, ok := errors.AsType[*url.Error](err); ok {
+		err = unanswered // a container's health check must exit with 1
 	}
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, scheme+"://"+f.addr+f.path, nil)
-	if err != nil {
-		return nil, fmt.Errorf("healthcheck: %w", err)
-	}
-	if err := f.credentials.authorize(request); err != nil {
-		return nil, err
-	}
-	reply, err := client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("healthcheck: %w", err)
 	}

@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
-	"net/url"
 	"os"
 	"os/signal"
 	"strings"
@@ -15,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
@@ -25,31 +24,27 @@ const (
 )
 
 func jobsCommand() *cobra.Command {
-	t := &adminClient{}
 	cmd := &cobra.Command{
-		Use: "jobs", Short: "List, stop, resume or undo changes to many messages", Args: noArgs, RunE: t.listJobs,
+		Use: "jobs", Short: "List, stop, resume or undo changes to many messages", Args: noArgs,
 		Long: "A change by filter runs in the server as a job, and continues after a restart.\n\n" + jobExitCodes,
 	}
-	t.add(cmd)
+	t := newAdminClient(cmd)
+	cmd.RunE = performing(t, operations.ListJobs, (*table).jobs)
 	var detach bool
-	var rate onceFlag
-	steer := func(verb, short string) *cobra.Command {
+	steer := func(verb, short string, action *operations.Action) *cobra.Command {
 		run := func(cmd *cobra.Command, args []string) error {
-			query := url.Values{}
-			if rate != "" {
-				query.Set("rate", string(rate))
-			}
-			return t.runJob(cmd, "jobs/"+url.PathEscape(args[0])+"/"+verb, query, nil, detach || verb == "stop")
+			return t.runJob(cmd, action, args, nil, detach || verb == "stop")
 		}
 		return &cobra.Command{Use: verb + " JOB", Short: short, Args: cobra.ExactArgs(1), RunE: run}
 	}
-	resume, undo := steer("resume", "Continue a stopped or failed job"), steer("undo", "Reverse a cancel or a reschedule")
-	resume.Flags().Var(&rate, "rate", "`number` of messages per second (default: as before)")
+	resume := steer("resume", "Continue a stopped or failed job", operations.ResumeJob)
+	undo := steer("undo", "Reverse a cancel or a reschedule", operations.UndoJob)
+	resume.Flags().Var(new(onceFlag), "rate", "`number` of messages per second (default: as before)")
 	for _, c := range []*cobra.Command{resume, undo} {
 		c.Flags().BoolVar(&detach, "detach", false, "do not wait for the job")
 	}
-	cmd.AddCommand(resume, undo, steer("stop", "Stop a job"),
-		&cobra.Command{Use: "list", Short: "List recent jobs", Args: noArgs, RunE: t.listJobs},
+	cmd.AddCommand(resume, undo, steer("stop", "Stop a job", operations.StopJob),
+		&cobra.Command{Use: "list", Short: "List recent jobs", Args: noArgs, RunE: cmd.RunE},
 		&cobra.Command{
 			Use: "watch JOB", Short: "Show a job's progress until it ends", Args: cobra.ExactArgs(1),
 			RunE: func(cmd *cobra.Command, args []string) error { return t.watchJob(cmd, args[0], nil) },
@@ -58,16 +53,12 @@ func jobsCommand() *cobra.Command {
 	return cmd
 }
 
-func (t *adminClient) listJobs(cmd *cobra.Command, _ []string) error {
-	var got struct{ Jobs []control.Job }
-	body, err := t.call(cmd.Context(), http.MethodGet, "jobs", nil, &got)
-	return t.show(cmd, body, err, func(out *table) {
-		out.row("JOB", "STATE", "CHANGED", "TOTAL", "STARTED", "BY", "CHANGE", "ERROR", "BROKERS")
-		for _, j := range got.Jobs {
-			out.row(number(j.ID), string(j.State), number(j.Changed), number(j.Total), instantText(j.StartedMs),
-				orDash(j.User), changeText(&j), orDash(j.Error), orDash(strings.Join(j.Brokers, " ")))
-		}
-	})
+func (t *table) jobs(list *operations.JobList) {
+	t.row("JOB", "STATE", "CHANGED", "TOTAL", "STARTED", "BY", "CHANGE", "ERROR", "BROKERS")
+	for _, j := range list.Jobs {
+		t.row(number(j.ID), string(j.State), number(j.Changed), number(j.Total), instantText(j.StartedMs),
+			orDash(j.User), changeText(&j), orDash(j.Error), orDash(strings.Join(j.Brokers, " ")))
+	}
 }
 
 func changeText(j *control.Job) string {
@@ -78,15 +69,19 @@ func changeText(j *control.Job) string {
 	return strings.Join(strings.Fields(fmt.Sprintln(c.Action, c.Group, c.Topic, c.Key)), " ")
 }
 
-// runJob posts a request that returns a job and, unless detached, watches the job. Ctrl-C stops it.
-func (t *adminClient) runJob(cmd *cobra.Command, path string, query url.Values, request any, detach bool) error {
+// runJob performs an action that returns a job and, unless detached, watches the job. Ctrl-C stops the job.
+func (t *adminClient) runJob(cmd *cobra.Command, action *operations.Action, args []string, content any, detach bool) error {
+	values, err := t.parameters(cmd, action, args)
+	if err != nil {
+		return err
+	}
 	interrupts := make(chan os.Signal, 1)
 	if !detach {
 		signal.Notify(interrupts, os.Interrupt)
 		defer signal.Stop(interrupts)
 	}
 	var j control.Job
-	body, err := t.send(cmd.Context(), http.MethodPost, path, query, request, &j)
+	body, err := t.call(cmd, action, values, content, &j)
 	if err != nil || detach {
 		return t.show(cmd, body, err, func(out *table) { out.job(&j) })
 	}
@@ -117,7 +112,7 @@ func (t *adminClient) awaitJob(
 	bar, poll := newProgress(cmd.ErrOrStderr(), "done"), clock.Real{}.NewTimer()
 	defer bar.end()
 	defer poll.Disarm()
-	method, verb := http.MethodGet, ""
+	action := operations.ShowJob
 	// A group may be away for a failover, so only the last answer counts.
 	told := t.leftOut
 	defer func() {
@@ -126,7 +121,7 @@ func (t *adminClient) awaitJob(
 	}()
 	for {
 		j, t.leftOut = control.Job{}, &leftOut{out: io.Discard}
-		body, err = t.call(cmd.Context(), method, "jobs/"+url.PathEscape(id)+verb, nil, &j)
+		body, err = t.perform(cmd, action, []string{id}, &j)
 		if err != nil || j.State != bulk.Running {
 			return j, body, err
 		}
@@ -136,7 +131,7 @@ func (t *adminClient) awaitJob(
 		case <-poll.C():
 		case <-interrupts:
 			signal.Stop(interrupts) // a second Ctrl-C ends this program
-			method, verb = http.MethodPost, "/stop"
+			action = operations.StopJob
 		}
 	}
 }

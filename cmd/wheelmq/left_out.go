@@ -33,6 +33,12 @@ func (l *leftOut) add(broker string, cause error) {
 	}
 }
 
+func (l *leftOut) addAll(groups []operations.LeftOut) {
+	for _, g := range groups {
+		l.add(g.Broker, errors.New(g.Reason))
+	}
+}
+
 // adopt adds the groups that another collection, which nobody uses any more, has missed while it watched a job. They
 // may have their parts of the job, so the command is not to be repeated for them.
 func (l *leftOut) adopt(other *leftOut, job string) {

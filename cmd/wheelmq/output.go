@@ -13,6 +13,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -129,4 +130,20 @@ func printQuoted(out *bufio.Writer, content compression.Content) error {
 func printLine(to io.Writer, m *admin.Message) error {
 	out := bufio.NewWriter(to)
 	return cmp.Or(messageline.Write(plaintext.JSON(out), messageline.Line{Message: *m}), out.Flush())
+}
+
+func (t *table) pageEnd(unread int64, next string) {
+	if unread > 0 {
+		t.row(number(unread), "unreadable, see the server's log")
+	}
+	if next != "" {
+		t.row("more:", "--after="+next)
+	}
+}
+
+func logTo(out io.Writer, level logrus.Level) *logrus.Logger {
+	log := logrus.New()
+	log.SetOutput(out)
+	log.SetLevel(level)
+	return log
 }

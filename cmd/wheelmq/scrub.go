@@ -1,11 +1,8 @@
 package main
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -13,58 +10,28 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/app/httpapi"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // scrubPollMs is how often --wait asks the server.
 const scrubPollMs = 200
 
 func scrubCommand() *cobra.Command {
-	server := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "scrub", Short: "Show a running server's damaged records, or check its whole store", Args: noArgs,
 		Long: "Show the damaged records that a running server withholds, and the progress of its slow check of the whole store.\n" +
 			"With -n it asks every broker, slaves too. Over HTTP it asks one server.\n\n" +
 			"Exit codes: 0 no damage is known, 8 the store is damaged, 5 the server refused, 6 no server answers,\n" +
 			"9 a broker was left out, 1 anything else.",
-		RunE: func(cmd *cobra.Command, _ []string) error { return server.scrub(cmd, http.MethodGet, false) },
 	}
+	t := newAdminClient(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return t.scrub(cmd, operations.ShowScrub, false) }
 	start := &cobra.Command{Use: "start", Short: "Check the whole store now, at scrubBytesPerSecond", Args: noArgs}
 	wait := start.Flags().Bool("wait", false, "return when the check is done")
-	start.RunE = func(cmd *cobra.Command, _ []string) error { return server.scrub(cmd, http.MethodPost, *wait) }
+	start.RunE = func(cmd *cobra.Command, _ []string) error { return t.scrub(cmd, operations.StartScrub, *wait) }
 	cmd.AddCommand(start)
-	server.add(cmd)
 	return cmd
-}
-
-func (t *adminClient) scrub(cmd *cobra.Command, method string, wait bool) error {
-	if t.namesrv != "" {
-		return withExitCode(t.scrubAll(cmd, method == http.MethodPost, wait))
-	}
-	if err := t.refuseBroker(cmd); err != nil {
-		return err
-	}
-	var status broker.ScrubStatus
-	body, err := t.call(cmd.Context(), method, "scrub", nil, &status)
-	bar := newProgress(cmd.ErrOrStderr(), "checked")
-	for err == nil && wait && status.Running {
-		bar.show(status.CheckedBytes, status.TotalBytes)
-		if err = pauseScrub(cmd.Context()); err == nil {
-			status = broker.ScrubStatus{}
-			body, err = t.call(cmd.Context(), http.MethodGet, "scrub", nil, &status)
-		}
-	}
-	bar.end()
-	err = t.show(cmd, body, err, func(out *table) {
-		out.row("broker:", orDash(t.header.Get(httpapi.BrokerHeader))+" at "+t.addr)
-		out.scrub(&status)
-	})
-	if err != nil {
-		return err
-	}
-	if !status.Sound() {
-		return &exitError{exitDegraded, errors.New("the store is damaged")}
-	}
-	return nil
 }
 
 // storeScrub is the state of the scrub on one broker.
@@ -74,9 +41,8 @@ type storeScrub struct {
 	broker.ScrubStatus
 }
 
-// scrubAll is scrub for every broker that the name servers list.
-func (t *adminClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
-	stores, err := t.askScrubs(cmd.Context(), start)
+func (t *adminClient) scrub(cmd *cobra.Command, action *operations.Action, wait bool) error {
+	stores, body, err := t.askScrubs(cmd, action)
 	bar := newProgress(cmd.ErrOrStderr(), "checked")
 	for err == nil && wait && slices.ContainsFunc(stores, func(s storeScrub) bool { return s.Running }) {
 		var checked, total int64
@@ -84,48 +50,43 @@ func (t *adminClient) scrubAll(cmd *cobra.Command, start, wait bool) error {
 			checked, total = checked+s.CheckedBytes, total+s.TotalBytes
 		}
 		bar.show(checked, total)
-		if err = pauseScrub(cmd.Context()); err == nil {
-			stores, err = t.askScrubs(cmd.Context(), false)
+		if err = tasks.Sleep(cmd.Context(), clock.Real{}, scrubPollMs); err == nil {
+			stores, body, err = t.askScrubs(cmd, operations.ShowScrub)
 		}
 	}
 	bar.end()
-	body, _ := json.Marshal(map[string][]storeScrub{"brokers": stores}) // plain data cannot fail
-	err = t.show(cmd, append(body, '\n'), err, func(out *table) {
+	err = t.show(cmd, body, err, func(out *table) {
 		for _, s := range stores {
 			out.row("broker:", s.Broker+" at "+s.Address)
 			out.scrub(&s.ScrubStatus)
 		}
 	})
 	if i := slices.IndexFunc(stores, func(s storeScrub) bool { return !s.Sound() }); i >= 0 && err == nil {
-		return &exitError{exitDegraded, fmt.Errorf("the store of %s at %s is damaged", stores[i].Broker, stores[i].Address)}
+		return &exitError{exitDegraded, fmt.Errorf("the store is damaged on %s at %s", stores[i].Broker, stores[i].Address)}
 	}
 	return err
 }
 
-func (t *adminClient) askScrubs(ctx context.Context, start bool) (stores []storeScrub, err error) {
+// askScrubs asks the server at --http, or every broker that the name servers list.
+func (t *adminClient) askScrubs(cmd *cobra.Command, action *operations.Action) (stores []storeScrub, body []byte, err error) {
+	if t.namesrv == "" {
+		var status broker.ScrubStatus
+		if err = t.refuseBroker(cmd); err == nil {
+			body, err = t.perform(cmd, action, nil, &status)
+		}
+		return []storeScrub{{orDash(t.header.Get(httpapi.BrokerHeader)), t.addr, status}}, body, err
+	}
 	cluster, err := t.connect()
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	answers, omitted, err := cluster.Scrub(ctx, t.broker, start)
-	t.name(omitted)
+	answers, omitted, err := cluster.Scrub(cmd.Context(), t.broker, action.Changes())
+	t.leftOut.addAll(omitted)
 	for _, a := range answers {
 		stores = append(stores, storeScrub{a.Name, a.Addr, a.Output})
 	}
-	return stores, err
-}
-
-func pauseScrub(ctx context.Context) error {
-	now := clock.Real{}
-	timer := now.NewTimer()
-	defer timer.Disarm()
-	timer.Arm(now.NowMillis() + scrubPollMs)
-	select {
-	case <-timer.C():
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	body, _ = json.Marshal(map[string][]storeScrub{"brokers": stores}) // plain data cannot fail
+	return stores, append(body, '\n'), withExitCode(err)
 }
 
 func (t *table) scrub(s *broker.ScrubStatus) {

@@ -60,9 +60,7 @@ func exportStore(cmd *cobra.Command, dir, to string, heir broker.Heir, asJSON bo
 	if within(dir, to) {
 		return &exitError{exitNoStore, fmt.Errorf("--to=%q: the copy cannot be inside of the store", to)}
 	}
-	log := logrus.New()
-	log.SetOutput(cmd.ErrOrStderr())
-	log.SetLevel(logrus.WarnLevel)
+	log := logTo(cmd.ErrOrStderr(), logrus.WarnLevel)
 	var done timer.Exported
 	report := exportReport{Copy: to}
 	err := withStore(dir, func(d *offline.Dir) error {

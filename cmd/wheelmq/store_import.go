@@ -36,9 +36,7 @@ func storeImport() *cobra.Command {
 					return &exitError{exitNoStore, fmt.Errorf("--message-delay-level: %w", err)}
 				}
 			}
-			log := logrus.New()
-			log.SetOutput(cmd.ErrOrStderr())
-			log.SetLevel(logrus.WarnLevel)
+			log := logTo(cmd.ErrOrStderr(), logrus.WarnLevel)
 			bar := newProgress(cmd.ErrOrStderr(), "copied")
 			opts.Log, opts.Progress = log, bar.show
 			ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)

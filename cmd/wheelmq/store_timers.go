@@ -20,9 +20,7 @@ func countTimers(dir string, report *offline.Report, says io.Writer) (err error)
 	if !ours || report.Waiting.Timers > 0 || len(report.Unsupported) > 0 {
 		return nil
 	}
-	log := logrus.New()
-	log.SetOutput(says)
-	log.SetLevel(logrus.ErrorLevel)
+	log := logTo(says, logrus.ErrorLevel)
 	s, err := broker.OpenStopped(dir, log)
 	if err != nil {
 		return fmt.Errorf("count the timers: %w", err)

@@ -3,8 +3,9 @@ package main
 import (
 	"cmp"
 	"errors"
-	"net/http"
+	"maps"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -13,10 +14,12 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 func timersCommand() *cobra.Command {
-	t := &adminClient{}
 	cmd := &cobra.Command{
 		Use: "timers", Short: "List and change pending delayed messages",
 		Long: "List and change the pending delayed messages of all broker groups.\n" +
@@ -30,33 +33,28 @@ func timersCommand() *cobra.Command {
 			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq timers list"))
 		},
 	}
-	t.add(cmd)
+	t := newAdminClient(cmd)
 	cmd.PersistentFlags().StringVar(&t.store, "store", "", "read the store directory of a stopped server")
 	cmd.AddCommand(t.list(), t.count(), t.histogram(), t.lateness(), t.find(), t.fire(), t.reschedule(), t.cancel(),
-		t.named(), t.parked())
+		t.named(), t.parked(bareParked()))
 	return cmd
 }
 
 func (t *adminClient) list() *cobra.Command {
-	var s selection
-	cmd := &cobra.Command{
-		Use: "list", Short: "List pending messages by due time",
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			page, body, err := t.page(cmd, s.query())
-			if err == nil && len(page.Pending) == 0 {
-				t.pointToNamed(cmd, s.topic, s.key)
-			}
-			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
-		},
+	cmd := &cobra.Command{Use: "list", Short: "List pending messages by due time", Args: noArgs}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		page, body, err := t.page(cmd, nil)
+		if err == nil && len(page.Pending) == 0 {
+			t.pointToNamed(cmd)
+		}
+		return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 	}
-	t.addFilter(cmd, &s, "due")
-	s.addPaging(cmd)
+	addFilter(cmd, "due")
+	addPaging(cmd)
 	return cmd
 }
 
 func (t *adminClient) find() *cobra.Command {
-	var s selection
 	cmd := &cobra.Command{
 		Use: "find KEY", Short: "Find messages by a key, a timer's name or an ID",
 		Long: "Find pending messages by one of their KEYS, their WMQ_TIMER_KEY, their message ID, their offset message ID,\n" +
@@ -69,9 +67,9 @@ func (t *adminClient) find() *cobra.Command {
 			if key == "" {
 				return errors.New("the key is empty; wheelmq timers list shows all messages")
 			}
-			page, body, err := t.pageWith(cmd, s.query(), "find", key)
+			page, body, err := t.page(cmd, url.Values{"find": args})
 			if err != nil && strings.Contains(err.Error(), `unknown parameter "find"`) { // an earlier release
-				page, body, err = t.pageWith(cmd, s.query(), "key", key)
+				page, body, err = t.page(cmd, url.Values{"key": args})
 			}
 			if err == nil && len(page.Pending) == 0 && page.InTransit > 0 {
 				return &exitError{exitRefused, errors.New("the search cannot show the key " + strconv.Quote(key) + " yet")}
@@ -82,67 +80,63 @@ func (t *adminClient) find() *cobra.Command {
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
 		},
 	}
-	s.addPaging(cmd)
+	addPaging(cmd)
 	return cmd
 }
 
-func (t *adminClient) pageWith(cmd *cobra.Command, query url.Values, name, value string) (control.PendingPage, []byte, error) {
-	query.Set(name, value)
-	return t.page(cmd, query)
+// page returns the pending messages that the flags and more parameters select, and their JSON.
+func (t *adminClient) page(cmd *cobra.Command, more url.Values) (page control.PendingPage, body []byte, err error) {
+	values, err := t.parameters(cmd, operations.ListPending, nil)
+	if err != nil {
+		return page, nil, err
+	}
+	maps.Copy(values, more)
+	body, err = t.call(cmd, operations.ListPending, values, nil, &page)
+	if page.Scanned != "" {
+		cmd.PrintErrln(oneLine("wheelmq: no index could answer, so the search read other messages too: " + page.Scanned))
+	}
+	if page.InTransit > 0 {
+		cmd.PrintErrln("wheelmq: " + plural.Count(page.InTransit, "matching message is|matching messages are") +
+			" on the way to another broker group; repeat the search")
+	}
+	return page, body, err
 }
 
 func (t *adminClient) count() *cobra.Command {
-	var s selection
-	var step string
-	cmd := &cobra.Command{
-		Use: "count", Short: "Count pending messages by topic or due time",
-		Args: noArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			query := s.query()
-			if step != "" {
-				query.Set("step", step)
+	cmd := &cobra.Command{Use: "count", Short: "Count pending messages by topic or due time", Args: noArgs}
+	addFilter(cmd, "due")
+	step := cmd.Flags().String("step", "", "count by steps of time, for example 1h")
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		var counts operations.PendingCounts
+		body, err := t.perform(cmd, operations.CountPending, nil, &counts)
+		if err == nil && counts.Total == 0 {
+			t.pointToNamed(cmd)
+		}
+		return t.show(cmd, body, err, func(out *table) {
+			out.row("MESSAGES", map[bool]string{true: "TOPIC", false: "DUE FROM"}[*step == ""])
+			for _, c := range counts.Counts {
+				out.row(number(c.Messages), countLabel(c, *step != ""))
 			}
-			counts, body, err := t.counts(cmd, query)
-			if err == nil && counts.Total == 0 {
-				t.pointToNamed(cmd, s.topic, s.key)
-			}
-			return t.show(cmd, body, err, func(out *table) {
-				out.row("MESSAGES", map[bool]string{true: "TOPIC", false: "DUE FROM"}[step == ""])
-				for _, c := range counts.Counts {
-					out.row(strconv.FormatInt(c.Messages, 10), countLabel(c, step != ""))
-				}
-				out.row(strconv.FormatInt(counts.Total, 10), "in all")
-			})
-		},
+			out.row(number(counts.Total), "in all")
+		})
 	}
-	t.addFilter(cmd, &s, "due")
-	cmd.Flags().StringVar(&step, "step", "", "count by steps of time, for example 1h")
 	return cmd
 }
 
-// change returns a command that changes one message.
-func (t *adminClient) change(use, short, method, path, done string) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
-		kind, action, _ := strings.Cut(path, "*")
-		_, err := t.call(cmd.Context(), method, kind+url.PathEscape(args[0])+action, nil, nil)
-		return t.show(cmd, nil, err, func(out *table) { out.row(args[0], done) })
-	}}
-}
-
 func (t *adminClient) fire() *cobra.Command {
-	cmd := t.change("fire [ID...]", "Deliver pending messages now", http.MethodPost, "pending/*/fire", "is due now")
+	cmd := &cobra.Command{Use: "fire [ID...]", Short: "Deliver pending messages now", RunE: t.saying(operations.Fire, "is due now")}
 	return t.orMany(cmd, bulk.Fire, "due")
 }
 
 func (t *adminClient) cancel() *cobra.Command {
-	cmd := t.change("cancel [ID...]", "Cancel pending messages", http.MethodDelete, "pending/*", "is cancelled")
+	cmd := &cobra.Command{Use: "cancel [ID...]", Short: "Cancel pending messages", RunE: t.saying(operations.Cancel, "is cancelled")}
 	cmd.Example = "  wheelmq timers cancel --topic reminders --from +1h --to +2d --dry-run"
 	return t.orMany(cmd, bulk.Cancel, "due")
 }
 
 func (t *adminClient) reschedule() *cobra.Command {
 	cmd := &cobra.Command{Use: "reschedule [ID...]", Short: "Change the due time of messages, which get new IDs"}
-	c := t.addChange(cmd, bulk.Reschedule, "due")
+	c := addChange(cmd, bulk.Reschedule, "due")
 	at := cmd.Flags().String("at", "", "the instant: "+instantHelp)
 	var in, by, span time.Duration
 	cmd.Flags().Var(newDuration(&in, 0), "in", "how long from now")
@@ -151,24 +145,21 @@ func (t *adminClient) reschedule() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("at", "in", "by")
 	cmd.RunE = func(cmd *cobra.Command, ids []string) (err error) {
 		relative := cmd.Flags().Changed("in")
-		if c.change.AtMs, err = t.instant(cmd, "at"); err != nil {
-			return err
-		}
 		c.change.ShiftMs, c.change.SpreadMs = by.Milliseconds(), span.Milliseconds()
 		switch {
 		case span < 0:
 			return errors.New("--spread is negative; it moves messages only to a later time")
 		case *at == "" && !relative && c.change.ShiftMs == 0 && c.change.SpreadMs == 0:
 			return errors.New("want one of --at, --in and --by, or --spread")
-		case c.single(ids) && relative:
-			return t.rescheduleOne(cmd, ids[0], url.Values{"in": {in.String()}})
-		case c.single(ids):
-			return t.rescheduleOne(cmd, ids[0], url.Values{"at": {instantText(c.change.AtMs)}})
+		case c.single(cmd, ids):
+			return performing(t, operations.Reschedule, func(out *table, moved *operations.MessageID) { out.row(moved.ID) })(cmd, ids)
 		case in < 0:
 			return errors.New("--in is negative; --by moves messages to an earlier time")
 		case relative:
 			c.change.AtMs, err = t.now(cmd)
 			c.change.AtMs += in.Milliseconds()
+		default:
+			c.change.AtMs, err = t.instant(cmd, "at")
 		}
 		if err != nil {
 			return err
@@ -178,18 +169,38 @@ func (t *adminClient) reschedule() *cobra.Command {
 	return cmd
 }
 
-func (t *adminClient) rescheduleOne(cmd *cobra.Command, id string, query url.Values) error {
-	var got struct {
-		ID string `json:"id"`
-	}
-	body, err := t.call(cmd.Context(), http.MethodPost, "pending/"+url.PathEscape(id)+"/reschedule", query, &got)
-	return t.show(cmd, body, err, func(out *table) { out.row(got.ID) })
-}
-
 // countLabel names a row of counts. A message whose record cannot be read has no topic.
 func countLabel(c control.PendingCount, byStep bool) string {
 	if byStep {
 		return instantText(c.FromMs)
 	}
 	return cmp.Or(c.Topic, "(unreadable)")
+}
+
+func (t *table) pending(page *control.PendingPage) {
+	heads := []string{"ID", "DUE", "TOPIC", "MESSAGE ID", "KEYS", "WAITS FOR"}
+	if slices.ContainsFunc(page.Pending, func(p control.Pending) bool { return p.Properties[message.PropertyTimerName] != "" }) {
+		heads = append(heads, "TIMER KEY")
+	}
+	t.row(heads...)
+	for _, p := range page.Pending {
+		due, waits := instantText(p.DueMs), "its instant"
+		switch {
+		case p.Orphaned != "":
+			waits = "being parked: its topic was deleted"
+		case p.Properties[message.PropertyTimerPaused] != "":
+			due, waits = "paused", "its resumption"
+		case p.Level > 0:
+			waits = "delay level " + strconv.Itoa(p.Level)
+		}
+		cells := []string{p.ID, due, p.Topic, p.MsgID, p.Keys, waits, p.Properties[message.PropertyTimerName]}
+		t.row(cells[:len(heads)]...)
+	}
+	switch {
+	case page.AtLeast:
+		t.row("over "+strconv.FormatInt(page.Total, 10), "in all, wheelmq timers count counts them")
+	case page.Total > 0 || (page.Next == "" && len(page.Pending) == 0):
+		t.row(strconv.FormatInt(page.Total, 10), "in all")
+	}
+	t.pageEnd(page.Unread, page.Next)
 }

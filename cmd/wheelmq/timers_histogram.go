@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -10,37 +9,27 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-// barsCommand returns a command that gets bars of type T from path.
-func barsCommand[T any](t *adminClient, cmd *cobra.Command, s *selection, path string, print func(*table, *T)) *cobra.Command {
-	step := cmd.Flags().String("step", "", "the width of a bar, for example 1h (default: fits the range)")
-	cmd.Args = noArgs
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		query := s.query()
-		if *step != "" {
-			query.Set("step", *step)
-		}
-		var got T
-		body, err := t.call(cmd.Context(), http.MethodGet, path, query, &got)
-		return t.show(cmd, body, err, func(out *table) { print(out, &got) })
-	}
-	return cmd
+func addBars(cmd *cobra.Command, event string) {
+	addRange(cmd, event)
+	cmd.Flags().String("step", "", "the width of a bar, for example 1h (default: fits the range)")
 }
 
 func (t *adminClient) histogram() *cobra.Command {
-	var s selection
-	cmd := &cobra.Command{Use: "histogram", Short: "Show what is due when, by default in the next hour"}
-	t.addRange(cmd, &s, "due")
-	cmd.Flags().Var(&s.topic, "topic", "only those for this topic")
-	return barsCommand(t, cmd, &s, "pending/histogram", (*table).histogram)
+	cmd := &cobra.Command{Use: "histogram", Short: "Show what is due when, by default in the next hour", Args: noArgs}
+	addBars(cmd, "due")
+	cmd.Flags().Var(new(onceFlag), "topic", "only those for this topic")
+	cmd.RunE = performing(t, operations.Histogram, (*table).histogram)
+	return cmd
 }
 
 func (t *adminClient) lateness() *cobra.Command {
-	var s selection
-	cmd := &cobra.Command{Use: "lateness", Short: "Show how late deliveries were, by default in the last hour"}
-	t.addRange(cmd, &s, "delivered")
-	return barsCommand(t, cmd, &s, "lateness", (*table).lateness)
+	cmd := &cobra.Command{Use: "lateness", Short: "Show how late deliveries were, by default in the last hour", Args: noArgs}
+	addBars(cmd, "delivered")
+	cmd.RunE = performing(t, operations.Lateness, (*table).lateness)
+	return cmd
 }
 
 func (t *table) histogram(h *control.Histogram) {

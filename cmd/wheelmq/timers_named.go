@@ -2,7 +2,7 @@ package main
 
 import (
 	"cmp"
-	"net/http"
+	"fmt"
 	"net/url"
 	"strconv"
 
@@ -10,56 +10,38 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 func (t *adminClient) named() *cobra.Command {
 	cmd := t.namedList("named", "List, pause, change or end replaceable and recurring messages")
 	cmd.Example = "  wheelmq send reports hello -p WMQ_TIMER_KEY=daily -p WMQ_TIMER_KEEP=true -p 'WMQ_REPEAT=TZ=Asia/Shanghai 0 9 * * *'\n" +
 		"  wheelmq timers named change reports daily --repeat '@every 6h'"
-	change := t.namedChange("change", "Change its rule, next run or limits", "repeat", "at", "until", "times", "missed")
+	change := t.namedChange("change", "Change its rule, next run or limits", operations.ChangeNamed)
 	change.Flags().String("repeat", "", `"@every 90s" or a cron line; "" makes the next run the last`)
 	change.Flags().String("at", "", "the next run: "+instantHelp)
 	change.Flags().String("until", "", `the latest run; "" removes the limit`)
 	change.Flags().Int64("times", 0, "runs in all, including delivered ones; 0 removes the limit")
 	change.Flags().String("missed", "", "what becomes of missed runs: once or skip")
 	end := &cobra.Command{Use: "end TOPIC KEY", Short: "Cancel it with all its runs", Args: cobra.ExactArgs(2)}
-	end.RunE = func(cmd *cobra.Command, args []string) error {
-		_, err := t.call(cmd.Context(), http.MethodDelete, "named", url.Values{"topic": args[:1], "key": args[1:]}, nil)
-		return t.show(cmd, nil, err, func(out *table) { out.row(args[1], "has ended") })
-	}
+	end.RunE = t.saying(operations.EndNamed, "has ended")
 	cmd.AddCommand(t.namedList("list", "List them by topic and key"), change, end,
-		t.namedChange("pause", "Withhold one until it is resumed"), t.namedChange("resume", "End its pause"))
+		t.namedChange("pause", "Withhold one until it is resumed", operations.PauseNamed),
+		t.namedChange("resume", "End its pause", operations.ResumeNamed))
 	return cmd
 }
 
-// givenFlags returns those of the flags that the user has set, as API parameters.
-func givenFlags(cmd *cobra.Command, names ...string) url.Values {
-	query := url.Values{}
-	for _, name := range names {
-		if f := cmd.Flag(name); f.Changed {
-			query.Set(name, f.Value.String())
-		}
-	}
-	return query
-}
-
 func (t *adminClient) namedList(use, short string) *cobra.Command {
-	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-		var page control.NamedPage
-		query := givenFlags(cmd, "topic", "prefix", "recurring", "after", "limit")
-		body, err := t.call(cmd.Context(), http.MethodGet, "named", query, &page)
-		return t.show(cmd, body, err, func(out *table) {
-			out.named(page.Timers...)
-			if total := strconv.FormatInt(page.Total, 10); page.TotalCapped {
-				out.row(total, "and more")
-			} else {
-				out.row(total, "in all")
-			}
-			if page.Next != "" {
-				out.row("more:", "--after="+page.Next)
-			}
-		})
-	}}
+	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs}
+	cmd.RunE = performing(t, operations.ListNamed, func(out *table, page *control.NamedPage) {
+		out.named(page.Timers...)
+		if page.TotalCapped {
+			out.row(number(page.Total), "and more")
+		} else {
+			out.row(number(page.Total), "in all")
+		}
+		out.pageEnd(0, page.Next)
+	})
 	cmd.Flags().String("topic", "", "only those for this topic")
 	cmd.Flags().String("prefix", "", "only those whose key starts with this")
 	cmd.Flags().Bool("recurring", false, "only series")
@@ -68,24 +50,12 @@ func (t *adminClient) namedList(use, short string) *cobra.Command {
 	return cmd
 }
 
-func (t *adminClient) namedChange(verb, short string, flags ...string) *cobra.Command {
+func (t *adminClient) namedChange(verb, short string, action *operations.Action) *cobra.Command {
 	cmd := &cobra.Command{Use: verb + " TOPIC KEY", Short: short, Args: cobra.ExactArgs(2)}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		var got control.NamedTimer
-		query := givenFlags(cmd, flags...)
-		query["topic"], query["key"] = args[:1], args[1:]
-		for _, flag := range []string{"at", "until"} {
-			if query.Get(flag) == "" {
-				continue
-			}
-			ms, err := t.instant(cmd, flag)
-			if err != nil {
-				return err
-			}
-			query.Set(flag, instantText(ms))
-		}
-		body, err := t.call(cmd.Context(), http.MethodPost, "named/"+verb, query, &got)
-		if rule, ruleErr := repeat.Parse(query.Get("repeat")); err == nil && ruleErr == nil {
+		body, err := t.perform(cmd, action, args, &got)
+		if rule, ruleErr := repeat.Parse(flagText(cmd, "repeat")); err == nil && ruleErr == nil {
 			explainRule(cmd, rule)
 		}
 		return t.show(cmd, body, err, func(out *table) { out.named(got) })
@@ -114,5 +84,25 @@ func (t *table) named(list ...control.NamedTimer) {
 			then = "parked: its topic was deleted"
 		}
 		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"), then)
+	}
+}
+
+// pointToNamed tells a user whose key has matched no message that a named timer has that key.
+func (t *adminClient) pointToNamed(cmd *cobra.Command) {
+	key := flagText(cmd, "key")
+	if key == "" || t.store != "" {
+		return
+	}
+	query := url.Values{"prefix": {key}, "topic": {flagText(cmd, "topic")}}
+	var page control.NamedPage
+	if _, err := t.call(cmd, operations.ListNamed, query, nil, &page); err != nil {
+		return // the command has its result, with or without the hint
+	}
+	for _, n := range page.Timers {
+		if n.Key == key {
+			cmd.PrintErrln(oneLine(fmt.Sprintf("wheelmq: %q is the WMQ_TIMER_KEY of a message for %s, and this command looks at KEYS: "+
+				"use wheelmq timers named, and its commands end and change", n.Key, n.Topic)))
+			return
+		}
 	}
 }

@@ -1,8 +1,8 @@
 package main
 
 import (
+	"cmp"
 	"errors"
-	"net/http"
 	"net/url"
 	"strconv"
 	"time"
@@ -10,12 +10,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func (f *askFlags) purgeTopic() *cobra.Command {
-	var broker, token string
 	var dryRun, yes bool
 	cmd := &cobra.Command{
 		Use: "purge TOPIC", Short: "Empty a topic without deleting it", Args: cobra.ExactArgs(1),
@@ -25,18 +25,8 @@ func (f *askFlags) purgeTopic() *cobra.Command {
 	cmd.Flags().String("before", "", "only the messages stored before this time: -7d, '2030-01-31 09:00', RFC 3339, Unix seconds")
 	cmd.Flags().BoolVar(&dryRun, "dry-run", false, "count the messages and change nothing")
 	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "do not ask on a terminal")
-	cmd.Flags().StringVar(&broker, "broker", "", "cover only the broker group of this name")
-	addTokenFlag(cmd, &token)
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if err := refuseEmpty(cmd, "before", "broker"); err != nil {
-			return err
-		}
-		t := &adminClient{
-			addr: "wheelmq", namesrv: f.nameServers(), broker: broker, timeout: f.timeout, json: f.json, credentials: f.credentials,
-			token: adminToken(token), leftOut: &leftOut{out: cmd.ErrOrStderr()},
-		}
-		return withExitCode(t.purge(cmd, args[0], dryRun, yes))
-	}
+	t := f.adminClient(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error { return t.purge(cmd, args[0], dryRun, yes) }
 	return cmd
 }
 
@@ -44,7 +34,7 @@ func (t *adminClient) purge(cmd *cobra.Command, topic string, dryRun, yes bool) 
 	query := url.Values{"topic": {topic}}
 	if cmd.Flags().Changed("before") {
 		before, err := t.instant(cmd, "before")
-		if err != nil {
+		if err := cmp.Or(refuseEmpty(cmd, "before"), err); err != nil {
 			return err
 		}
 		now, err := t.now(cmd)
@@ -57,13 +47,13 @@ func (t *adminClient) purge(cmd *cobra.Command, topic string, dryRun, yes bool) 
 		query.Set("storedBefore", strconv.FormatInt(before, 10))
 	}
 	var done control.Purged
-	body, err := t.call(cmd.Context(), http.MethodGet, "purge", query, &done)
+	body, err := t.call(cmd, operations.CountPurge, query, nil, &done)
 	says := "would lose"
 	if err == nil && !dryRun {
 		if !yes && done.Messages > 0 && !confirmChange(cmd, "purge", done.Messages) {
 			return errors.New("nothing was changed")
 		}
-		body, err = t.call(cmd.Context(), http.MethodPost, "purge", query, &done)
+		body, err = t.call(cmd, operations.Purge, query, nil, &done)
 		says = "has lost"
 	}
 	return t.show(cmd, body, err, func(out *table) {

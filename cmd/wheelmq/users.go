@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 const userCodes = "Exit codes: 0 done, 3 no such user or rule, 5 refused, 6 no server answers,\n" +
@@ -100,18 +101,12 @@ func usersCommand() *cobra.Command {
 	return cmd
 }
 
-// userList is what the commands print as JSON, and what /admin/users answers.
-type userList struct {
-	Users    []admin.User `json:"users"`
-	Password string       `json:"password,omitempty"` // only a generated one
-}
-
 func (f *userFlags) listUsers(_ context.Context, cmd *cobra.Command, users *admin.Users, args []string) error {
 	if len(args) > 0 {
 		return f.printUser(cmd, users, args[0], "")
 	}
 	list := users.List()
-	return f.print(cmd, userList{Users: list}, func(out *table) {
+	return f.print(cmd, operations.UserList{Users: list}, func(out *table) {
 		last := lastColumn(slices.ContainsFunc(list, func(u admin.User) bool { return u.Differs != nil }))
 		out.row(last.after("DIFFERENCE", "USER", "TYPE", "STATUS", "RULES", "SENDS A SECOND")...)
 		for _, u := range list {
@@ -125,7 +120,7 @@ func (f *userFlags) printUser(cmd *cobra.Command, users *admin.Users, name, gene
 	if err != nil {
 		return err
 	}
-	return f.print(cmd, userList{forms, generated}, func(out *table) {
+	return f.print(cmd, operations.UserList{Users: forms, Password: generated}, func(out *table) {
 		for i, u := range forms {
 			if i > 0 {
 				out.row()
@@ -279,7 +274,7 @@ func (f *userFlags) deleteUser() *cobra.Command {
 				return err
 			}
 			left, _ := users.Get(args[0]) // not finding it is the aim
-			return f.print(cmd, userList{Users: append([]admin.User{}, left...)}, func(out *table) {
+			return f.print(cmd, operations.UserList{Users: append([]admin.User{}, left...)}, func(out *table) {
 				out.row(args[0] + " is deleted" + f.leftOut.except())
 			})
 		})

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -23,13 +24,13 @@ type usersLab struct {
 	unsigned string // at, without a user
 }
 
-func newUsersLab(t *testing.T) *usersLab {
+func newUsersLab(t *testing.T, ofBrokers ...string) *usersLab {
 	l := &usersLab{groupsLab: startGroupsLab(t, "authenticationEnabled=true", "authorizationEnabled=true", "httpOpenPaths=/ready",
 		`initAuthenticationUser={"username":"root","password":"hush"}`,
 		`innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"hush-inner"}`)}
 	l.unsigned = l.at
 	l.at += " --access-key root --secret-key hush"
-	l.a, l.b = l.join("broker-a"), l.join("broker-b")
+	l.a, l.b = l.join("broker-a", ofBrokers...), l.join("broker-b", ofBrokers...)
 	return l
 }
 
@@ -64,7 +65,7 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	t.Parallel()
 	l := newUsersLab(t)
 	l.topic("orders")
-	password := printed[userList](l.groupsLab, "users create shop --producer orders --generate").Password
+	password := printed[operations.UserList](l.groupsLab, "users create shop --producer orders --generate").Password
 	l.expectAs("shop", password, 0, "", "send orders x --count 2")
 	l.await("topics orders", "broker-b 0 0 1")
 	l.expect(0, "500 messages a second", "users limit shop 500")
@@ -87,12 +88,12 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	l.expect(0, "", "acl grant shop --producer orders")
 	l.expect(0, "only on broker-b (password)", "acl show shop")
 
-	password = printed[userList](l.groupsLab, "users create half --generate --broker broker-a").Password
+	password = printed[operations.UserList](l.groupsLab, "users create half --generate --broker broker-a").Password
 	l.expect(0, "only on broker-a (existence)", "users half")
 	l.expect(exitRefused, "exists on broker-a", "users create half --generate")
 	l.expect(exitDown, "broker-b is left out: it has no user half", "acl grant half --monitor")
 	l.visitAs("root", "hush", "/console/create-user", "user=half&monitor=on&password="+password, http.StatusOK)
-	forms := printed[userList](l.groupsLab, "users half").Users
+	forms := printed[operations.UserList](l.groupsLab, "users half").Users
 	assert.True(t, forms[0].Differs == nil, "a repeated creation leaves %+v", forms)
 	l.expect(0, "half is deleted", "users delete half --yes")
 

@@ -5,8 +5,10 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // attributeCard is the data of the template "attributes".
@@ -22,23 +24,25 @@ func topicAttributes(r *request, name string) (card attributeCard, err error) {
 	return card, err
 }
 
-func setTopicAttribute(r *request) (string, error) {
-	return link("topic", "topic", r.Get("topic")), setAttribute(r, control.Owner{Topic: r.Get("topic")})
+// attributeOf sets the attribute of the form, or removes the one whose button was pressed.
+func attributeOf(r *request) any {
+	values, err := attribute.ParseValues(cmp.Or(r.Get("remove"), r.Get("attribute")) + "=" + r.Get("value"))
+	if r.Get("value") == "" && r.Get("remove") == "" {
+		r.bad = r.invalid("Enter a value.")
+	} else if err != nil {
+		r.bad = fmt.Errorf("%w: %w", control.ErrInvalid, err)
+	}
+	return operations.AttributeInput{Values: values}
 }
 
-func setGroupAttribute(r *request) (string, error) {
-	return link("group", "group", r.Get("group")), setAttribute(r, control.Owner{Group: r.Get("group")})
+func pauseOf(r *request) any {
+	until := cmp.Or(r.instant("until"), subscription.Forever)
+	if until <= r.NowMs {
+		r.bad = r.invalid("Enter a time in the future.")
+	}
+	return operations.AttributeInput{Values: subscription.PauseValues(r.Get("member"), until)}
 }
 
-// setAttribute sets the attribute of the form, or removes the one whose button was pressed.
-func setAttribute(r *request, of control.Owner) error {
-	name, value := r.Get("attribute"), r.Get("value")
-	if value == "" && r.Get("remove") == "" {
-		return r.invalid("Enter a value.")
-	}
-	values, err := attribute.ParseValues(cmp.Or(r.Get("remove"), name) + "=" + value)
-	if err != nil {
-		return fmt.Errorf("%w: %w", control.ErrInvalid, err)
-	}
-	return r.view.SetAttributes(r.ctx, of, values)
+func resumptionOf(r *request) any {
+	return operations.AttributeInput{Values: subscription.PauseValues(r.Get("member"), 0)}
 }

@@ -23,11 +23,6 @@ func (r *request) cluster() *operations.Cluster {
 	}
 }
 
-func (r *request) clock() control.ClockState {
-	state, _ := r.view.Clock() // a view has read it already
-	return state
-}
-
 // Several reports whether the cluster has more than one broker group.
 func (r *request) Several() bool { return r.view != nil && r.view.Several() }
 

@@ -118,10 +118,10 @@ func ofDeadLetters(r *request, d *download) error {
 		return r.bad
 	}
 	s.IDs = nil
-	counted, err := r.operator.Preview(r.ctx, control.Change{Action: bulk.Resend, Group: group, Selection: s, All: true})
+	counted, err := r.view.Preview(r.ctx, control.Change{Action: bulk.Resend, Group: group, Selection: s, All: true})
 	d.Count, d.Unread = counted.Messages, counted.Unread
 	d.each = paged(func(after string, limit int) (rows []messageline.Line, next string, err error) {
-		page, err := r.operator.DeadLetters(r.ctx, group, s, after, limit)
+		page, err := r.view.DeadLetters(r.ctx, group, s, after, limit)
 		for _, letter := range page.DeadLetters {
 			rows = append(rows, messageline.OfPending(&control.Pending{Message: letter.Message}, nil)...) // without a due time
 		}
@@ -141,19 +141,17 @@ func ofPending(r *request, d *download) error {
 	}
 	filter := control.PendingFilter{Topic: s.Topic, Key: s.Key, Find: true, Property: r.Get("property"), FromMs: s.FromMs, ToMs: s.ToMs}
 	const longStep = 100 * 365 * 24 * time.Hour // a count by time reads fewer records than one by topic
-	counts, err := r.operator.CountPending(r.ctx, filter, longStep)
-	for _, c := range counts {
-		d.Count += c.Messages
-	}
+	counts, err := r.view.CountPending(r.ctx, filter, longStep)
+	d.Count = counts.Total
 	if err != nil {
 		return err
 	}
 	filter.Limit = 1
-	first, err := r.operator.ListPending(r.ctx, filter)
+	first, err := r.view.ListPending(r.ctx, filter)
 	d.Unread = first.Unread
 	d.each = paged(func(after string, limit int) (rows []messageline.Line, next string, err error) {
 		filter.After, filter.Limit = after, limit
-		page, err := r.operator.ListPending(r.ctx, filter)
+		page, err := r.view.ListPending(r.ctx, filter)
 		if err != nil {
 			return nil, "", err
 		}

@@ -65,7 +65,7 @@ var latenessBounds = []int64{25, 1000}
 
 func (t *dueChart) loadPast(r *request) error {
 	end := t.FromMs + t.StepMs
-	l, err := r.operator.Lateness(control.HistogramQuery{
+	l, err := r.view.Lateness(r.ctx, control.HistogramQuery{
 		FromMs: max(1, end-pastBars*t.StepMs), ToMs: end, StepMs: t.StepMs,
 	})
 	if err != nil {

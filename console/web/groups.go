@@ -129,7 +129,7 @@ func loadGroup(r *request) (any, error) {
 	d.Topics = slices.DeleteFunc(operations.Sum(topics, strings.Compare, func(*string, string) {}), func(topic string) bool {
 		return topicname.IsRetry(topic)
 	})
-	dead, err := r.operator.DeadLetterGroups()
+	dead, err := r.view.DeadLetterGroups(r.ctx)
 	for _, g := range dead {
 		if g.Group == group.Name {
 			d.Dead = g.Messages // without those that were sent back

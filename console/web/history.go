@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/console/chart"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 )
 
@@ -115,7 +114,7 @@ func loadHistory(r *request, kind history.Kind, name string) (*historyCard, erro
 	if !known {
 		return nil, r.invalid("“%s” is not a range of the history. Write hour, day, yesterday or week.", card.Period)
 	}
-	h, err := operations.History(r.ctx, r.operator, q)
+	h, err := r.view.History(r.ctx, q)
 	if errors.Is(err, control.ErrNotFound) {
 		return nil, nil
 	}

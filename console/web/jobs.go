@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/console/chart"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 var actionTitles = map[bulk.Action]string{
@@ -77,7 +78,7 @@ func loadChange(r *request) (any, error) {
 	if r.bad != nil {
 		return nil, r.bad
 	}
-	preview, err := r.operator.Preview(r.ctx, counted)
+	preview, err := r.view.Preview(r.ctx, counted)
 	return changePreview{preview, c, compare(r, preview.Comparison)}, err
 }
 
@@ -104,35 +105,18 @@ func startJob(r *request) (string, error) {
 		}
 		return r.Here("compare", ""), nil
 	}
-	return jobLink(r.operator.StartJob(r.ctx, c, r.Visitor.Name))
+	job, err := r.view.StartJob(r.ctx, c)
+	return link("job", "id", job.ID), err
 }
-
-func stopJob(r *request) (string, error) {
-	return jobLink(r.operator.StopJob(r.ctx, r.number("id"), r.Visitor.Name))
-}
-
-func undoJob(r *request) (string, error) {
-	return jobLink(r.operator.UndoJob(r.ctx, r.number("id"), r.Visitor.Name))
-}
-
-func resumeJob(r *request) (string, error) {
-	id, rate := r.number("id"), r.number("rate")
-	if r.bad != nil {
-		return "", r.bad
-	}
-	return jobLink(r.operator.ResumeJob(r.ctx, id, rate, r.Visitor.Name))
-}
-
-func jobLink(job control.Job, err error) (string, error) { return link("job", "id", job.ID), err }
 
 func loadJobs(r *request) (any, error) {
-	jobs, err := r.operator.Jobs()
-	page := paginate(r, jobs)
+	list, err := resultOf[operations.JobList](r, operations.ListJobs, nil)
+	page := paginate(r, list.Jobs)
 	return page, cmp.Or(err, r.bad)
 }
 
 func loadJob(r *request) (any, error) {
-	job, err := r.operator.Job(r.number("id"))
+	job, err := resultOf[control.Job](r, operations.ShowJob, nil)
 	r.Title = fmt.Sprintf("%s #%d", r.Action(job.Change.Action), job.ID)
-	return job, cmp.Or(r.bad, err)
+	return job, err
 }

@@ -146,7 +146,7 @@ func findPending(r *request, msgID string, dueMs int64, wanted func(control.Pend
 		filter.FromMs, filter.ToMs = dueMs, dueMs+1
 	}
 	for {
-		page, err := r.operator.ListPending(r.ctx, filter)
+		page, err := r.view.ListPending(r.ctx, filter)
 		if i := slices.IndexFunc(page.Pending, wanted); i >= 0 {
 			return &page.Pending[i], err
 		}

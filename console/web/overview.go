@@ -105,7 +105,7 @@ func (o *overview) load(r *request) (err error) {
 		return err
 	}
 	o.Topics, o.Groups = busiest(topics), firstRows(groups)
-	dead, err := r.operator.DeadLetterGroups()
+	dead, err := r.view.DeadLetterGroups(r.ctx)
 	if err == nil {
 		o.Timeline, err = loadDueChart(r, r.NowMs, r.NowMs+locale.Hour, "")
 	}

@@ -1,17 +1,13 @@
 package web
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
 
-	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var (
@@ -33,7 +29,14 @@ func (r *request) invalid(text string, args ...any) error {
 	return &problem{Status: http.StatusBadRequest, Title: r.T("Check the input"), Text: r.T(text, args...)}
 }
 
-// problems explains errors. One without a text shows its own.
+// titles has the title for each operations.Kind.Page.
+var titles = map[int]string{
+	http.StatusBadRequest: "Check the input", http.StatusForbidden: "Not permitted", http.StatusNotFound: "Not found",
+	http.StatusConflict: "Not possible now", http.StatusServiceUnavailable: "Not possible now",
+	http.StatusInternalServerError: "The request failed",
+}
+
+// problems has the errors that the console explains in its own words.
 var problems = []struct {
 	err         error
 	status      int
@@ -48,21 +51,7 @@ var problems = []struct {
 	{errReadOnly, http.StatusForbidden, "Not permitted", "This needs the token, or Update on the cluster."},
 	{errHidden, http.StatusForbidden, "Not permitted", "To see messages, choose a topic on which you have Sub."},
 	{errNoPage, http.StatusNotFound, "Not found", "The console has no such page."},
-	{operations.ErrLeftOut, http.StatusServiceUnavailable, "Not possible now", ""},
-	{admin.ErrAbsent, http.StatusServiceUnavailable, "Not possible now", ""},
 	{control.ErrDown, http.StatusServiceUnavailable, "No broker", "This server is starting, or runs without a broker."},
-	{control.ErrNotFound, http.StatusNotFound, "Not found", ""},
-	{admin.ErrNotFound, http.StatusNotFound, "Not found", ""},
-	{control.ErrInvalid, http.StatusBadRequest, "Check the input", ""},
-	{fault.ErrInvalid, http.StatusBadRequest, "Check the input", ""},
-	{admin.ErrInUse, http.StatusBadRequest, "Check the input", ""},
-	{admin.ErrLiteStart, http.StatusBadRequest, "Check the input", ""},
-	{admin.ErrClosedLane, http.StatusConflict, "Not possible now", ""},
-	{control.ErrRefused, http.StatusConflict, "Not possible now", ""},
-	{control.ErrTooLate, http.StatusConflict, "Not possible now", ""},
-	{control.ErrRealClock, http.StatusConflict, "Not possible now", ""},
-	{control.ErrNothingPending, http.StatusConflict, "Not possible now", ""},
-	{control.ErrBusy, http.StatusConflict, "Not possible now", ""},
 }
 
 // report puts an error at the top of the page.
@@ -83,7 +72,7 @@ func (r *request) problemOf(err error) *problem {
 	}
 	for _, p := range problems {
 		if errors.Is(err, p.err) {
-			return &problem{Status: p.status, Title: r.T(p.title), Text: cmp.Or(r.T(p.text), r.Server(err.Error()))}
+			return &problem{Status: p.status, Title: r.T(p.title), Text: r.T(p.text)}
 		}
 	}
 	if refusal, ok := errors.AsType[*auth.Refusal](err); ok {
@@ -92,11 +81,6 @@ func (r *request) problemOf(err error) *problem {
 		}
 		return &problem{Status: http.StatusForbidden, Title: r.T("Not permitted"), Text: r.Server(err.Error())}
 	}
-	if _, ok := errors.AsType[*admin.UnreachableError](err); ok {
-		return &problem{Status: http.StatusServiceUnavailable, Title: r.T("Not possible now"), Text: r.Server(err.Error())}
-	}
-	if _, ok := errors.AsType[*remoting.Error](err); ok {
-		return &problem{Status: http.StatusConflict, Title: r.T("Not possible now"), Text: r.Server(err.Error())}
-	}
-	return &problem{Status: http.StatusInternalServerError, Title: r.T("The request failed"), Text: r.Server(err.Error())}
+	status := operations.KindOf(err).Page
+	return &problem{Status: status, Title: r.T(titles[status]), Text: r.Server(err.Error())}
 }

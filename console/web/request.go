@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/console/gate"
 	"github.com/wheelmq/wheelmq/console/locale"
@@ -44,12 +45,11 @@ type request struct {
 	bad     error // the first malformed field
 	control *control.Control
 	broker  *broker.Broker // of this server; nil while it is down
-	covers  coverage
+	covers  operations.Coverage
 
-	view     *operations.View    // nil if no broker answers
-	unseen   error               // why view is nil
-	operator operations.Operator // of view
-	admin    *admin.Client       // of view
+	view   *operations.View // nil if no broker answers
+	unseen error            // why view is nil
+	admin  *admin.Client    // of view
 }
 
 const cookiePrefix = "wheelmq-"
@@ -99,8 +99,10 @@ func (r *request) connect() {
 		if topic := r.Get("topic"); topic != "" {
 			r.view.NameOutsiders(topic)
 		}
-		r.operator, r.admin = r.view.Operator(), r.view.Admin()
-		r.NowMs = r.clock().NowMs
+		r.view.Caller = operations.Caller{Name: r.Visitor.Name, Super: r.Visitor.Super}
+		r.view.Caller.User, r.view.Caller.Password = httpauth.Credentials(r.http)
+		r.admin = r.view.Admin()
+		r.NowMs = r.view.Clock().NowMs
 	}
 }
 
@@ -131,19 +133,6 @@ func link(base string, pairs ...any) string {
 	return strings.TrimSuffix(path+"?"+values.Encode(), "?")
 }
 
-// parsed reads a field. An absent one is 0; a malformed one also sets r.bad.
-func (r *request) parsed(name string, parse func(string) (int64, error), complaint string) int64 {
-	if r.Get(name) == "" {
-		return 0
-	}
-	n, err := parse(r.Get(name))
-	if err != nil {
-		r.bad = cmp.Or(r.bad, r.invalid(complaint, r.Get(name), r.Server(err.Error())))
-		return 0
-	}
-	return n
-}
-
 func (r *request) number(name string) int64 {
 	n, err := strconv.ParseUint(cmp.Or(r.Get(name), "0"), 10, 63)
 	if err != nil {
@@ -156,18 +145,36 @@ func (r *request) number(name string) int64 {
 // Count returns a number that an act has put into the link to this page.
 func (r *request) Count(name string) int64 { return r.number(name) }
 
+// instant reads a field in milliseconds. An absent field is 0, and a malformed one also sets r.bad.
 func (r *request) instant(name string) int64 {
-	return r.parsed(name, func(text string) (int64, error) {
-		read, err := instant.ParseOpen(text, time.UnixMilli(r.NowMs).In(r.Zone))
-		return read.At.UnixMilli(), err
-	}, "“%s” is not a time: %s.")
+	if r.Get(name) == "" {
+		return 0
+	}
+	read, err := r.readTime(name, r.Get(name))
+	if err != nil {
+		r.bad = cmp.Or(r.bad, err)
+		return 0
+	}
+	return read.At.UnixMilli()
 }
 
+// readTime reads a time in the visitor's zone.
+func (r *request) readTime(_, text string) (instant.Reading, error) {
+	read, err := instant.ParseOpen(text, time.UnixMilli(r.NowMs).In(r.Zone))
+	if err != nil {
+		err = r.invalid("“%s” is not a time: %s.", text, r.Server(err.Error()))
+	}
+	return read, err
+}
+
+// duration works like instant.
 func (r *request) duration(name string) int64 {
-	return r.parsed(name, func(text string) (int64, error) {
-		d, err := duration.Parse(text)
-		return d.Milliseconds(), err
-	}, "“%s” is not a duration: %s.")
+	d, err := duration.Parse(cmp.Or(r.Get(name), "0s"))
+	if err != nil {
+		r.bad = cmp.Or(r.bad, r.invalid("“%s” is not a duration: %s.", r.Get(name), r.Server(err.Error())))
+		return 0
+	}
+	return d.Milliseconds()
 }
 
 // TimeField returns a time field as the value of a datetime-local input.

@@ -1,28 +1,15 @@
 package web
 
-// A right is what a route needs. The zero value admits every visitor.
-type right int
+import "github.com/wheelmq/wheelmq/internal/app/operations"
 
-const (
-	toChange right = iota + 1
-	toTest
-	toChangeUsers
-)
-
-// A coverage says which brokers a screen shows or an act changes. A test refuses one without it.
-type coverage int
-
-const (
-	allGroups coverage = iota + 1
-	oneGroup           // and the screen says which
-	thisServer
-)
+// The tables below use these often.
+const allGroups, toChange = operations.AllGroups, operations.ToChange
 
 type screen struct {
-	covers  coverage
+	covers  operations.Coverage
 	title   string
-	section string // the screen that stands for it in the navigation; "" means itself
-	needs   right
+	section string           // the screen that stands for it in the navigation; "" means itself
+	needs   operations.Right // 0 admits every visitor
 	load    func(*request) (data any, err error)
 }
 
@@ -43,10 +30,17 @@ func inTurn(load func(*request) (any, error)) func(*request) (any, error) {
 // A redirect is the data of a screen that leads to another.
 type redirect string
 
+// An act performs an action of the table, or else does something that has no route.
 type act struct {
-	covers   coverage
-	needs    right
-	do       func(*request) (next string, err error)
+	action *operations.Action // the fields of the form are its parameters
+	body   func(*request) any // fills in the action's input, if that has a body
+	next   string             // the screen that follows the action
+	button string             // offers the action on the screen next, which is "topic" or "group"
+
+	do     func(*request) (next string, err error) // replaces the performance of action
+	covers operations.Coverage                     // without an action
+	needs  operations.Right                        // without an action
+
 	question string // asked first, for an irreversible act without a preview screen
 	done     string // shown afterwards
 	form     string // the screen that shows a failure together with the input
@@ -79,8 +73,8 @@ var screens = map[string]screen{
 	"replicas":     {covers: allGroups, title: "Cluster", load: loadCluster},
 	"users":        {covers: allGroups, title: "Users", load: loadUsers},
 	"user":         {covers: allGroups, title: "User", section: "users", load: loadUser},
-	"config":       {covers: oneGroup, title: "Configuration", load: loadConfig},
-	"test":         {covers: thisServer, title: "Clock and faults", needs: toTest, load: loadTest},
+	"config":       {covers: operations.AnyGroup, title: "Configuration", load: loadConfig},
+	"test":         {covers: operations.OneServer, title: "Clock and faults", needs: operations.ToTest, load: loadTest},
 
 	"new-topic":      {covers: allGroups, title: "New topic", section: "topics", needs: toChange, load: loadNewTopic},
 	"topic-settings": {covers: allGroups, title: "Settings", section: "topics", needs: toChange, load: loadTopicSettings},
@@ -91,18 +85,18 @@ var screens = map[string]screen{
 }
 
 var acts = map[string]act{
-	"change":       {covers: allGroups, needs: toChange, do: startJob, form: "change"},
-	"stop-job":     {covers: allGroups, needs: toChange, do: stopJob},
-	"resume-job":   {covers: allGroups, needs: toChange, do: resumeJob},
-	"undo-job":     {covers: allGroups, needs: toChange, do: undoJob},
-	"send":         {covers: oneGroup, needs: toChange, do: send, form: "send", done: "The message was sent."},
+	"change":       {action: operations.StartJob, do: startJob, form: "change"},
+	"stop-job":     {action: operations.StopJob, next: "job"},
+	"resume-job":   {action: operations.ResumeJob, next: "job"},
+	"undo-job":     {action: operations.UndoJob, next: "job"},
+	"send":         {covers: operations.AnyGroup, needs: toChange, do: send, form: "send", done: "The message was sent."},
 	"reset":        {covers: allGroups, needs: toChange, do: resetOffsets, done: "The offsets were reset."},
-	"advance":      {covers: thisServer, needs: toTest, do: advanceClock, form: "test", done: "The clock was turned."},
-	"add-fault":    {covers: thisServer, needs: toTest, do: addFault, form: "test", done: "The fault is active."},
-	"remove-fault": {covers: thisServer, needs: toTest, do: removeFault, done: "The fault was removed."},
-	"pause":        {covers: allGroups, needs: toChange, do: pauseSeries, done: "The timer is paused."},
-	"resume":       {covers: allGroups, needs: toChange, do: resumeSeries, done: "The timer runs again."},
-	"series":       {covers: allGroups, needs: toChange, do: changeSeries, form: "series", done: "The timer was changed."},
+	"advance":      {covers: operations.OneServer, needs: operations.ToTest, do: advanceClock, form: "test", done: "The clock was turned."},
+	"add-fault":    {covers: operations.OneServer, needs: operations.ToTest, do: addFault, form: "test", done: "The fault is active."},
+	"remove-fault": {covers: operations.OneServer, needs: operations.ToTest, do: removeFault, done: "The fault was removed."},
+	"pause":        {action: operations.PauseNamed, next: "series", done: "The timer is paused."},
+	"resume":       {action: operations.ResumeNamed, next: "series", done: "The timer runs again."},
+	"series":       {action: operations.ChangeNamed, next: "series", form: "series", done: "The timer was changed."},
 	"new-topic":    {covers: allGroups, needs: toChange, do: createTopic, form: "new-topic", done: "The topic was created."},
 	"new-group":    {covers: allGroups, needs: toChange, do: createGroup, form: "new-group", done: "The group was created."},
 	"delete-topic": {
@@ -120,43 +114,43 @@ var acts = map[string]act{
 		covers: allGroups, needs: toChange, do: changeGroup, form: "group-settings", done: "The settings were saved.",
 	},
 	"topic-attribute": {
-		covers: allGroups, needs: toChange, do: setTopicAttribute, form: "topic", done: "The attribute was changed.",
+		action: operations.ChangeAttributes, body: attributeOf, next: "topic", form: "topic", done: "The attribute was changed.",
 	},
-	"pause-group":  {covers: allGroups, needs: toChange, do: pauseGroup, form: "group", done: "The pause has begun."},
-	"resume-group": {covers: allGroups, needs: toChange, do: resumeGroup, done: "The pause has ended."},
+	"pause-group":  {action: operations.ChangeAttributes, body: pauseOf, next: "group", form: "group", done: "The pause has begun."},
+	"resume-group": {action: operations.ChangeAttributes, body: resumptionOf, next: "group", done: "The pause has ended."},
 	"lane-open":    {covers: allGroups, needs: toChange, do: openLane, form: "group", done: "The lane is open."},
 	"lane-close": {
 		covers: allGroups, needs: toChange, do: closeLane, done: "The lane is closed.",
 		question: "The base will get what the lane has not consumed.",
 	},
 	"group-attribute": {
-		covers: allGroups, needs: toChange, do: setGroupAttribute, form: "group", done: "The attribute was changed.",
+		action: operations.ChangeAttributes, body: attributeOf, next: "group", form: "group", done: "The attribute was changed.",
 	},
-	"create-user":   {covers: allGroups, needs: toChangeUsers, do: createUser, form: "users", done: "The user was created."},
-	"user-password": {covers: allGroups, needs: toChangeUsers, do: setUserPassword, form: "user", done: "The password was changed."},
-	"user-limit":    {covers: allGroups, needs: toChangeUsers, do: limitUser, form: "users", done: "The limit was changed."},
-	"grant":         {covers: allGroups, needs: toChangeUsers, do: grantUser, form: "user", done: "The permissions were changed."},
-	"revoke":        {covers: allGroups, needs: toChangeUsers, do: revokeUser, done: "The permissions were changed."},
-	"disable-user":  {covers: allGroups, needs: toChangeUsers, do: disableUser, form: "user", done: "The user is disabled."},
-	"enable-user":   {covers: allGroups, needs: toChangeUsers, do: enableUser, form: "user", done: "The user is enabled."},
+	"create-user":   {action: operations.CreateUser, body: newUserOf, next: "user", form: "users", done: "The user was created."},
+	"user-password": {action: operations.SetPassword, body: newPasswordOf, next: "user", form: "user", done: "The password was changed."},
+	"user-limit":    {action: operations.ChangeUser, body: limitOf, next: "users", form: "users", done: "The limit was changed."},
+	"grant":         {action: operations.Grant, body: permissionsOf, next: "user", form: "user", done: "The permissions were changed."},
+	"revoke":        {action: operations.Revoke, body: permissionsOf, next: "user", done: "The permissions were changed."},
+	"disable-user":  {action: operations.ChangeUser, body: disabled(true), next: "user", form: "user", done: "The user is disabled."},
+	"enable-user":   {action: operations.ChangeUser, body: disabled(false), next: "user", form: "user", done: "The user is enabled."},
 	"delete-user": {
-		covers: allGroups, needs: toChangeUsers, do: deleteUser, done: "The user was deleted.",
+		action: operations.DeleteUser, next: "users", done: "The user was deleted.",
 		question: "The user and its permissions will be deleted, and its clients refused.",
 	},
 	"end": {
-		covers: allGroups, needs: toChange, do: endSeries, done: "The timer was ended.",
+		action: operations.EndNamed, next: "named", done: "The timer was ended.",
 		question: "The timer will deliver no more messages.",
 	},
 	"resend": {
-		covers: oneGroup, needs: toChange, do: resend, done: "The message was sent again.",
+		action: operations.Resend, next: "message", done: "The message was sent again.",
 		question: "Consumers will receive this message once more.",
 	},
 	"purge": {
-		covers: allGroups, needs: toChange, do: purgeTopic, done: "The topic was purged.",
+		action: operations.Purge, next: "topic", button: "Purge", done: "The topic was purged.",
 		question: "All messages that the topic holds will be deleted. Pending delayed messages, retries and dead letters stay.",
 	},
 	"drop": {
-		covers: oneGroup, needs: toChange, do: dropParked, done: "The message was dropped.",
+		action: operations.DropParked, next: "parked", done: "The message was dropped.",
 		question: "The parked message will never be delivered.",
 	},
 }
@@ -171,7 +165,7 @@ type navigationItem struct{ Name, Title string }
 // Navigation returns the sections that the visitor may open.
 func (r *request) Navigation() (items []navigationItem) {
 	for _, name := range navigation {
-		if s := screens[name]; s.needs != toTest || (r.opts.Test && r.Visitor.MayTest) {
+		if s := screens[name]; s.needs != operations.ToTest || (r.opts.Test && r.Visitor.MayTest) {
 			items = append(items, navigationItem{name, r.T(s.title)})
 		}
 	}

@@ -129,7 +129,7 @@ func send(r *request) (string, error) {
 		return "", r.invalid("Enter either a duration or a time.")
 	case delay < 0 || (at != 0 && at <= r.NowMs):
 		return "", r.invalid("That time has passed.")
-	case at != 0 && !r.clock().Virtual:
+	case at != 0 && !r.view.Clock().Virtual:
 		p.Properties[message.PropertyTimerDeliverMs] = strconv.FormatInt(at, 10)
 	case at != 0 || delay != 0:
 		// Under a virtual clock the broker would read an absolute time on the machine's clock.
@@ -158,9 +158,4 @@ func receiver(r *request, topic string) *operations.Member {
 		return r.view.Home()
 	}
 	return able[rand.N(len(able))]
-}
-
-func resend(r *request) (string, error) {
-	sent, err := r.operator.Resend(r.ctx, r.Get("id"), "", r.Visitor.Name)
-	return link("message", "id", sent.OffsetMsgID), err
 }

@@ -22,7 +22,7 @@ type deadLetters struct {
 func loadDead(r *request) (any, error) {
 	group, s := r.Get("group"), r.selection()
 	if group == "" {
-		groups, err := r.operator.DeadLetterGroups()
+		groups, err := r.view.DeadLetterGroups(r.ctx)
 		return deadLetters{Groups: paginate(r, groups)}, err
 	}
 	if !r.Visitor.MayReadSome(message.PrefixDLQ + group) {
@@ -32,7 +32,7 @@ func loadDead(r *request) (any, error) {
 		return nil, r.bad
 	}
 	r.Title = r.T("Dead letters of %s", group)
-	page, err := r.operator.DeadLetters(r.ctx, group, s, r.Get("after"), pageSize)
+	page, err := r.view.DeadLetters(r.ctx, group, s, r.Get("after"), pageSize)
 	page.DeadLetters = slices.DeleteFunc(page.DeadLetters, func(letter control.DeadLetter) bool {
 		return !r.Visitor.MayReadMessage(message.PrefixDLQ+group, letter.Properties)
 	})
@@ -41,12 +41,8 @@ func loadDead(r *request) (any, error) {
 }
 
 func loadParked(r *request) (any, error) {
-	page, err := r.view.ListParked(r.ctx, r.Get("after"), pageSize)
+	page, err := resultOf[control.ParkedPage](r, operations.ListParked, nil)
 	return listing[control.Parked]{Rows: page.Parked, Total: page.Total, Next: page.Next}, err
-}
-
-func dropParked(r *request) (string, error) {
-	return "parked", r.operator.DropParked(r.ctx, r.Get("id"))
 }
 
 type transaction struct {

@@ -1,14 +1,13 @@
 package web
 
 import (
-	"cmp"
 	"errors"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // loadUsers returns nil for a cluster that keeps no users.
@@ -62,31 +61,6 @@ func loadUser(r *request) (any, error) {
 	return page, nil
 }
 
-// changeUser makes a change in the visitor's name, and leads to the user's screen.
-func changeUser(r *request, change func(users *admin.Users, name string) error) (string, error) {
-	users, err := r.view.Users(r.ctx)
-	if err != nil {
-		return "", err
-	}
-	users.ChangeAs(httpauth.Credentials(r.http))
-	return link("user", "user", r.Get("user")), r.doubt(change(users, r.Get("user")))
-}
-
-// withPassword is changeUser with the password of the form, or else a generated one, which the next page shows.
-func withPassword(r *request, change func(users *admin.Users, name, password string) error) (string, error) {
-	password := r.http.PostForm.Get("password")
-	r.form.Del("password") // links and the log repeat the form
-	var generated string
-	if password == "" {
-		generated = admin.NewPassword()
-	}
-	next, err := changeUser(r, func(users *admin.Users, name string) error { return change(users, name, cmp.Or(password, generated)) })
-	if err == nil {
-		r.Generated = generated
-	}
-	return next, err
-}
-
 // grant reads the fields that name permissions.
 func (r *request) grant() admin.Grant {
 	return admin.Grant{
@@ -95,45 +69,34 @@ func (r *request) grant() admin.Grant {
 	}
 }
 
-func createUser(r *request) (string, error) {
-	return withPassword(r, func(users *admin.Users, name, password string) error {
-		return users.Create(r.ctx, name, password, r.Get("super") != "", r.grant())
-	})
-}
-
-func setUserPassword(r *request) (string, error) {
-	return withPassword(r, func(users *admin.Users, name, password string) error { return users.SetPassword(r.ctx, name, password) })
-}
-
-func grantUser(r *request) (string, error) {
-	return changeUser(r, func(users *admin.Users, name string) error { return users.Grant(r.ctx, name, r.grant()) })
-}
-
-func revokeUser(r *request) (string, error) {
-	return changeUser(r, func(users *admin.Users, name string) error { return users.Revoke(r.ctx, name, r.grant()) })
-}
-
-func disableUser(r *request) (string, error) {
-	return changeUser(r, func(users *admin.Users, name string) error { return users.SetDisabled(r.ctx, name, true) })
-}
-
-func enableUser(r *request) (string, error) {
-	return changeUser(r, func(users *admin.Users, name string) error { return users.SetDisabled(r.ctx, name, false) })
-}
-
-func limitUser(r *request) (string, error) {
-	perSecond := r.number("limit")
-	switch {
-	case r.bad != nil:
-		return "", r.bad
-	case perSecond > config.MaxTPS:
-		return "", r.invalid("The highest limit is %s.", config.MaxTPS)
+// takePassword removes the password from the form, which links and the log repeat. nil asks for a generated password.
+func (r *request) takePassword() *string {
+	r.form.Del("password")
+	if password := r.http.PostForm.Get("password"); password != "" {
+		return &password
 	}
-	_, err := changeUser(r, func(users *admin.Users, name string) error { return users.SetLimit(r.ctx, name, perSecond) })
-	return link("users", "q", r.Get("q"), "after", r.Get("after")), err
+	return nil
 }
 
-func deleteUser(r *request) (string, error) {
-	_, err := changeUser(r, func(users *admin.Users, name string) error { return users.Delete(r.ctx, name) })
-	return "users", err
+func newUserOf(r *request) any {
+	return operations.NewUser{Name: r.Get("user"), Password: r.takePassword(), Super: r.Get("super") != "", Grant: r.grant()}
+}
+
+func newPasswordOf(r *request) any {
+	password := r.takePassword()
+	return operations.NewPassword{Password: password, Generate: password == nil}
+}
+
+func permissionsOf(r *request) any { return operations.Permissions{Grant: r.grant()} }
+
+func disabled(to bool) func(*request) any {
+	return func(*request) any { return operations.UserChange{Disabled: &to} }
+}
+
+func limitOf(r *request) any {
+	perSecond := r.number("limit")
+	if perSecond > config.MaxTPS {
+		r.bad = r.invalid("The highest limit is %s.", config.MaxTPS)
+	}
+	return operations.UserChange{MaxSendTPS: &perSecond}
 }

@@ -89,15 +89,15 @@ func (r *request) serve() (err error) {
 }
 
 // require checks a right, and that there is a broker to work with.
-func (r *request) require(needed right, covers coverage) error {
+func (r *request) require(needed operations.Right, covers operations.Coverage) error {
 	switch {
-	case needed == toTest && !r.opts.Test:
+	case needed == operations.ToTest && !r.opts.Test:
 		return errNoPage
-	case needed == toTest && !r.Visitor.MayTest, needed == toChange && !r.Visitor.MayChange:
+	case needed == operations.ToTest && !r.Visitor.MayTest, needed == toChange && !r.Visitor.MayChange:
 		return errReadOnly
-	case needed == toChangeUsers && !r.Visitor.Super: // anybody else could raise its own permissions
+	case needed == operations.ToChangeUsers && !r.Visitor.Super: // anybody else could raise its own permissions
 		return &problem{Status: http.StatusForbidden, Title: r.T("Not permitted"), Text: r.T("Only a super user may change users.")}
-	case covers == thisServer && r.broker == nil:
+	case covers == operations.OneServer && r.broker == nil:
 		return control.ErrDown
 	case r.view == nil && r.Name != home:
 		return r.unseen
@@ -129,6 +129,7 @@ func (r *request) show(name string, s screen) error {
 }
 
 func (r *request) perform(a act) error {
+	a = a.complete()
 	if err := r.require(a.needs, a.covers); err != nil {
 		return err
 	}

@@ -42,7 +42,7 @@ func TestEveryTextIsTranslated(t *testing.T) {
 
 func TestEveryActNeedsARight(t *testing.T) {
 	for name, a := range acts {
-		assert.NotEqual(t, a.needs, 0, "every visitor may %s", name)
+		assert.AtLeast(t, a.complete().needs, toChange, "every visitor may %s", name)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestEveryScreenAndActSaysWhichBrokersItCovers(t *testing.T) {
 		assert.NotEqual(t, s.covers, 0, "the screen %s does not say which brokers it shows", name)
 	}
 	for name, a := range acts {
-		assert.NotEqual(t, a.covers, 0, "the act %s does not say which brokers it changes", name)
+		assert.NotEqual(t, a.complete().covers, 0, "the act %s does not say which brokers it changes", name)
 	}
 }
 

@@ -1,15 +1,14 @@
 package httpapi
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"net/http"
 	"runtime/debug"
-	"strings"
+	"slices"
 
 	"github.com/sirupsen/logrus"
 
-	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/store/backup"
@@ -18,9 +17,16 @@ import (
 // Prefix is the path prefix of the test API.
 const Prefix = "/test/"
 
+// OperationsPrefix is the path prefix under which operators inspect and change pending and parked messages on any
+// server. Clock and fault routes exist only below Prefix.
+const OperationsPrefix = "/admin/"
+
+// Control is what package testapi demands of a server.
+type Control interface{ operations.ReleasedControl }
+
 // Options configures an API.
 type Options struct {
-	Control Control
+	Control operations.Control
 	// Token is the required bearer token. If empty, only local programs other than browsers are admitted.
 	Token     string
 	WireClock clock.Clock // real time, for waiting
@@ -32,7 +38,7 @@ type Options struct {
 // API serves every path below Prefix.
 type API struct {
 	prefix    string // Prefix, or OperationsPrefix
-	control   Control
+	control   operations.Control
 	cluster   *operations.Cluster // nil: only control
 	guard     guard
 	wireClock clock.Clock
@@ -44,7 +50,20 @@ type API struct {
 // New returns the API of one server.
 func New(opts Options) *API {
 	a := newAPI(opts, Prefix, testGuard)
-	a.serve(a.table())
+	a.register(slices.Concat(helpRoutes, clockRoutes, messageRoutes, actionRoutes(nil), createRoutes, faultRoutes, diagnosticRoutes, restartRoutes))
+	return a
+}
+
+// Operations returns the operators' API below OperationsPrefix: the actions and the backup. Its token grants nothing else.
+// A nil cluster means only Options.Control.
+func Operations(opts Options, cluster *operations.Cluster) *API {
+	a := newAPI(opts, OperationsPrefix, operationsGuard)
+	a.cluster = cluster
+	routes := slices.Concat(helpRoutes, actionRoutes(cluster))
+	if opts.Backup != nil {
+		routes = append(routes, backupRoute(opts.Backup))
+	}
+	a.register(routes)
 	return a
 }
 
@@ -54,28 +73,36 @@ func newAPI(opts Options, prefix string, whose guardTexts) *API {
 	}
 }
 
-// serve registers routes below the API's prefix. Their paths begin with Prefix.
-func (a *API) serve(routes []route) {
-	for _, r := range routes {
-		r.path, r.example = a.prefixed(r.path), a.prefixed(r.example)
-		pattern := r.method + " " + r.path
-		if r.path == a.prefix {
-			pattern += "{$}"
+// register serves routes below the API's prefix.
+func (a *API) register(routes []route) {
+	for _, to := range routes {
+		to.path = a.prefix + to.Path()
+		for _, p := range to.Parameters {
+			if !p.InPath {
+				to.params = append(to.params, p.Name)
+			}
 		}
-		a.routes = append(a.routes, r)
-		a.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { a.run(w, req, r) })
+		if a.cluster != nil && to.Covers == operations.AllGroups {
+			to.params = append(to.params, brokerParameter)
+		}
+		a.routes = append(a.routes, to)
+		pattern := to.Method() + " " + a.prefix + cmp.Or(to.Path(), "{$}")
+		a.mux.HandleFunc(pattern, func(w http.ResponseWriter, req *http.Request) { a.run(w, req, to) })
 	}
 	a.mux.HandleFunc(a.prefix, func(w http.ResponseWriter, req *http.Request) {
 		a.fail(w, req, unrouted(w, req, a.mux, a.prefix, a.prefix))
 	})
 }
 
-// prefixed replaces Prefix in a path with the API's prefix.
-func (a *API) prefixed(path string) string {
-	if rest, ok := strings.CutPrefix(path, Prefix); ok {
-		return a.prefix + rest
+func (a *API) run(w http.ResponseWriter, req *http.Request, to route) {
+	req.Body = http.MaxBytesReader(w, req.Body, bodyLimit)
+	r := routed{request: request{Request: req, responseHeader: w.Header()}, API: a, to: to}
+	respond, err := r.answer()
+	if err != nil {
+		a.fail(w, req, err)
+		return
 	}
-	return path
+	respond(w)
 }
 
 // ServeHTTP serves one request. It recovers from a panic, logs it and responds with an error.
@@ -93,37 +120,6 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	a.mux.ServeHTTP(w, r)
-}
-
-// run serves a routed request.
-func (a *API) run(w http.ResponseWriter, r *http.Request, to route) {
-	query, err := parseQuery(r, a.parameters(to))
-	if err != nil {
-		a.fail(w, r, err)
-		return
-	}
-	r.Body = http.MaxBytesReader(w, r.Body, bodyLimit)
-	var turns operations.Turns
-	if to.lists && a.cluster != nil {
-		turns = a.cluster.Lists
-	}
-	endTurn, err := turns.Take(r.Context())
-	if err != nil {
-		a.fail(w, r, err)
-		return
-	}
-	defer endTurn()
-	got, err := a.cover(to, &request{Request: r, query: query, api: a, operator: a.control, responseHeader: w.Header()})
-	if err != nil {
-		a.fail(w, r, err)
-		return
-	}
-	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		a.log.WithFields(logrus.Fields{
-			"method": r.Method, "path": r.URL.Path, "query": r.URL.RawQuery, "user": httpauth.Who(r),
-		}).Info(a.guard.name)
-	}
-	a.respond(w, to.status, got, endTurn)
 }
 
 var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
@@ -151,20 +147,13 @@ func unrouted(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, prefix
 func Off() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		p := problem{http.StatusNotFound, "off", "the test API is off: start the server with --test-api, or Config.Test.API when it is embedded"}
-		_ = p.write(w)
+		writeError(w, &p)
 	})
 }
 
 // fail writes an error response.
 func (a *API) fail(w http.ResponseWriter, r *http.Request, err error) {
-	var p *problem
-	if !errors.As(err, &p) {
-		p = problemOf(err)
-	}
-	if p.status == http.StatusInternalServerError {
+	if status := writeError(w, err); status == http.StatusInternalServerError {
 		a.log.WithError(err).WithField("path", r.URL.Path).Error(a.guard.name + " failed")
-	}
-	if err := p.write(w); err != nil {
-		a.log.WithError(err).Debug("cannot write a response of " + a.guard.name)
 	}
 }

@@ -4,46 +4,43 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 // stallLimit ends the backup of a client that stops reading, because a snapshot keeps deleted files on the disk.
 const stallLimit = 2 * time.Minute
 
-// stream is a response that writes itself.
-type stream func(http.ResponseWriter)
+// Backup describes the route that streams the store of one server.
+var Backup = &row{Route: "POST backup", About: "the whole store, as a stream for wheelmq backup", Body: `{"known":[]}`, Covers: operations.OneServer}
 
-func (a *API) backupRoute(take func() (*backup.Snapshot, error)) route {
-	serve := func(r *request) (any, error) {
-		var body struct {
-			Known []string `json:"known"`
+type backupInput struct {
+	Known []string `json:"known"`
+}
+
+func backupRoute(take func() (*backup.Snapshot, error)) route {
+	return handle(func(r *routed, in backupInput) (any, error) {
+		if r.cluster != nil {
+			if others := r.cluster.OtherGroups(r.Context()); len(others) > 0 {
+				r.responseHeader.Set(OtherBrokersHeader, strings.Join(others, ", "))
+			}
 		}
-		if err := r.decode(&body); err != nil {
-			return nil, err
-		}
-		r.nameOtherGroups()
 		snapshot, err := take()
-		if err != nil {
-			return nil, err
-		}
-		return stream(func(w http.ResponseWriter) {
+		return response(func(w http.ResponseWriter) {
 			defer snapshot.Close()
 			w.Header().Set("Content-Type", "application/octet-stream")
 			w.Header().Set("Connection", "close")
-			out := deadlineWriter{r.Context(), w, a.wireClock}
+			out := deadlineWriter{r.Context(), w, r.wireClock}
 			defer context.AfterFunc(r.Context(), func() { _ = out.allow(0) })()
-			if err := snapshot.Send(out, body.Known); err != nil {
-				a.log.WithError(err).Warn("a backup failed")
+			if err := snapshot.Send(out, in.Known); err != nil {
+				r.log.WithError(err).Warn("a backup failed")
 			}
-		}), nil
-	}
-	return route{
-		method: http.MethodPost, path: Prefix + "backup", body: `{"known":[]}`, serve: serve, covers: thisServer,
-		about: "the whole store, as a stream for wheelmq backup",
-	}
+		}), err
+	}, *Backup)
 }
 
 // deadlineWriter gives each write stallLimit, until ctx ends.

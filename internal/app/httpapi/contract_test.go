@@ -43,15 +43,14 @@ func TestRoutes_AreThoseOfTheDocument(t *testing.T) {
 	t.Parallel()
 	document := documented(t)
 	routes := New(Options{}).routes
-	operators := ClusterOperations(Options{}, new(operations.Cluster))
+	operators := Operations(Options{}, new(operations.Cluster))
 	for _, r := range operators.routes {
 		if strings.HasPrefix(r.path, OperationsPrefix+"users") {
-			r.params = operators.parameters(r)
 			routes = append(routes, r)
 		}
 	}
 	for _, r := range routes {
-		name := r.method + " " + r.path
+		name := r.Method() + " " + r.path
 		params, there := document[name]
 		if !there {
 			t.Errorf("%s is not in openapi.yaml", name)
@@ -73,8 +72,8 @@ func TestHelp_ShowsEveryRoute(t *testing.T) {
 	status, body := call(a, "GET", Prefix, "")
 	require.Equal(t, status, 200, "%s", body)
 	for _, r := range a.routes {
-		if line := r.curl("127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.about) {
-			t.Errorf("%s %s is not in the help", r.method, r.path)
+		if line := r.curl("127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.About) {
+			t.Errorf("%s %s is not in the help", r.Method(), r.path)
 		}
 	}
 	if status, body := call(a, "GET", Prefix+"openapi.yaml", ""); status != 200 || body != string(OpenAPI) {

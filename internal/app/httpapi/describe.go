@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	goyaml "go.yaml.in/yaml/v3"
+
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // messagesContract describes the paths below MessagesPrefix, and those below OperationsPrefix that OpenAPI lacks.
@@ -29,28 +31,28 @@ func child(parent object, path ...string) object {
 }
 
 // describe returns messagesContract as JSON, with the routes of the operators' API added from OpenAPI.
-func describe(operations *API) ([]byte, error) {
+func describe(operators *API) ([]byte, error) {
 	var document, others object
 	renamed := strings.ReplaceAll(string(OpenAPI), " "+Prefix, " "+OperationsPrefix)
 	if err := errors.Join(goyaml.Unmarshal(messagesContract, &document), goyaml.Unmarshal([]byte(renamed), &others)); err != nil {
 		return nil, fmt.Errorf("httpapi: read the contracts: %w", err)
 	}
 	paths := child(document, "paths")
-	for _, r := range operations.routes {
-		method := strings.ToLower(r.method)
+	for _, r := range operators.routes {
+		method := strings.ToLower(r.Method())
 		if child(paths, r.path, method) != nil {
 			continue
 		}
 		item := child(others, "paths", r.path)
 		operation := child(item, method)
 		if operation == nil {
-			return nil, fmt.Errorf("httpapi: no contract describes %s %s", r.method, r.path)
+			return nil, fmt.Errorf("httpapi: no contract describes %s %s", r.Method(), r.path)
 		}
 		shared, _ := item["parameters"].([]any)
 		own, _ := operation["parameters"].([]any)
 		parameters := slices.Concat(shared, own)
 		// The routes that a test server has too lack the parameter there.
-		if r.covers == allGroups && !strings.Contains(string(OpenAPI), "\n  "+r.path+":") {
+		if r.Covers == operations.AllGroups && !strings.Contains(string(OpenAPI), "\n  "+r.path+":") {
 			parameters = append(parameters, object{"$ref": "#/components/parameters/OneBroker"})
 		}
 		if len(parameters) > 0 {

@@ -5,36 +5,24 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-func (a *API) diagnosticRoutes() []route {
-	return []route{
-		{
-			method: http.MethodGet, path: Prefix + "differences", about: "what clients relied on that the real broker lacks",
-			serve: a.differences,
-		},
-		{
-			method: http.MethodGet, path: Prefix + "exchanges", about: "the last 50 requests and their answers",
-			example: Prefix + "exchanges?format=text", params: []string{"format"}, serve: a.exchanges,
-		},
-	}
+var diagnosticRoutes = []route{
+	listing("differences", "what clients relied on that the real broker lacks", operations.Control.Differences),
+	handle(exchanges, row{Route: "GET exchanges", About: "the last 50 requests and their answers", Example: "?format=text"}),
 }
 
-func (a *API) differences(*request) (any, error) {
-	return map[string][]control.Difference{"differences": nonNil(a.control.Differences())}, nil
+type exchangesInput struct {
+	Format string `param:"format"`
 }
 
-func (a *API) exchanges(r *request) (any, error) {
-	format := r.query.Get("format")
-	if format == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/plain") {
-		format = "text"
+func exchanges(r *routed, in exchangesInput) (any, error) {
+	switch {
+	case in.Format == "text", in.Format == "" && strings.HasPrefix(r.Header.Get("Accept"), "text/plain"):
+		return document(http.StatusOK, textType, control.ExchangeTable(r.control.Exchanges())), nil
+	case in.Format == "json", in.Format == "":
+		return object{"exchanges": operations.NonNil(r.control.Exchanges())}, nil
 	}
-	switch format {
-	case "", "json":
-		return map[string][]control.Exchange{"exchanges": nonNil(a.control.Exchanges())}, nil
-	case "text":
-		return text(control.ExchangeTable(a.control.Exchanges())), nil
-	default:
-		return nil, invalid("format=%q: want json or text", format)
-	}
+	return nil, invalid("format=%q: want json or text", in.Format)
 }

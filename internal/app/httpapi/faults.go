@@ -2,29 +2,24 @@ package httpapi
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
-func (a *API) faultRoutes() []route {
-	const faults = Prefix + "faults"
-	return []route{
-		{
-			method: http.MethodPost, path: faults, about: "make the server fail, here: refuse the next two sends to orders",
-			body:   `{"code":"SEND_MESSAGE_V2","topic":"orders","respond":"SYSTEM_BUSY","count":2}`,
-			status: http.StatusCreated, serve: a.addFault,
-		},
-		{method: http.MethodGet, path: faults, about: "the fault rules", serve: a.faults},
-		{method: http.MethodDelete, path: faults, about: "remove them all", serve: a.removeFaults},
-		{
-			method: http.MethodGet, path: faults + "/{id}", about: "wait for a number of hits of a fault rule",
-			example: faults + "/f1?hits=1&timeout=10s", params: []string{"hits", "timeout"}, serve: a.fault,
-		},
-		{method: http.MethodDelete, path: faults + "/{id}", about: "remove one", example: faults + "/f1", serve: a.removeFault},
-	}
+var faultRoutes = []route{
+	handle(addFault, row{
+		Route: "POST faults", About: "make the server fail, here: refuse the next two sends to orders",
+		Body: `{"code":"SEND_MESSAGE_V2","topic":"orders","respond":"SYSTEM_BUSY","count":2}`, Status: http.StatusCreated,
+	}),
+	listing("faults", "the fault rules", faultStates),
+	handle(removeFaults, row{Route: "DELETE faults", About: "remove them all"}),
+	handle(awaitFault, row{Route: "GET faults/{id}", About: "wait for a number of hits of a fault rule", Example: "f1?hits=1&timeout=10s"}),
+	handle(removeFault, row{Route: "DELETE faults/{id}", About: "remove one", Example: "f1"}),
 }
 
 // faultState is a rule with its hit count.
@@ -43,15 +38,8 @@ var ruleMembers = []string{
 	"diskFull", "fsyncFails", "brokerMissing", "schedulerStalled",
 }
 
-func (a *API) addFault(r *request) (any, error) {
-	body, there, err := r.body()
-	if err != nil {
-		return nil, err
-	}
-	if !there {
-		return nil, errNoBody
-	}
-	members, err := membersOf(body, "")
+func addFault(r *routed, in struct{ json.RawMessage }) (any, error) {
+	members, err := membersOf(in.RawMessage, "")
 	if err != nil {
 		return nil, err
 	}
@@ -61,71 +49,60 @@ func (a *API) addFault(r *request) (any, error) {
 		}
 	}
 	var rule fault.Rule
-	if err := rule.UnmarshalJSON(body); err != nil {
+	if err := rule.UnmarshalJSON(in.RawMessage); err != nil {
 		return nil, err
 	}
-	f, err := a.control.AddFault(rule)
+	f, err := r.control.AddFault(rule)
 	if err != nil {
 		return nil, err
 	}
 	return stateOf(f), nil
 }
 
-func (a *API) faults(*request) (any, error) {
-	list := []faultState{}
-	for _, f := range a.control.Faults() {
+func faultStates(c operations.Control) (list []faultState) {
+	for _, f := range c.Faults() {
 		list = append(list, stateOf(f))
 	}
-	return map[string][]faultState{"faults": list}, nil
+	return list
 }
 
-func (a *API) removeFaults(*request) (any, error) {
-	for _, f := range a.control.Faults() {
+func removeFaults(r *routed, _ none) (any, error) {
+	for _, f := range r.control.Faults() {
 		f.Remove()
 	}
-	return nil, nil
+	return none{}, nil
 }
 
-func (a *API) fault(r *request) (any, error) {
-	f, err := a.control.Fault(r.PathValue("id"))
+type hitsInput struct {
+	Hits    int64    `param:"hits"`
+	Timeout *timeout `param:"timeout" default:"10s"`
+}
+
+func awaitFault(r *routed, in hitsInput) (any, error) {
+	f, err := r.control.Fault(r.PathValue("id"))
 	if err != nil {
 		return nil, err
 	}
-	want, err := r.integer("hits")
-	if err != nil {
-		return nil, err
+	if count := int64(f.Rule().Count); count > 0 && in.Hits > count {
+		return nil, invalid("hits=%d: the rule applies %s", in.Hits, plural.Count(count, "time"))
 	}
-	if count := int64(f.Rule().Count); count > 0 && want > count {
-		return nil, invalid("hits=%d: the rule applies %s", want, plural.Count(count, "time"))
-	}
-	ctx, cancel, err := r.wait()
-	if err != nil {
-		return nil, err
-	}
+	ctx, cancel := r.within(in.Timeout)
 	defer cancel()
-	if err := f.Wait(ctx, want); err != nil {
-		return nil, waitError(r.Context(), err)
-	}
-	return stateOf(f), nil
-}
-
-// waitError distinguishes a timeout from a removed rule.
-func waitError(ctx context.Context, err error) error {
-	switch {
-	case ctx.Err() != nil:
-		return ctx.Err()
+	switch err := f.Wait(ctx, in.Hits); {
+	case err == nil || r.Context().Err() != nil:
+		return stateOf(f), r.Context().Err()
 	case errors.Is(err, context.DeadlineExceeded):
-		return timedOut("%v", err)
-	default:
-		return &problem{http.StatusNotFound, "not-found", err.Error()}
+		return nil, timedOut("%v", err)
+	default: // the rule was removed
+		return nil, &problem{http.StatusNotFound, "not-found", err.Error()}
 	}
 }
 
-func (a *API) removeFault(r *request) (any, error) {
-	f, err := a.control.Fault(r.PathValue("id"))
+func removeFault(r *routed, _ none) (any, error) {
+	f, err := r.control.Fault(r.PathValue("id"))
 	if err != nil {
 		return nil, err
 	}
 	f.Remove()
-	return nil, nil
+	return none{}, nil
 }

@@ -3,35 +3,58 @@ package httpapi
 import (
 	"fmt"
 	"net/http"
+	"regexp"
+	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-// help lists each route with a curl example.
-func (a *API) help(r *request) (any, error) {
-	var s strings.Builder
-	fmt.Fprintf(&s, "What %s can do. Durations: 2h, 1m30s, or milliseconds. A %% in a name is %%25 in a URL.\n", a.guard.name)
-	for _, to := range a.routes {
-		fmt.Fprintf(&s, "\n%s\n  %s\n", to.about, to.curl(r.Host, &a.guard))
-	}
-	return text(s.String()), nil
+var helpRoutes = []route{
+	handle(help, row{Route: "GET ", About: "this text", Covers: operations.NoBroker}),
+	handle(openAPI, row{Route: "GET openapi.yaml", About: "the contract, in OpenAPI", Covers: operations.NoBroker}),
 }
+
+// help lists each route with a curl example.
+func help(r *routed, _ none) (any, error) {
+	var s strings.Builder
+	fmt.Fprintf(&s, "What %s can do. Durations: 2h, 1m30s, or milliseconds. A %% in a name is %%25 in a URL.\n", r.guard.name)
+	for _, to := range r.routes {
+		fmt.Fprintf(&s, "\n%s\n  %s\n", to.About, to.curl(r.Host, &r.guard))
+	}
+	return document(http.StatusOK, textType, s.String()), nil
+}
+
+var pathParameter = regexp.MustCompile(`\{\w+\}`)
 
 // curl returns the route's example as a shell command.
 func (to *route) curl(host string, g *guard) string {
 	words := []string{"curl"}
-	if to.method != http.MethodGet {
-		words = append(words, "-X", to.method)
+	if to.Method() != http.MethodGet {
+		words = append(words, "-X", to.Method())
 	}
 	if !g.open {
 		words = append(words, `-H "Authorization: Bearer $`+g.env+`"`)
 	}
-	path := to.example
-	if path == "" {
-		path = to.path
-	}
+	value, _, _ := strings.Cut(to.Example, "?")
+	path := pathParameter.ReplaceAllLiteralString(to.path, value) + to.Example[len(value):]
 	words = append(words, "'http://"+strings.ReplaceAll(host, "'", "")+path+"'")
-	if to.body != "" {
-		words = append(words, "-d '"+to.body+"'")
+	if to.Body != "" {
+		words = append(words, "-d '"+to.Body+"'")
 	}
 	return strings.Join(words, " ")
+}
+
+// pathItem matches a path of the OpenAPI document with its operations.
+var pathItem = regexp.MustCompile(`(?m)^  (/\S*):\n(?:(?:    .*)?\n)*`)
+
+// openAPI returns the whole document below Prefix, and elsewhere the paths that this API serves.
+func openAPI(r *routed, _ none) (any, error) {
+	renamed := strings.ReplaceAll(string(OpenAPI), " "+Prefix, " "+r.prefix)
+	return document(http.StatusOK, yamlType, pathItem.ReplaceAllStringFunc(renamed, func(item string) string {
+		if r.prefix == Prefix || slices.ContainsFunc(r.routes, func(to route) bool { return strings.HasPrefix(item, "  "+to.path+":") }) {
+			return item
+		}
+		return ""
+	})), nil
 }

@@ -1,46 +1,30 @@
 package httpapi
 
 import (
-	"context"
+	"cmp"
 	"errors"
 	"net/http"
-	"time"
 
-	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
+	"github.com/wheelmq/wheelmq/message"
 )
 
-// dlqPrefix begins the name of a group's dead-letter topic.
-const dlqPrefix = "%DLQ%"
-
-func (a *API) messageRoutes() []route {
-	const groups = Prefix + "groups"
-	return []route{
-		{
-			method: http.MethodGet, path: Prefix + "messages", about: "messages of a topic",
-			example: Prefix + "messages?topic=orders", params: []string{"topic", "limit"}, serve: a.messages,
-		},
-		{
-			method: http.MethodPost, path: Prefix + "messages", about: "store a message as if a client had sent it",
-			body: `{"topic":"orders","text":"hello","delayLevel":5}`, status: http.StatusCreated, serve: a.produce,
-		},
-		{method: http.MethodGet, path: Prefix + "topics", about: "the topics", serve: a.topics},
-		{method: http.MethodGet, path: groups, about: "the consumer groups", serve: a.groups},
-		{
-			method: http.MethodGet, path: groups + "/{group}/lag", about: "how far a group is behind",
-			example: groups + "/billing/lag?topic=orders", params: []string{"topic"}, serve: a.lag,
-		},
-		{
-			method: http.MethodGet, path: groups + "/{group}/consumed", about: "wait until a group has consumed a number of messages",
-			example: groups + "/billing/consumed?atLeast=1&timeout=10s", params: []string{"atLeast", "timeout"}, serve: a.consumed,
-		},
-		{
-			method: http.MethodGet, path: groups + "/{group}/dlq", about: "dead letters of a group",
-			example: groups + "/billing/dlq", params: []string{"limit"}, serve: a.dlq,
-		},
-	}
+var messageRoutes = []route{
+	handle(listMessages, row{Route: "GET messages", About: "messages of a topic", Example: "?topic=orders"}),
+	handle(produce, row{
+		Route: "POST messages", About: "store a message as if a client had sent it",
+		Body: `{"topic":"orders","text":"hello","delayLevel":5}`, Status: http.StatusCreated,
+	}),
+	listing("topics", "the topics", operations.Control.Topics),
+	listing("groups", "the consumer groups", operations.Control.Groups),
+	handle(showLag, row{Route: "GET groups/{group}/lag", About: "how far a group is behind", Example: "billing?topic=orders"}),
+	handle(awaitConsumed, row{
+		Route: "GET groups/{group}/consumed", About: "wait until a group has consumed a number of messages", Example: "billing?atLeast=1&timeout=10s",
+	}),
+	handle(listDeadLetters, row{Route: "GET groups/{group}/dlq", About: "dead letters of a group", Example: "billing"}),
 }
 
 // messageList holds the first messages and the total count.
@@ -49,71 +33,56 @@ type messageList struct {
 	Messages []control.Message `json:"messages"`
 }
 
-func (a *API) messages(r *request) (any, error) {
-	topic := r.query.Get("topic")
-	if topic == "" {
-		return nil, invalid("want topic=… (a %% of its name is %%25 in a URL)")
-	}
-	return a.list(r, topic)
+type messagesInput struct {
+	Topic string `param:"topic"`
+	operations.Length
 }
 
-func (a *API) dlq(r *request) (any, error) {
-	list, err := a.list(r, dlqPrefix+r.PathValue("group"))
-	if errors.Is(err, control.ErrNotFound) {
-		return messageList{0, []control.Message{}}, nil
+func listMessages(r *routed, in messagesInput) (any, error) {
+	if in.Topic == "" {
+		return nil, invalid("want topic=… (a %% of its name is %%25 in a URL)")
+	}
+	all, err := r.control.Messages(in.Topic)
+	list := messageList{len(all), []control.Message{}}
+	for _, m := range all[:min(in.Rows(), len(all))] {
+		m.Body = operations.NonNil(m.Body)
+		list.Messages = append(list.Messages, m)
 	}
 	return list, err
 }
 
-func (a *API) list(r *request, topic string) (any, error) {
-	limit, err := r.limit()
-	if err != nil {
-		return nil, err
+func listDeadLetters(r *routed, in operations.Length) (any, error) {
+	list, err := listMessages(r, messagesInput{message.PrefixDLQ + r.PathValue("group"), in})
+	if errors.Is(err, control.ErrNotFound) {
+		return list, nil
 	}
-	all, err := a.control.Messages(topic)
-	if err != nil {
-		return nil, err
-	}
-	first := make([]control.Message, min(limit, len(all)))
-	copy(first, all)
-	for n := range first {
-		first[n].Body = nonNil(first[n].Body)
-	}
-	return messageList{len(all), first}, nil
+	return list, err
 }
 
-// produceBody is a message whose body may be given as text.
-type produceBody struct {
+// produceInput is a message whose body may be given as text.
+type produceInput struct {
 	control.Produce
 	Text *string `json:"text"`
 }
 
-func (a *API) produce(r *request) (any, error) {
-	var body produceBody
-	if err := r.decode(&body); err != nil {
-		return nil, err
-	}
+func produce(r *routed, in produceInput) (any, error) {
 	switch {
-	case body.Topic == "":
+	case in.Topic == "":
 		return nil, invalid("want a topic")
-	case body.Text != nil && body.Body != nil:
+	case in.Text != nil && in.Body != nil:
 		return nil, invalid("both text and body: give one of the two")
-	case body.Text != nil:
-		body.Body = []byte(*body.Text)
+	case in.Text != nil:
+		in.Body = []byte(*in.Text)
 	}
-	return result(a.control.Produce(r.Context(), body.Produce))
+	return r.control.Produce(r.Context(), in.Produce)
 }
 
-func (a *API) topics(*request) (any, error) {
-	return map[string][]string{"topics": nonNil(a.control.Topics())}, nil
+type lagInput struct {
+	Topic string `param:"topic"`
 }
 
-func (a *API) groups(*request) (any, error) {
-	return map[string][]string{"groups": nonNil(a.control.Groups())}, nil
-}
-
-func (a *API) lag(r *request) (any, error) {
-	return result(a.control.Lag(r.PathValue("group"), r.query.Get("topic")))
+func showLag(r *routed, in lagInput) (any, error) {
+	return r.control.Lag(r.PathValue("group"), in.Topic)
 }
 
 // consumedCount is the number of messages that a group has consumed.
@@ -122,54 +91,30 @@ type consumedCount struct {
 	Consumed int64  `json:"consumed"`
 }
 
-func (a *API) consumed(r *request) (any, error) {
-	group := r.PathValue("group")
-	want, err := r.integer("atLeast")
-	if err != nil {
-		return nil, err
-	}
-	ctx, cancel, err := r.wait()
-	if err != nil {
-		return nil, err
-	}
+type consumedInput struct {
+	AtLeast int64    `param:"atLeast"`
+	Timeout *timeout `param:"timeout" default:"10s"`
+}
+
+// awaitConsumed answers when the count is high enough. The group need not exist yet, unless any count will do.
+func awaitConsumed(r *routed, in consumedInput) (any, error) {
+	const pollMs = 10
+	ctx, cancel := r.within(in.Timeout)
 	defer cancel()
-	n, err := a.waitConsumed(ctx, group, want)
-	if err == nil && n < want {
-		err = timedOut("group %s has consumed %s, not %d", group, plural.Count(n, "message"), want)
-	}
-	if err := r.Context().Err(); err != nil {
-		return nil, err
-	}
-	return result(consumedCount{group, n}, err)
-}
-
-// waitConsumed returns the count once it is high enough or ctx ends. The group need not exist yet.
-func (a *API) waitConsumed(ctx context.Context, group string, want int64) (n int64, err error) {
-	err = a.poll(ctx, func() (bool, error) {
-		now, err := a.control.Consumed(ctx, group)
-		switch {
-		case err != nil && ctx.Err() != nil:
-			return true, nil
-		case want > 0 && errors.Is(err, control.ErrNotFound):
-			return false, nil
-		}
-		n = now
-		return n >= want, err
-	})
-	return n, err
-}
-
-// pause is the polling interval.
-const pause = 10 * time.Millisecond
-
-// poll calls done until it returns true or an error, or ctx ends.
-func (a *API) poll(ctx context.Context, done func() (bool, error)) error {
+	count := consumedCount{Group: r.PathValue("group")}
 	for {
-		if ok, err := done(); ok || err != nil {
-			return err
+		switch n, err := r.control.Consumed(ctx, count.Group); {
+		case err == nil:
+			count.Consumed = n
+		case ctx.Err() == nil && (in.AtLeast == 0 || !errors.Is(err, control.ErrNotFound)):
+			return nil, err
 		}
-		if !tasks.Wait(ctx, a.wireClock, clock.Ceil(a.wireClock)+pause.Milliseconds(), nil) {
-			return nil
+		if count.Consumed >= in.AtLeast {
+			return count, nil
+		}
+		if tasks.Sleep(ctx, r.wireClock, pollMs) != nil {
+			late := timedOut("group %s has consumed %s, not %d", count.Group, plural.Count(count.Consumed, "message"), in.AtLeast)
+			return nil, cmp.Or(r.Context().Err(), late)
 		}
 	}
 }

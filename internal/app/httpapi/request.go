@@ -1,12 +1,12 @@
 package httpapi
 
 import (
-	"bytes"
 	"context"
 	"errors"
-	"io"
+	"fmt"
 	"net/http"
 	"net/url"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,19 +22,14 @@ const (
 	bodyLimit = 8 << 20
 	// decodedLimit bounds the memory that a body takes when it is decoded, bytes. It fits some 100,000 entries.
 	decodedLimit = 3 * bodyLimit
-	// waitDefault and waitMax bound requests that wait for an event.
-	waitDefault, waitMax = 10 * time.Second, time.Hour
-	// listDefault is the default length of a returned list.
-	listDefault = 1000
+	// waitMax bounds the requests that wait for an event.
+	waitMax = time.Hour
 )
 
 // request is an HTTP request with a validated query.
 type request struct {
 	*http.Request
 	query          url.Values
-	api            *API
-	operator       operations.Operator // of the cluster, or of this server
-	view           *operations.View    // nil unless the route covers a cluster
 	responseHeader http.Header
 }
 
@@ -76,15 +71,6 @@ func checkName(what, name string, names []string) error {
 	}
 }
 
-// body reads the body and reports whether there is one.
-func (r *request) body() (body []byte, there bool, err error) {
-	body, err = io.ReadAll(r.Request.Body)
-	if err := checkJSON(body, err); err != nil {
-		return nil, false, err
-	}
-	return body, len(bytes.TrimSpace(body)) > 0, nil
-}
-
 // checkJSON refuses a JSON body that is too large or not Unicode, or that was read with another error.
 func checkJSON(body []byte, err error) error {
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
@@ -101,101 +87,39 @@ func checkJSON(body []byte, err error) error {
 	return checkUnicode(body)
 }
 
-var errNoBody = invalid("want a JSON body, see openapi.yaml")
-
-// decode reads a required body.
-func (r *request) decode(into any) error {
-	body, there, err := r.body()
-	if err != nil {
-		return err
-	}
-	if !there {
-		return errNoBody
-	}
-	return decodeJSON(body, into)
-}
-
-// bodyOrQuery reads arguments from the body or from the query, never from both. Only timeout may accompany a body.
-func (r *request) bodyOrQuery(into any, fromQuery func() error) error {
-	body, there, err := r.body()
-	if err != nil {
-		return err
-	}
-	if !there {
-		return fromQuery()
-	}
-	for name := range r.query {
-		if name != "timeout" {
-			return invalid("the parameter %s beside a body: give one of the two", name)
-		}
-	}
-	return decodeJSON(body, into)
-}
-
 func (r *request) has(name string) bool { return r.query.Has(name) }
-
-// integer reads a non-negative parameter; 0 if absent.
-func (r *request) integer(name string) (int64, error) {
-	if !r.has(name) {
-		return 0, nil
-	}
-	n, err := strconv.ParseInt(r.query.Get(name), 10, 64)
-	if err != nil || n < 0 {
-		return 0, invalid("%s=%q: want an integer from 0", name, r.query.Get(name))
-	}
-	return n, nil
-}
 
 // duration reads a parameter with units or in milliseconds.
 func (r *request) duration(name string) (time.Duration, error) {
-	d, err := parseDuration(r.query.Get(name))
+	d, err := operations.ParseDuration(r.query.Get(name))
 	if err != nil {
 		return 0, invalid("%s: %v", name, err)
 	}
 	return d, nil
 }
 
-// flag reads a boolean parameter; false if absent.
-func (r *request) flag(name string) (bool, error) {
-	switch text := r.query.Get(name); {
-	case !r.has(name) || text == "false":
-		return false, nil
-	case text == "true":
-		return true, nil
-	default:
-		return false, invalid("%s=%q: want true or false", name, text)
-	}
+// lostPlus matches the plus of "+2h" or "09:00:00+08:00" after a query has turned it into a space.
+var lostPlus = regexp.MustCompile(`^(now)? ([\d.]+[a-zA-Z][\w.]*)$|(:\d\d(?:\.\d+)?|GMT|UTC) (\d\d?(?::?\d\d)?)$`)
+
+func (r *request) timeParameter(name string) string {
+	return lostPlus.ReplaceAllString(r.query.Get(name), "$1$3+$2$4")
 }
 
-// limit returns the requested number of entries.
-func (r *request) limit() (int, error) {
-	if !r.has("limit") {
-		return listDefault, nil
+// A timeout is the parameter that bounds a request which waits.
+type timeout struct{ time.Duration }
+
+func (t *timeout) UnmarshalText(text []byte) (err error) {
+	t.Duration, err = operations.ParseDuration(string(text))
+	if t.Duration > waitMax {
+		return fmt.Errorf("%v is more than %v", t.Duration, waitMax)
 	}
-	n, err := r.integer("limit")
-	return int(min(n, 1<<30)), err
+	return err
 }
 
-// clientTimeout bounds the wait for busy clients by the timeout parameter. Without it the server's default applies.
-func (r *request) clientTimeout() (context.Context, context.CancelFunc, error) {
-	if !r.has("timeout") {
-		return r.Context(), func() {}, nil
+// within returns the context of a request that waits. Without a timeout, the server's own limits apply.
+func (r *request) within(t *timeout) (context.Context, context.CancelFunc) {
+	if t == nil {
+		return context.WithCancel(r.Context())
 	}
-	return r.wait()
-}
-
-// wait bounds a waiting request by the timeout parameter.
-func (r *request) wait() (context.Context, context.CancelFunc, error) {
-	d := waitDefault
-	if r.has("timeout") {
-		var err error
-		if d, err = r.duration("timeout"); err != nil {
-			return nil, nil, err
-		}
-	}
-	if d > waitMax {
-		return nil, nil, invalid("timeout: %v is more than %v", d, waitMax)
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), d)
-	return ctx, cancel, nil
+	return context.WithTimeout(r.Context(), t.Duration)
 }

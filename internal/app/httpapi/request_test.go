@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -141,7 +143,9 @@ func TestErrorsOfControl_HaveTheirStatus(t *testing.T) {
 		{errors.New("disk"), 500, "internal"},
 	} {
 		err := fmt.Errorf("control: what: %w", c.err)
-		assert.Equal(t, *problemOf(err), problem{c.status, c.kind, err.Error()})
+		w := httptest.NewRecorder()
+		writeError(w, err)
+		wantProblem(t, w, c.status, c.kind, err.Error())
 	}
 }
 
@@ -150,7 +154,7 @@ func TestDuration_BothWays(t *testing.T) {
 	for text, want := range map[string]time.Duration{
 		`"2h"`: 2 * time.Hour, `"1m30s"`: 90 * time.Second, `"250"`: 250 * time.Millisecond, `1500`: 1500 * time.Millisecond, `0`: 0,
 	} {
-		var d duration
+		var d operations.Duration
 		assert.NoError(t, json.Unmarshal([]byte(text), &d))
 		assert.Equal(t, time.Duration(d), want, text)
 	}

@@ -1,7 +1,7 @@
 package httpapi
 
 import (
-	"bytes"
+	"cmp"
 	"encoding/json"
 	"net/http"
 )
@@ -13,53 +13,41 @@ const (
 	yamlType = "application/yaml"
 )
 
-// text and yaml are responses that are not JSON.
-type (
-	text string
-	yaml []byte
+// Headers of a response.
+const (
+	// BrokerHeader names the group of a server that answers only for itself.
+	BrokerHeader = "Wheelmq-Broker"
+	// OtherBrokersHeader names the groups that a backup lacks.
+	OtherBrokersHeader = "Wheelmq-Other-Brokers"
+	// LeftOutHeader repeats the member leftOut.
+	LeftOutHeader = "Wheelmq-Left-Out"
+	// assumedZoneHeader answers a request with a time that names no zone.
+	assumedZoneHeader = "Wheelmq-Assumed-Zone"
 )
 
-// respond writes a route's result; nil becomes 204. It calls encoded before it waits for the client.
-func (a *API) respond(w http.ResponseWriter, status int, got any, encoded func()) {
-	var body []byte
-	switch got := got.(type) {
-	case nil:
-		w.WriteHeader(http.StatusNoContent)
-		return
-	case stream:
-		got(w)
-		return
-	case text:
-		w.Header().Set("Content-Type", textType)
-		body = []byte(got)
-	case yaml:
-		w.Header().Set("Content-Type", yamlType)
-		body = got
-	default:
-		w.Header().Set("Content-Type", jsonType)
-		var out bytes.Buffer
-		enc := json.NewEncoder(&out)
-		enc.SetEscapeHTML(false)
-		if err := enc.Encode(got); err != nil {
-			a.log.WithError(err).Error("cannot encode a test API response")
-			w.WriteHeader(http.StatusInternalServerError)
-			return
-		}
-		body = out.Bytes()
-	}
-	encoded()
-	if status != 0 {
+// A response is a result that writes itself. Any other result becomes JSON.
+type response func(http.ResponseWriter)
+
+func document[Body string | []byte](status int, contentType string, body Body) response {
+	return func(w http.ResponseWriter) {
+		w.Header().Set("Content-Type", contentType)
 		w.WriteHeader(status)
-	}
-	if _, err := w.Write(body); err != nil {
-		a.log.WithError(err).Debug("cannot write a test API response")
+		_, _ = w.Write([]byte(body)) // fails only if the client has left
 	}
 }
 
-// nonNil makes an empty list encode as [] instead of null.
-func nonNil[T any](list []T) []T {
-	if list == nil {
-		return []T{}
+// responseOf encodes the result of a route.
+func (r *routed) responseOf(result any) (response, error) {
+	if own, ok := result.(response); ok {
+		return own, nil
 	}
-	return list
+	body, err := r.to.Report(r.view, result)
+	if len(body) == 0 {
+		return func(w http.ResponseWriter) { w.WriteHeader(http.StatusNoContent) }, err
+	}
+	if len(r.view.LeftOut) > 0 {
+		list, _ := json.Marshal(r.view.LeftOut) // plain data cannot fail
+		r.responseHeader.Set(LeftOutHeader, string(list))
+	}
+	return document(cmp.Or(r.to.Status, http.StatusOK), jsonType, body), err
 }

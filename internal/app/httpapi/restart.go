@@ -3,67 +3,42 @@ package httpapi
 import (
 	"context"
 	"fmt"
-	"net/http"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-func (a *API) restartRoutes() []route {
-	const snapshots = Prefix + "snapshots"
-	return []route{
-		{
-			method: http.MethodPost, path: Prefix + "restart",
-			about: "stop cleanly and start again, on the same store and ports", serve: a.uncancelled(Control.Restart),
-		},
-		{method: http.MethodPost, path: Prefix + "kill", about: "simulate a power cut and start again", serve: a.uncancelled(Control.Kill)},
-		{
-			method: http.MethodPost, path: Prefix + "reset",
-			about: "forget everything, as if just started", serve: a.uncancelled(Control.Reset),
-		},
-		{method: http.MethodGet, path: snapshots, about: "the snapshots", serve: a.snapshots},
-		{
-			method: http.MethodPut, path: snapshots + "/{name}", about: "save a snapshot",
-			example: snapshots + "/ready", serve: a.takeSnapshot,
-		},
-		{
-			method: http.MethodGet, path: snapshots + "/{name}", about: "check that a snapshot exists",
-			example: snapshots + "/ready", serve: a.snapshot,
-		},
-		{
-			method: http.MethodPost, path: snapshots + "/{name}/restore", about: "restore a snapshot",
-			example: snapshots + "/ready/restore", serve: a.restore,
-		},
-	}
+var restartRoutes = []route{
+	handle(uncancelled(Control.Restart), row{Route: "POST restart", About: "stop cleanly and start again, on the same store and ports"}),
+	handle(uncancelled(Control.Kill), row{Route: "POST kill", About: "simulate a power cut and start again"}),
+	handle(uncancelled(Control.Reset), row{Route: "POST reset", About: "forget everything, as if just started"}),
+	listing("snapshots", "the snapshots", operations.Control.Snapshots),
+	handle(takeSnapshot, row{Route: "PUT snapshots/{name}", About: "save a snapshot", Example: "ready"}),
+	handle(showSnapshot, row{Route: "GET snapshots/{name}", About: "check that a snapshot exists", Example: "ready"}),
+	handle(restore, row{Route: "POST snapshots/{name}/restore", About: "restore a snapshot", Example: "ready"}),
 }
 
 // uncancelled runs an operation to its end even if the client disconnects.
-func (a *API) uncancelled(do func(Control, context.Context) error) func(*request) (any, error) {
-	return func(r *request) (any, error) { return nil, do(a.control, context.WithoutCancel(r.Context())) }
+func uncancelled(do func(Control, context.Context) error) func(*routed, none) (any, error) {
+	return func(r *routed, _ none) (any, error) { return none{}, do(r.control, context.WithoutCancel(r.Context())) }
 }
 
-// snapshotName is the response for an existing snapshot.
 type snapshotName struct {
-	Name string `json:"name"`
+	Name string `param:"name" json:"name"`
 }
 
-func (a *API) snapshots(*request) (any, error) {
-	return map[string][]string{"snapshots": nonNil(a.control.Snapshots())}, nil
-}
-
-func (a *API) snapshot(r *request) (any, error) {
-	name := r.PathValue("name")
-	if !slices.Contains(a.control.Snapshots(), name) {
-		return nil, fmt.Errorf("snapshot %q: %w", name, control.ErrNotFound)
+func showSnapshot(r *routed, in snapshotName) (any, error) {
+	if !slices.Contains(r.control.Snapshots(), in.Name) {
+		return nil, fmt.Errorf("snapshot %q: %w", in.Name, control.ErrNotFound)
 	}
-	return snapshotName{name}, nil
+	return in, nil
 }
 
-func (a *API) takeSnapshot(r *request) (any, error) {
-	name := r.PathValue("name")
-	return result(snapshotName{name}, a.control.Snapshot(context.WithoutCancel(r.Context()), name))
+func takeSnapshot(r *routed, in snapshotName) (any, error) {
+	return in, r.control.Snapshot(context.WithoutCancel(r.Context()), in.Name)
 }
 
-func (a *API) restore(r *request) (any, error) {
-	return nil, a.control.Restore(context.WithoutCancel(r.Context()), r.PathValue("name"))
+func restore(r *routed, in snapshotName) (any, error) {
+	return none{}, r.control.Restore(context.WithoutCancel(r.Context()), in.Name)
 }

@@ -1,57 +1,156 @@
 package httpapi
 
 import (
+	"bytes"
+	"io"
+	"maps"
 	"net/http"
-	"regexp"
-	"slices"
 	"strings"
+
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
-// route is one path and method.
+// A route serves an action of the table, or something that only HTTP offers and that a row describes in the same way.
 type route struct {
-	method, path string
-	about        string
-	example      string   // example path and query; empty means path
-	body         string   // example body
-	params       []string // allowed query parameters
-	status       int      // success status; 0 means 200, or 204 without a result
-	covers       coverage // below OperationsPrefix
-	lists        bool     // its result holds the bodies of messages, so it waits for a turn
-	serve        func(*request) (any, error)
+	*row
+	serve func(*routed) (any, error)
+	// API.register sets these.
+	path   string   // with the prefix
+	params []string // of the query
 }
 
-// table returns all routes in the order of the help text.
-func (a *API) table() []route {
-	var all []route
-	for _, part := range [][]route{
-		a.selfRoutes(), a.clockRoutes(), a.messageRoutes(), a.operationRoutes(),
-		a.createRoutes(), a.faultRoutes(), a.diagnosticRoutes(), a.restartRoutes(), a.replicationRoutes(),
-	} {
-		all = append(all, part...)
-	}
-	return all
-}
+type (
+	row  = operations.Action
+	none = operations.None
+)
 
-func (a *API) selfRoutes() []route {
-	return []route{
-		{method: http.MethodGet, path: Prefix, about: "this text", serve: a.help},
-		{method: http.MethodGet, path: Prefix + "openapi.yaml", about: "the contract, in OpenAPI", serve: a.openAPI},
-	}
-}
+// brokerParameter narrows a route for all groups to one group.
+const brokerParameter = "broker"
 
-// pathItem matches a path of the OpenAPI document with its operations.
-var pathItem = regexp.MustCompile(`(?m)^  (/\S*):\n(?:(?:    .*)?\n)*`)
-
-// openAPI returns the whole document below Prefix, and elsewhere the paths that this API serves.
-func (a *API) openAPI(*request) (any, error) {
-	if a.prefix == Prefix {
-		return yaml(OpenAPI), nil
-	}
-	document := strings.ReplaceAll(string(OpenAPI), " "+Prefix, " "+a.prefix)
-	return yaml(pathItem.ReplaceAllStringFunc(document, func(item string) string {
-		if slices.ContainsFunc(a.routes, func(r route) bool { return strings.HasPrefix(item, "  "+r.path+":") }) {
-			return item
+// handle returns a route that is not in the table. operations.Bind fills In.
+func handle[In any](serve func(*routed, In) (any, error), described row) route {
+	described.Parameters = operations.ParametersOf[In](described.Route)
+	return route{row: &described, serve: func(r *routed) (any, error) {
+		in, err := operations.Bind[In](r.input())
+		if err != nil {
+			return nil, err
 		}
-		return ""
-	})), nil
+		return serve(r, in)
+	}}
+}
+
+// listing returns the route of a list. name is the path, and the only member of the answer.
+func listing[T any](name, about string, list func(operations.Control) []T) route {
+	serve := func(r *routed, _ none) (any, error) { return object{name: operations.NonNil(list(r.control))}, nil }
+	return handle(serve, row{Route: "GET " + name, About: about})
+}
+
+// actionRoutes returns a route for each action. The actions on users need a cluster.
+func actionRoutes(cluster *operations.Cluster) (routes []route) {
+	for _, action := range operations.Actions() {
+		if cluster != nil || !strings.HasPrefix(action.Path(), "users") {
+			routes = append(routes, route{row: action, serve: (*routed).perform})
+		}
+	}
+	return routes
+}
+
+// A routed request has found its route in an API.
+type routed struct {
+	request
+	*API
+	to   route
+	view *operations.View // of the brokers that the route covers
+}
+
+func (r *routed) perform() (any, error) { return r.to.Do(r.Context(), r.view, r.input()) }
+
+// answer serves the request. A list's turn ends before the response waits for the client.
+func (r *routed) answer() (_ response, err error) {
+	if r.query, err = parseQuery(r.Request, r.to.params); err != nil {
+		return nil, err
+	}
+	if r.to.Lists && r.cluster != nil {
+		endTurn, err := r.cluster.Lists.Take(r.Context())
+		if err != nil {
+			return nil, err
+		}
+		defer endTurn()
+	}
+	if r.view, err = r.cover(); err != nil {
+		return nil, err
+	}
+	r.view.Caller = operations.Caller{Name: httpauth.Who(r.Request), Super: httpauth.Super(r.Request), OnePage: r.prefix == Prefix}
+	r.view.Caller.User, r.view.Caller.Password = httpauth.Credentials(r.Request)
+	result, err := r.to.serve(r)
+	if err != nil {
+		return nil, err
+	}
+	if r.to.Method() != http.MethodGet {
+		r.log.WithFields(logrus.Fields{
+			"method": r.Method, "path": r.URL.Path, "query": r.URL.RawQuery, "user": r.view.Caller.Name,
+		}).Info(r.guard.name)
+	}
+	return r.responseOf(result)
+}
+
+// cover finds the brokers that the route covers.
+func (r *routed) cover() (*operations.View, error) {
+	switch only := r.query.Get(brokerParameter); {
+	case r.cluster == nil:
+	case r.has(brokerParameter) && only == "":
+		return nil, invalid("broker is empty; omit it to cover every group")
+	case r.to.Covers == operations.AllGroups:
+		return r.cluster.View(r.Context(), only)
+	case r.to.Covers == operations.OneServer:
+		r.responseHeader.Set(BrokerHeader, r.cluster.Own.Name)
+	}
+	return operations.Alone(r.Context(), r.control), nil
+}
+
+func (r *routed) input() operations.Input {
+	values := maps.Clone(r.query)
+	for _, p := range r.to.Parameters {
+		if p.InPath {
+			values.Set(p.Name, r.PathValue(p.Name))
+		} else if p.IsTime && r.has(p.Name) {
+			values.Set(p.Name, r.timeParameter(p.Name))
+		}
+	}
+	return operations.Input{Values: values, Body: r.decode, Time: r.readTime}
+}
+
+// decode reads the body, if the route takes one. A body that replaces the query admits only timeout and broker there.
+func (r *routed) decode(into any) error {
+	if r.to.Body == "" && !r.to.OrBody {
+		return nil
+	}
+	body, err := io.ReadAll(r.Body)
+	if err := checkJSON(body, err); err != nil {
+		return err
+	}
+	switch empty := len(bytes.TrimSpace(body)) == 0; {
+	case empty && r.to.OrBody:
+		return nil
+	case empty:
+		return invalid("want a JSON body, see openapi.yaml")
+	}
+	for name := range r.query {
+		if r.to.OrBody && name != "timeout" && name != brokerParameter {
+			return invalid("the parameter %s beside a body: give one of the two", name)
+		}
+	}
+	return decodeJSON(body, into)
+}
+
+func (r *routed) readTime(name, text string) (instant.Reading, error) {
+	read, err := r.to.ReadTime(r.view, r.wireClock, name, text)
+	if err == nil && read.ZoneAssumed {
+		r.responseHeader.Set(assumedZoneHeader, read.At.Location().String())
+	}
+	return read, err
 }

@@ -10,6 +10,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/message"
@@ -29,9 +30,9 @@ type draft struct {
 	Properties map[string]string `json:"properties"`
 	LiteTopic  string            `json:"liteTopic"`
 
-	Delay *duration   `json:"delay"`
-	At    *timeMember `json:"at"`
-	DueMs *timeMember `json:"dueMs"` // At, under its name in answers
+	Delay *operations.Duration `json:"delay"`
+	At    *timeMember          `json:"at"`
+	DueMs *timeMember          `json:"dueMs"` // At, under its name in answers
 
 	Name         string   `json:"name"`
 	DedupKey     string   `json:"dedupKey"`
@@ -72,12 +73,12 @@ func (c *messageCall) draftOfQuery() (d draft, err error) {
 	return d, nil
 }
 
-func (c *messageCall) optionalDuration(name string) (*duration, error) {
+func (c *messageCall) optionalDuration(name string) (*operations.Duration, error) {
 	if !c.has(name) {
 		return nil, nil
 	}
 	d, err := c.duration(name)
-	return (*duration)(&d), err
+	return (*operations.Duration)(&d), err
 }
 
 // set adds a property, unless the value is empty.
@@ -173,4 +174,13 @@ func (c *messageCall) readTime(name, text string) (time.Time, error) {
 		c.responseHeader.Set(assumedZoneHeader, read.At.Location().String())
 	}
 	return read.At, nil
+}
+
+// timeMember is a text or a number in JSON that holds a time.
+type timeMember string
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (m *timeMember) UnmarshalJSON(b []byte) error {
+	*m = timeMember(operations.TextOf(b))
+	return nil
 }

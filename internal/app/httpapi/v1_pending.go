@@ -159,9 +159,8 @@ func (m *Messages) movePending(c *messageCall) error {
 	if err != nil {
 		return err
 	}
-	p, err := m.changePending(c, func(ctx context.Context, p *foundPending) error {
-		_, err := p.view.Reschedule(ctx, p.ID, at)
-		return err
+	p, err := m.changePending(c, func(ctx context.Context, p *foundPending) (any, error) {
+		return p.view.Reschedule(ctx, p.ID, at)
 	})
 	if err != nil {
 		return err
@@ -186,11 +185,11 @@ func (m *Messages) cancelPending(c *messageCall) error {
 	if err := c.requireOnTopic(auth.Pub); err != nil {
 		return err
 	}
-	_, err := m.changePending(c, func(ctx context.Context, p *foundPending) error {
+	_, err := m.changePending(c, func(ctx context.Context, p *foundPending) (any, error) {
 		if p.named.Key != "" {
-			return p.view.EndNamed(ctx, c.topic, p.named.Key)
+			return p.view.EndNamed(ctx, operations.TimerName{Topic: c.topic, Key: p.named.Key})
 		}
-		return p.view.CancelPending(ctx, p.ID)
+		return operations.Cancel.Do(ctx, p.view, operations.Input{Filled: operations.MessageID{ID: p.ID}})
 	})
 	if err == nil {
 		c.begin(http.StatusNoContent, nil)
@@ -200,7 +199,7 @@ func (m *Messages) cancelPending(c *messageCall) error {
 
 // changePending finds the message of the path and changes it. Another change in between gives the message a new place, so it
 // looks a second time.
-func (m *Messages) changePending(c *messageCall, change func(context.Context, *foundPending) error) (p foundPending, err error) {
+func (m *Messages) changePending(c *messageCall, change func(context.Context, *foundPending) (any, error)) (p foundPending, err error) {
 	for range 2 {
 		if p, err = m.findPending(c, c.PathValue("id")); err != nil {
 			break
@@ -208,7 +207,7 @@ func (m *Messages) changePending(c *messageCall, change func(context.Context, *f
 		if err := c.direct.CheckPublish(c.Context(), c.user, p.broker, c.topic); err != nil {
 			return p, err
 		}
-		if err = change(context.WithoutCancel(c.Context()), &p); !errors.Is(err, control.ErrNotFound) {
+		if _, err = change(c.Context(), &p); !errors.Is(err, control.ErrNotFound) {
 			break
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strconv"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -96,7 +97,7 @@ func (c *messageCall) batchSize() (int32, error) {
 	if !c.has("max") {
 		return 1, nil
 	}
-	n, err := c.integer("max")
+	n, err := strconv.ParseInt(c.query.Get("max"), 10, 64)
 	if err != nil || n < 1 || n > maxReceived {
 		return 0, invalid("max=%.40q: want an integer from 1 to %d", c.query.Get("max"), maxReceived)
 	}

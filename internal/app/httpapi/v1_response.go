@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -149,17 +150,14 @@ func (c *messageCall) detailsOf(err error) *problemDetails {
 
 // operationFailed classifies an error of package operations. Unlike below /admin/, a group that is down is no conflict.
 func operationFailed(err error) error {
-	p := problemOf(err)
+	kind, text := operations.KindOf(err), err.Error()
+	leftOut := kind.Exit == operations.ExitDown
 	// Operations carry this server's credentials, and never those of its client.
-	if _, refused := errors.AsType[*remoting.Error](err); (refused || p.kind == causeLeftOut) && auth.ParseRefusal(p.text) != nil {
-		return unavailable("a broker " + auth.RefusesInner + ": " + p.text)
+	if _, refused := errors.AsType[*remoting.Error](err); (refused || leftOut) && auth.ParseRefusal(text) != nil {
+		return unavailable("a broker " + auth.RefusesInner + ": " + text)
 	}
-	switch p.kind {
-	case causeUnreachable, causeLeftOut, "busy", "stopping":
-		return unavailable(p.text)
-	case causeIncompleteID:
-		return invalid("%s", p.text)
-	default:
-		return p
+	if leftOut || kind.Exit == operations.ExitUnreachable || kind.Name == "busy" || kind.Name == "stopping" {
+		return unavailable(text)
 	}
+	return details(kind.Status, kind.Name, text)
 }

@@ -18,7 +18,7 @@ import (
 func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	t.Parallel()
 	log := testlog.Quiet()
-	admin := ClusterOperations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
+	admin := Operations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
 	m := NewMessages(MessagesOptions{Operations: admin})
 	text, err := m.description()
 	require.NoError(t, err)
@@ -30,7 +30,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	}
 	served := slices.Clone(m.routes)
 	for _, r := range admin.routes {
-		served = append(served, messageRoute{method: r.method, path: r.path, params: admin.parameters(r)})
+		served = append(served, messageRoute{method: r.Method(), path: r.path, params: r.params})
 	}
 	for _, r := range served {
 		operation := child(document, "paths", r.path, strings.ToLower(r.method))

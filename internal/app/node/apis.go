@@ -7,7 +7,7 @@ import (
 
 // assembleAPIs makes the handlers of /admin/ and /api/v1/, which outlive a restart.
 func (i *Instance) assembleAPIs() {
-	i.operationsAPI = httpapi.ClusterOperations(i.apiOptions(i.adminToken(), "operations API"), i.operations)
+	i.operationsAPI = httpapi.Operations(i.apiOptions(i.adminToken(), "operations API"), i.operations)
 	i.messagesAPI = httpapi.NewMessages(httpapi.MessagesOptions{Direct: i.direct, Operations: i.operationsAPI, Users: i.access.Guard()})
 }
 

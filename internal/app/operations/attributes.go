@@ -2,11 +2,51 @@ package operations
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/control"
 )
+
+// The actions on the attributes of a topic or a group.
+var (
+	ListAttributes = add((*View).listAttributes, Action{
+		Route: "GET attributes", About: "the attributes of a topic or a group", Example: "?topic=orders",
+	})
+	ChangeAttributes = add((*View).changeAttributes, Action{
+		Route: "POST attributes", About: "change attributes; an empty value removes one",
+		Example: "?topic=orders", Body: `{"dedup.window":"1h"}`,
+	})
+)
+
+// AttributeInput is the input of ListAttributes and ChangeAttributes.
+type AttributeInput struct {
+	Topic  string           `param:"topic"`
+	Group  string           `param:"group"`
+	Values attribute.Values // the body
+}
+
+func (in AttributeInput) owner() (of control.Owner, err error) {
+	if (in.Topic == "") == (in.Group == "") {
+		err = Invalid("want either the parameter topic or the parameter group")
+	}
+	return control.Owner{Topic: in.Topic, Group: in.Group}, err
+}
+
+// UnmarshalJSON reads an object whose members are texts, numbers, booleans or null. The broker judges the values.
+func (in *AttributeInput) UnmarshalJSON(body []byte) (err error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(body, &members); err != nil {
+		return err
+	}
+	var assignments []string
+	for name, value := range members {
+		assignments = append(assignments, name+"="+TextOf(value))
+	}
+	in.Values, err = attribute.ParseValues(assignments...)
+	return err
+}
 
 type attributeChange struct {
 	Of     control.Owner
@@ -14,10 +54,8 @@ type attributeChange struct {
 }
 
 var (
-	readAttributes = Define("attributes", func(ctx context.Context, t Target, of control.Owner) ([]attribute.Setting, error) {
-		return t.Control.Attributes(ctx, of)
-	})
-	setAttributes = Define("attributes-set", func(ctx context.Context, t Target, c attributeChange) (None, error) {
+	readAttributes = Define("attributes", onControl(Control.Attributes))
+	setAttributes  = Define("attributes-set", func(ctx context.Context, t Target, c attributeChange) (None, error) {
 		return None{}, t.Control.SetAttributes(ctx, c.Of, c.Values)
 	})
 )
@@ -51,4 +89,24 @@ func (v *View) SetAttributes(ctx context.Context, of control.Owner, values attri
 		}
 	}
 	return nil
+}
+
+func (v *View) listAttributes(ctx context.Context, in AttributeInput) (any, error) {
+	of, err := in.owner()
+	if err != nil {
+		return nil, err
+	}
+	list, err := v.Attributes(ctx, of)
+	return map[string]any{"attributes": NonNil(list)}, err
+}
+
+func (v *View) changeAttributes(ctx context.Context, in AttributeInput) (any, error) {
+	of, err := in.owner()
+	if err != nil {
+		return nil, err
+	}
+	if err := v.SetAttributes(context.WithoutCancel(ctx), of, in.Values); err != nil {
+		return nil, err
+	}
+	return v.listAttributes(ctx, in)
 }

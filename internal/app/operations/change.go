@@ -5,11 +5,44 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 )
+
+const exampleChange = `{"action":"cancel","topic":"orders"}`
+
+// The actions that change many messages.
+var (
+	PreviewJob = add(ofChange((*View).Preview), Action{
+		Route: "POST jobs/preview", About: "count what a change selects", Body: exampleChange, Needs: ToRead,
+	})
+	StartJob = add(ofChange((*View).StartJob), Action{
+		Route: "POST jobs", About: "cancel, fire, reschedule, resend or redrive many messages",
+		Body: exampleChange, Status: http.StatusAccepted,
+	})
+)
+
+// changeInput is a change whose times are as a person or a script wrote them.
+type changeInput struct {
+	control.Change
+	From Instant `json:"fromMs" none:"0"`
+	To   Instant `json:"toMs" none:"0"`
+	At   Instant `json:"atMs" none:"0"`
+}
+
+func ofChange[Out any](run func(*View, context.Context, control.Change) (Out, error)) func(*View, context.Context, changeInput) (Out, error) {
+	return func(v *View, ctx context.Context, in changeInput) (Out, error) {
+		in.FromMs, in.ToMs = in.From.Ms, in.To.Ms
+		in.AtMs = in.At.Ms
+		if v.alone() {
+			in.BeforeByBroker = nil
+		}
+		return run(v, ctx, in.Change)
+	}
+}
 
 type jobStart struct {
 	ID     int64 // 0 lets the broker choose
@@ -18,9 +51,7 @@ type jobStart struct {
 }
 
 var (
-	preview = Define("preview", func(ctx context.Context, t Target, c control.Change) (control.Preview, error) {
-		return t.Control.Preview(ctx, c)
-	})
+	preview   = Define("preview", onControl(Control.Preview))
 	holdMoves = Define("hold-moves", func(ctx context.Context, t Target, c control.Change) (None, error) {
 		return None{}, t.Control.HoldMoves(ctx, c)
 	})
@@ -69,7 +100,7 @@ func (v *View) hold(ctx context.Context, members []*Member, own func(*Member) co
 	return held, err
 }
 
-// Preview implements Operator.
+// Preview counts the messages that a change selects.
 func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, error) {
 	members, own, err := v.divide(c)
 	if err != nil {
@@ -87,7 +118,7 @@ func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, 
 	}
 	sum := control.Preview{Topics: make(map[string]int64), BeforeByBroker: make(map[string]int64)}
 	for _, m := range members {
-		if !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker == m.Name }) {
+		if !v.isLeftOut(m.Name) {
 			sum.BeforeByBroker[m.Name] = 0
 		}
 	}
@@ -118,8 +149,8 @@ func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, 
 
 var errNotCounted = errors.New("the preview did not count its messages")
 
-// StartJob implements Operator. The job runs on the groups where the preview has found messages, and they share its rate.
-func (v *View) StartJob(ctx context.Context, c control.Change, user string) (control.Job, error) {
+// StartJob starts a job on the groups where the preview has found messages. These groups share the rate.
+func (v *View) StartJob(ctx context.Context, c control.Change) (control.Job, error) {
 	if v.Several() && c.BeforeByBroker == nil {
 		p, err := v.Preview(ctx, c)
 		if err != nil {
@@ -144,7 +175,7 @@ func (v *View) StartJob(ctx context.Context, c control.Change, user string) (con
 		if c.BeforeByBroker != nil {
 			part.Before = max(part.Before, 1)
 		}
-		return jobStart{id, part, user}
+		return jobStart{id, part, v.Caller.Name}
 	})
 	for i := known; i < len(v.LeftOut); i++ { // only the answer may be lost
 		v.LeftOut[i].Reason += fmt.Sprintf("; if it lists job %d when it is back, do not repeat the change there", id)

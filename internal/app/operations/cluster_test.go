@@ -41,6 +41,7 @@ func newLab(t *testing.T, scripts ...script) *lab {
 	}
 	c := &Cluster{Client: newClient(t), Groups: func(context.Context) ([]admin.BrokerGroup, error) { return groups, nil }}
 	l.View = rig.Made(c.View(t.Context(), ""))
+	l.Caller.Name = "ann"
 	return l
 }
 
@@ -94,8 +95,8 @@ func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
 	l := newLab(t, script{"resend": "!not-found"}, misrouted, slave)
 	l.Says(l.LeftOut, "Broker:b .* leads to a.*Broker:c Reason:it has no master")
 	l.Says(shown(l.GroupOf("1@b")), "b is left out")
-	l.Says(shown(l.Resend(l.ctx, "1@b", "", "")), "b is left out")
-	l.Is(shown(l.Resend(l.ctx, "1", "", "")), "c: refused")
+	l.Says(shown(l.resend(l.ctx, resendInput{ID: "1@b"})), "b is left out")
+	l.Is(shown(l.resend(l.ctx, resendInput{ID: "1"})), "c: refused")
 	l.Says(shown(l.NamedTimer(l.ctx, "T", "k")), "but b is left out")
 	onB := control.Selection{IDs: []string{"1@b"}}
 	l.Says(shown(l.Preview(l.ctx, control.Change{Selection: onB})), "b is left out")
@@ -105,26 +106,26 @@ func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
 
 func TestSums_SkipWhatIsMissingAndNameWhatFails(t *testing.T) {
 	l := newLab(t, each("purge", `{"messages":1,"pending":2}`, "!not-found", "!down", `{"messages":10,"pending":20}`)...)
-	l.Is(shown(l.Purge(l.ctx, control.Purge{})), "{messages:11,pending:22}")
+	l.Is(shown(l.purge(l.ctx, purgeInput{})), "{messages:11,pending:22}")
 	l.Is(l.LeftOut, "[{c down }]")
 	l = newLab(t, each("purge", "!not-found", "!down", "!refused")...)
-	l.Is(shown(l.Purge(l.ctx, control.Purge{})), "b: down")
+	l.Is(shown(l.purge(l.ctx, purgeInput{})), "b: down")
 	l = newLab(t, each("dead-letter-groups", `[{"messages":1,"resent":2,"lastMs":9}]`, `[{"messages":3,"resent":4,"lastMs":8}]`)...)
-	l.Is(rig.Made(l.DeadLetterGroups()), "[{ 4 6 9}]")
+	l.Is(rig.Made(l.DeadLetterGroups(l.ctx)), "[{ 4 6 9}]")
 	l = newLab(t, each("pending-counts", `[{"fromMs":2,"messages":1}]`, `[{"fromMs":1,"messages":2},{"fromMs":2,"messages":4}]`)...)
-	l.Is(rig.Made(l.CountPending(l.ctx, control.PendingFilter{}, 1)), "[{ 1 2} { 2 5}]")
+	l.Is(rig.Made(l.CountPending(l.ctx, control.PendingFilter{}, 1)).Counts, "[{ 1 2} { 2 5}]")
 }
 
 func TestBars_AreTheSameOnAllGroups(t *testing.T) {
 	l := newLab(t, each("histogram", `{"stepMs":1}`, `{"stepMs":2} then null`)...)
-	rig.Made(l.Histogram(l.ctx, control.HistogramQuery{}))
+	rig.Made(l.histogram(l.ctx, histogramInput{}))
 	l.Says(l.input("b histogram"), "FromMs:1000,")
 	l.Says(l.LeftOut, "Broker:b .*other bars")
 	l.Is(shown(l.HistogramWithin(l.ctx, control.HistogramQuery{FromMs: 5}, 7)), context.DeadlineExceeded)
 	l.Says(l.input("b histogram"), "FromMs:5,.*Limit:7")
 
 	l = newLab(t, each("lateness", `{"bars":[{"delivered":1}]}`, `{"bars":[{"delivered":2}]}`, `{"stepMs":2}`)...)
-	l.Is(rig.Made(l.Lateness(control.HistogramQuery{})).Bars[0].Delivered, 3)
+	l.Is(rig.Made(l.Lateness(l.ctx, control.HistogramQuery{})).Bars[0].Delivered, 3)
 	l.Says(l.input("b lateness"), "ToMs:1001,")
 	l.Says(l.LeftOut, "Broker:c .*other bars")
 }
@@ -140,38 +141,38 @@ func TestStartJob_RunsWhereThePreviewFoundMessages(t *testing.T) {
 		"{messages:3,topics:{T:3},firstMs:3,lastMs:9,unread:4,inTransit:6,before:0,beforeByBroker:{a:10,b:20,c:30,d:40,e:0}}")
 	l.Is(l.input("a preview"), "{action:}")
 	l.Is(l.input("a hold-moves"), "{action:}")
-	l.Is(rig.Made(l.StartJob(l.ctx, control.Change{Rate: 3}, "ann")).Brokers, "[a c d]")
+	l.Is(rig.Made(l.StartJob(l.ctx, control.Change{Rate: 3})).Brokers, "[a c d]")
 	l.Says(l.input("c job-start"), `ID:\d{9},.*before:30,rate:1},User:ann`)
 	l.Says(l.LeftOut, "Reason:down Remedy.*Broker:b Reason:timeout; if it lists job")
 
 	l = newLab(t, nil, nil, nil)
-	l.Is(rig.Made(l.StartJob(l.ctx, control.Change{BeforeByBroker: map[string]int64{"b": 0, "c": 0}}, "")).Brokers, "[b]")
+	l.Is(rig.Made(l.StartJob(l.ctx, control.Change{BeforeByBroker: map[string]int64{"b": 0, "c": 0}})).Brokers, "[b]")
 	l.Says(l.input("b job-start"), "before:1}")
 	l.Says(l.LeftOut, "Broker:a Reason:the preview did not count")
-	l.Says(shown(l.StartJob(l.ctx, control.Change{BeforeByBroker: map[string]int64{}}, "")), "a message that matches")
+	l.Says(shown(l.StartJob(l.ctx, control.Change{BeforeByBroker: map[string]int64{}})), "a message that matches")
 }
 
 func TestJobCommands_ReachThePartsThatTheyFit(t *testing.T) {
 	l := newLab(t, each("job", `{"state":"failed","changed":1}`, `{"state":"stopped"}`, `{"state":"done","changed":1,"undoneBy":5}`)...)
-	rig.Made(l.ResumeJob(l.ctx, firstSharedID, 10, "ann"))
+	rig.Made(l.resumeJob(l.ctx, resumeInput{firstSharedID, 10}))
 	l.Is(l.input("a job-resume"), "{ID:100000000,Rate:5,UndoID:0,User:ann}")
-	l.Is(rig.Made(l.UndoJob(l.ctx, firstSharedID, "ann")).Brokers, "[a]")
+	l.Is(rig.Made(l.undoJob(l.ctx, jobInput{firstSharedID})).Brokers, "[a]")
 	l.Says(l.input("a job-undo"), `UndoID:\d{9},User:ann`)
-	l.Says(shown(l.StopJob(l.ctx, 1, "")), "a and b each have a job 1")
-	l.Says(shown(l.UndoJob(l.ctx, 1, "")), "a and b each have a job 1")
+	l.Says(shown(l.stopJob(l.ctx, jobInput{1})), "a and b each have a job 1")
+	l.Says(shown(l.undoJob(l.ctx, jobInput{1})), "a and b each have a job 1")
 	l.cluster.Own = &Local{Name: "b"}
-	l.Is(rig.Made(l.Job(1)).Brokers, "[b]")
-	l.Is(rig.Made(l.Clock()).NowMs, 2000)
+	l.Is(rig.Made(l.showJob(l.ctx, jobInput{1})).Brokers, "[b]")
+	l.Is(l.Clock().NowMs, 2000)
 
 	l = newLab(t, script{"job": `{"state":"done"}`}, script{"job": `{"state":"running"}`, "job-stop": `{"state":"stopped"}`})
-	l.Says(shown(l.UndoJob(l.ctx, firstSharedID, "")), "stop it first")
-	l.Is(rig.Made(l.StopJob(l.ctx, firstSharedID, "")).State, "stopped")
+	l.Says(shown(l.undoJob(l.ctx, jobInput{firstSharedID})), "stop it first")
+	l.Is(rig.Made(l.stopJob(l.ctx, jobInput{firstSharedID})).State, "stopped")
 }
 
 func TestJobs_JoinsOnlySharedNumbers(t *testing.T) {
 	const shared = `{"id":100000000,"user":"ann","undoes":7,"changed":2,"change":{"ids":["x"],"rate":3,"before":9}}`
 	l := newLab(t, each("jobs", `[{"id":1},`+shared+`]`, `[{"id":1,"startedMs":5},`+shared+`]`)...)
-	l.Says(shown(l.Jobs()), `id:1,.*\[b\].*ids:\[x@a,x@b\],rate:6},user:ann,.*changed:4,.*undoes:7,.*id:1,.*\[a\]`)
+	l.Says(shown(l.listJobs(l.ctx, None{})), `id:1,.*\[b\].*ids:\[x@a,x@b\],rate:6},user:ann,.*changed:4,.*undoes:7,.*id:1,.*\[a\]`)
 }
 
 func TestNamedTimers_KeepsANameOnOnePage(t *testing.T) {
@@ -202,7 +203,7 @@ func TestListPending_MergesPagesAndFollowsMoves(t *testing.T) {
 func TestLists_RefuseAForeignCursor(t *testing.T) {
 	for _, after := range []string{"?", "YT0", "JQ"} { // no base64, "a=" and "%"
 		assert.ErrorIs(t, rig.Err(twoGroups.ListPending(t.Context(), control.PendingFilter{After: after})), control.ErrInvalid)
-		assert.ErrorIs(t, rig.Err(twoGroups.ListParked(t.Context(), after, 1)), control.ErrInvalid)
+		assert.ErrorIs(t, rig.Err(twoGroups.listParked(t.Context(), Paging{After: after})), control.ErrInvalid)
 		assert.ErrorIs(t, rig.Err(twoGroups.DeadLetters(t.Context(), "G", control.Selection{}, after, 1)), control.ErrInvalid)
 	}
 }
@@ -237,10 +238,10 @@ func TestNameOutsiders_NamesThoseThatNoRouteRulesOut(t *testing.T) {
 func TestView_FailsIfEveryGroupFails(t *testing.T) {
 	down := script{"preview": "!down", "histogram": "!down", "lateness": "!down", "named": "!down", "pending-moves": "!down", "purge": "cut"}
 	l := newLab(t, down, down)
-	l.Is(shown(l.StartJob(l.ctx, control.Change{}, "")), "a: down")
-	l.Is(shown(l.Histogram(l.ctx, control.HistogramQuery{})), "a: down")
-	l.Is(shown(l.Lateness(control.HistogramQuery{})), "a: down")
+	l.Is(shown(l.StartJob(l.ctx, control.Change{})), "a: down")
+	l.Is(shown(l.histogram(l.ctx, histogramInput{})), "a: down")
+	l.Is(shown(l.Lateness(l.ctx, control.HistogramQuery{})), "a: down")
 	l.Is(shown(l.NamedTimer(l.ctx, "T", "k")), "a: down")
 	l.Is(shown(l.EachPending(l.ctx, "T", nil, nil)), "a: down")
-	l.Says(shown(l.Purge(l.ctx, control.Purge{})), "a: the answer of")
+	l.Says(shown(l.purge(l.ctx, purgeInput{})), "a: the answer of")
 }

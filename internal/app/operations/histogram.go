@@ -12,6 +12,30 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
+// The actions that count in bars of time.
+var (
+	Histogram = add((*View).histogram, Action{Route: "GET pending/histogram", About: "what is due when, by topic"})
+	Lateness  = add((*View).lateness, Action{Route: "GET lateness", About: "how late recent deliveries were"})
+)
+
+type barsInput struct {
+	From Instant   `param:"from"`
+	To   Instant   `param:"to"`
+	Step *Duration `param:"step"`
+}
+
+type histogramInput struct {
+	Topic string `param:"topic"`
+	barsInput
+}
+
+func (in barsInput) query(topic string) (q control.HistogramQuery, err error) {
+	if step := in.Step.Or(time.Second); step < time.Second {
+		err = Invalid("step=%v: want a second or more", step)
+	}
+	return control.HistogramQuery{Topic: topic, FromMs: in.From.Ms, ToMs: in.To.Ms, StepMs: in.Step.Or(0).Milliseconds()}, err
+}
+
 type histogramQuery struct {
 	Query control.HistogramQuery
 	Limit time.Duration // of the count; 0 means none
@@ -33,15 +57,27 @@ var (
 	})
 )
 
-// Histogram implements Operator.
-func (v *View) Histogram(ctx context.Context, q control.HistogramQuery) (control.Histogram, error) {
+func (v *View) histogram(ctx context.Context, in histogramInput) (any, error) {
+	q, err := in.query(in.Topic)
+	if err != nil {
+		return nil, err
+	}
 	return v.HistogramWithin(ctx, q, 0)
 }
 
-// HistogramWithin is Histogram that returns context.DeadlineExceeded if a group counts for longer than limit.
+func (v *View) lateness(ctx context.Context, in barsInput) (any, error) {
+	q, err := in.query("")
+	if err != nil {
+		return nil, err
+	}
+	return v.Lateness(ctx, q)
+}
+
+// HistogramWithin counts the pending messages by due time. It returns context.DeadlineExceeded if a group counts for longer than limit.
 func (v *View) HistogramWithin(ctx context.Context, q control.HistogramQuery, limit time.Duration) (control.Histogram, error) {
-	now := v.Home().state.Clock.NowMs
-	q.FromMs = cmp.Or(q.FromMs, now) // so that all groups have the same bars
+	if !v.alone() {
+		q.FromMs = cmp.Or(q.FromMs, v.Clock().NowMs) // so that all groups have the same bars
+	}
 	v.NameOutsiders(q.Topic)
 	parts, err := countBars.All(ctx, v, histogramQuery{q, limit})
 	if err != nil {
@@ -61,11 +97,13 @@ func (v *View) HistogramWithin(ctx context.Context, q control.HistogramQuery, li
 
 var errOtherBars = fmt.Errorf("%w: it counts in other bars", census.ErrQuery)
 
-// Lateness implements Operator.
-func (v *View) Lateness(q control.HistogramQuery) (control.Lateness, error) {
-	q.ToMs = cmp.Or(q.ToMs, v.Home().state.Clock.NowMs+1)
+// Lateness describes how late the recent deliveries were.
+func (v *View) Lateness(ctx context.Context, q control.HistogramQuery) (control.Lateness, error) {
+	if !v.alone() {
+		q.ToMs = cmp.Or(q.ToMs, v.Clock().NowMs+1)
+	}
 	v.NameOutsiders(q.Topic)
-	parts, err := countLateness.All(v.ctx, v, q)
+	parts, err := countLateness.All(ctx, v, q)
 	if err != nil {
 		return control.Lateness{}, err
 	}

@@ -5,17 +5,46 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
-	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 )
 
-var readHistory = Define("history", func(_ context.Context, t Target, q history.Query) (history.History, error) {
-	return historyOf(t.Broker, q)
-})
+// History is the action that reads the history.
+var History = add((*View).history, Action{Route: "GET history", About: "rates, lag, lateness, pending messages and disk over time"})
 
-func historyOf(b *broker.Broker, q history.Query) (h history.History, err error) {
+type historyInput struct {
+	Range string  `param:"range" default:"hour"`
+	Topic *string `param:"topic"`
+	Group *string `param:"group"`
+}
+
+func (v *View) history(ctx context.Context, in historyInput) (any, error) {
+	key := history.Key{Kind: history.Cluster}
+	switch {
+	case in.Topic != nil && in.Group != nil:
+		return nil, Invalid("both topic and group: give one of the two, or neither for the cluster")
+	case in.Topic != nil:
+		key = history.Key{Kind: history.Topic, Name: *in.Topic}
+	case in.Group != nil:
+		key = history.Key{Kind: history.Group, Name: *in.Group}
+	}
+	nowMs, err := v.nowMs()
+	if err != nil {
+		return nil, err
+	}
+	q, known := history.Last(in.Range, key, nowMs)
+	if !known {
+		return nil, Invalid("range=%s: want one of %s", in.Range, strings.Join(history.Ranges, ", "))
+	}
+	return v.History(ctx, q)
+}
+
+var readHistory = Define("history", historyOf)
+
+func historyOf(_ context.Context, t Target, q history.Query) (h history.History, err error) {
+	b := t.Broker
 	switch {
 	case b == nil:
 		return h, control.ErrDown
@@ -30,12 +59,8 @@ func historyOf(b *broker.Broker, q history.Query) (h history.History, err error)
 	return h, err
 }
 
-// History returns the sum of the histories of the brokers that an operator covers.
-func History(ctx context.Context, of Operator, q history.Query) (history.History, error) {
-	if own, alone := of.(*control.Control); alone {
-		return historyOf(own.Broker(), q)
-	}
-	v := of.(*View)
+// History returns the sum of the histories of the members.
+func (v *View) History(ctx context.Context, q history.Query) (history.History, error) {
 	if q.Kind == history.Topic {
 		v.NameOutsiders(q.Name)
 	}

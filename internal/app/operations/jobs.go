@@ -5,11 +5,51 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 )
+
+// The actions on jobs.
+var (
+	ListJobs  = add((*View).listJobs, Action{Route: "GET jobs", About: "list recent jobs"})
+	ShowJob   = add((*View).showJob, Action{Route: "GET jobs/{id}", About: "show a job's progress", Example: "1"})
+	StopJob   = add((*View).stopJob, Action{Route: "POST jobs/{id}/stop", About: "stop a job", Example: "1"})
+	ResumeJob = add((*View).resumeJob, Action{
+		Route: "POST jobs/{id}/resume", About: "continue a stopped or failed job", Example: "1?rate=500", Status: http.StatusAccepted,
+	})
+	UndoJob = add((*View).undoJob, Action{
+		Route: "POST jobs/{id}/undo", About: "reverse a cancel or a reschedule", Example: "1", Status: http.StatusAccepted,
+	})
+)
+
+type jobInput struct {
+	ID jobID `param:"id"`
+}
+
+type resumeInput struct {
+	ID   jobID `param:"id"`
+	Rate int64 `param:"rate"`
+}
+
+type jobID int64
+
+func (id *jobID) UnmarshalText(text []byte) error {
+	n, err := strconv.ParseInt(string(text), 10, 64)
+	if err != nil {
+		return fmt.Errorf("%q is not the number of a job", text)
+	}
+	*id = jobID(n)
+	return nil
+}
+
+// JobList is the result of ListJobs.
+type JobList struct {
+	Jobs []control.Job `json:"jobs"` // newest first
+}
 
 // firstSharedID separates the numbers that a broker counts up for itself from those that groups share. The shared ones
 // are drawn at random, so that no server has to be asked for the next.
@@ -85,9 +125,8 @@ func (v *View) joinJob(parts []Answer[control.Job]) control.Job {
 	return sum
 }
 
-// Jobs implements Operator.
-func (v *View) Jobs() ([]control.Job, error) {
-	lists, err := listJobs.All(v.ctx, v, None{})
+func (v *View) listJobs(ctx context.Context, _ None) (JobList, error) {
+	lists, err := listJobs.All(ctx, v, None{})
 	jobs, shared := []control.Job{}, make(map[int64][]Answer[control.Job])
 	for _, list := range lists {
 		for _, j := range list.Output {
@@ -104,7 +143,7 @@ func (v *View) Jobs() ([]control.Job, error) {
 	slices.SortStableFunc(jobs, func(a, b control.Job) int {
 		return cmp.Or(cmp.Compare(b.StartedMs, a.StartedMs), cmp.Compare(b.ID, a.ID))
 	})
-	return jobs, err
+	return JobList{jobs}, err
 }
 
 // jobParts returns the parts of a job. A number that several groups have counted up means that of this server's group.
@@ -119,9 +158,8 @@ func (v *View) jobParts(ctx context.Context, id int64) ([]Answer[control.Job], e
 	return nil, fmt.Errorf("%w: %s and %s each have a job %d: choose one broker", control.ErrInvalid, parts[0].Name, parts[1].Name, id)
 }
 
-// Job implements Operator.
-func (v *View) Job(id int64) (control.Job, error) {
-	parts, err := v.jobParts(v.ctx, id)
+func (v *View) showJob(ctx context.Context, in jobInput) (control.Job, error) {
+	parts, err := v.jobParts(ctx, int64(in.ID))
 	return v.joinJob(parts), err
 }
 
@@ -149,7 +187,7 @@ func (v *View) steer(
 		return control.Job{}, err
 	}
 	members := concerned(parts, fits)
-	c.Rate = share(c.Rate, len(members))
+	c.Rate, c.User = share(c.Rate, len(members)), v.Caller.Name
 	changed, err := op.Each(ctx, v, members, func(*Member) jobCommand { return c })
 	for _, part := range changed {
 		parts[slices.IndexFunc(parts, func(p Answer[control.Job]) bool { return p.Member == part.Member })] = part
@@ -157,20 +195,19 @@ func (v *View) steer(
 	return v.joinJob(parts), err
 }
 
-// StopJob implements Operator.
-func (v *View) StopJob(ctx context.Context, id int64, user string) (control.Job, error) {
-	return v.steer(ctx, stopJob, jobCommand{ID: id, User: user}, func(j control.Job) bool { return j.State == bulk.Running })
+func (v *View) stopJob(ctx context.Context, in jobInput) (control.Job, error) {
+	return v.steer(ctx, stopJob, jobCommand{ID: int64(in.ID)}, func(j control.Job) bool { return j.State == bulk.Running })
 }
 
-// ResumeJob implements Operator.
-func (v *View) ResumeJob(ctx context.Context, id, rate int64, user string) (control.Job, error) {
-	return v.steer(ctx, resumeJob, jobCommand{ID: id, Rate: rate, User: user}, func(j control.Job) bool {
+func (v *View) resumeJob(ctx context.Context, in resumeInput) (control.Job, error) {
+	return v.steer(ctx, resumeJob, jobCommand{ID: int64(in.ID), Rate: in.Rate}, func(j control.Job) bool {
 		return j.State == bulk.Stopped || j.State == bulk.Failed
 	})
 }
 
-// UndoJob implements Operator. Repeated, it undoes the parts that were left out before.
-func (v *View) UndoJob(ctx context.Context, id int64, user string) (control.Job, error) {
+// undoJob can be repeated, and then undoes the parts that were left out before.
+func (v *View) undoJob(ctx context.Context, in jobInput) (control.Job, error) {
+	id := int64(in.ID)
 	parts, err := v.jobParts(ctx, id)
 	if err != nil {
 		return control.Job{}, err
@@ -180,7 +217,7 @@ func (v *View) UndoJob(ctx context.Context, id int64, user string) (control.Job,
 	}
 	// A part that has changed messages and cannot be undone is asked too, so that it is left out with its reason.
 	members := concerned(parts, func(j control.Job) bool { return j.Changed > 0 && j.UndoneBy == 0 })
-	c := jobCommand{ID: id, UndoID: v.newJobID(), User: user}
+	c := jobCommand{ID: id, UndoID: v.newJobID(), User: v.Caller.Name}
 	started, err := undoJob.Each(ctx, v, members, func(*Member) jobCommand { return c })
 	return v.joinJob(started), err
 }

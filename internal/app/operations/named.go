@@ -5,17 +5,38 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"time"
 
 	"github.com/wheelmq/wheelmq/control"
 )
 
+const exampleName = "?topic=orders&key=report"
+
+// The actions on named timers. The name is in the query, because a path cannot carry every key.
+var (
+	ListNamed   = add((*View).listNamed, Action{Route: "GET named", About: "list replaceable and recurring messages"})
+	EndNamed    = add((*View).EndNamed, Action{Route: "DELETE named", About: "end a named timer", Example: exampleName})
+	PauseNamed  = add(onNamed(pauseNamed), Action{Route: "POST named/pause", About: "pause a named timer", Example: exampleName})
+	ResumeNamed = add(onNamed(resumeNamed), Action{Route: "POST named/resume", About: "resume a named timer", Example: exampleName})
+	ChangeNamed = add((*View).changeNamed, Action{
+		Route: "POST named/change", About: "change a named timer's rule, next run or limits", Example: exampleName + "&repeat=@daily",
+	})
+)
+
+// A TimerName names a replaceable or recurring message.
+type TimerName struct {
+	Topic string `param:"topic,required"`
+	Key   string `param:"key,required"`
+}
+
 type namedChange struct {
-	Topic, Key string
-	To         control.NamedChange `json:",omitzero"`
+	TimerName
+	To control.NamedChange `json:",omitzero"`
 }
 
 func defineByName(
-	name string, do func(c *control.Control, ctx context.Context, topic, key string) (control.NamedTimer, error),
+	name string, do func(c Control, ctx context.Context, topic, key string) (control.NamedTimer, error),
 ) Operation[namedChange, control.NamedTimer] {
 	return defineChange(name, func(ctx context.Context, t Target, c namedChange) (control.NamedTimer, error) {
 		return do(t.Control, ctx, c.Topic, c.Key)
@@ -23,12 +44,10 @@ func defineByName(
 }
 
 var (
-	listNamed = Define("named", func(ctx context.Context, t Target, f control.NamedFilter) (control.NamedPage, error) {
-		return t.Control.NamedTimers(ctx, f)
-	})
-	pauseNamed  = defineByName("named-pause", (*control.Control).PauseNamed)
-	resumeNamed = defineByName("named-resume", (*control.Control).ResumeNamed)
-	endNamed    = defineByName("named-end", func(c *control.Control, ctx context.Context, topic, key string) (control.NamedTimer, error) {
+	listNamed   = Define("named", onControl(Control.NamedTimers))
+	pauseNamed  = defineByName("named-pause", Control.PauseNamed)
+	resumeNamed = defineByName("named-resume", Control.ResumeNamed)
+	endNamed    = defineByName("named-end", func(c Control, ctx context.Context, topic, key string) (control.NamedTimer, error) {
 		return control.NamedTimer{}, c.EndNamed(ctx, topic, key)
 	})
 	changeNamed = defineChange("named-change", func(ctx context.Context, t Target, c namedChange) (control.NamedTimer, error) {
@@ -40,7 +59,27 @@ func byName(a, b control.NamedTimer) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key))
 }
 
-// NamedTimers implements Operator. A name that several groups have is listed for each, on one page.
+type namedInput struct {
+	Topic     string `param:"topic"`
+	Prefix    string `param:"prefix"`
+	Recurring string `param:"recurring" default:"false"` // also takes 1 and TRUE, unlike a bool
+	Paging
+}
+
+func (v *View) listNamed(ctx context.Context, in namedInput) (page control.NamedPage, err error) {
+	const maxPage = 10_000
+	f := control.NamedFilter{Topic: in.Topic, KeyPrefix: in.Prefix, After: in.After, Limit: min(max(in.Rows(), 1), maxPage)}
+	if f.Recurring, err = strconv.ParseBool(in.Recurring); err != nil {
+		return page, Invalid("recurring=%q: want true or false", in.Recurring)
+	}
+	page, err = v.NamedTimers(ctx, f)
+	if in.Limit == 0 { // only the total, as in the other lists
+		page.Timers, page.Next = page.Timers[:0], ""
+	}
+	return page, err
+}
+
+// NamedTimers returns a page of named timers. A name that several groups have is listed for each, on one page.
 func (v *View) NamedTimers(ctx context.Context, f control.NamedFilter) (control.NamedPage, error) {
 	v.NameOutsiders(f.Topic)
 	parts, err := listNamed.All(ctx, v, f)
@@ -87,30 +126,44 @@ func (v *View) NamedTimer(ctx context.Context, topic, key string) (control.Named
 // changeByName changes a named timer on every group that has it.
 func (v *View) changeByName(ctx context.Context, op Operation[namedChange, control.NamedTimer], c namedChange) (control.NamedTimer, error) {
 	v.NameOutsiders(c.Topic)
-	parts, err := op.All(ctx, v, c)
+	parts, err := op.All(context.WithoutCancel(ctx), v, c)
 	if err != nil {
 		return control.NamedTimer{}, err
 	}
 	return v.located(parts[0].Output, parts[0].Member), nil
 }
 
-// PauseNamed implements Operator.
-func (v *View) PauseNamed(ctx context.Context, topic, key string) (control.NamedTimer, error) {
-	return v.changeByName(ctx, pauseNamed, namedChange{Topic: topic, Key: key})
+func onNamed(op Operation[namedChange, control.NamedTimer]) func(*View, context.Context, TimerName) (any, error) {
+	return func(v *View, ctx context.Context, name TimerName) (any, error) {
+		return v.changeByName(ctx, op, namedChange{TimerName: name})
+	}
 }
 
-// ResumeNamed implements Operator.
-func (v *View) ResumeNamed(ctx context.Context, topic, key string) (control.NamedTimer, error) {
-	return v.changeByName(ctx, resumeNamed, namedChange{Topic: topic, Key: key})
+// EndNamed cancels a named timer with all its runs.
+func (v *View) EndNamed(ctx context.Context, name TimerName) (None, error) {
+	_, err := v.changeByName(ctx, endNamed, namedChange{TimerName: name})
+	return None{}, err
 }
 
-// ChangeNamed implements Operator.
-func (v *View) ChangeNamed(ctx context.Context, topic, key string, to control.NamedChange) (control.NamedTimer, error) {
-	return v.changeByName(ctx, changeNamed, namedChange{topic, key, to})
+type seriesInput struct {
+	TimerName
+	Repeat *string `param:"repeat"`
+	At     Instant `param:"at"`
+	Until  Instant `param:"until" none:""`
+	Times  *int64  `param:"times"`
+	Missed *string `param:"missed"`
 }
 
-// EndNamed implements Operator.
-func (v *View) EndNamed(ctx context.Context, topic, key string) error {
-	_, err := v.changeByName(ctx, endNamed, namedChange{Topic: topic, Key: key})
-	return err
+func (v *View) changeNamed(ctx context.Context, in seriesInput) (any, error) {
+	to := control.NamedChange{Repeat: in.Repeat, Missed: in.Missed, Times: in.Times}
+	if in.At.Given {
+		to.Due = new(time.UnixMilli(in.At.Ms))
+	}
+	if in.Until.Given {
+		to.Until = new(time.UnixMilli(in.Until.Ms)) // 0 removes the limit
+	}
+	if to == (control.NamedChange{}) {
+		return nil, Invalid("nothing to change: want repeat, at, until, times or missed")
+	}
+	return v.changeByName(ctx, changeNamed, namedChange{in.TimerName, to})
 }

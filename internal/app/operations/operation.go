@@ -17,7 +17,7 @@ import (
 // Local is the server in this process.
 type Local struct {
 	Name, Cluster string // of its broker; Name is empty without one
-	Control       *control.Control
+	Control       Control
 	Health        func() health.Report
 	Backup        func() (*backup.Snapshot, error)
 	// Lists serve other servers and commands. They are not Cluster.Lists, or two servers could wait for each other.
@@ -36,7 +36,7 @@ type Target struct {
 
 func (l *Local) target(caller string) (Target, error) {
 	t := Target{Local: l, Broker: l.Control.Broker(), caller: caller}
-	if t.Broker == nil {
+	if _, ours := l.Control.(*control.Control); ours && t.Broker == nil { // another Control may have no broker at all
 		return t, control.ErrDown
 	}
 	return t, nil
@@ -80,6 +80,11 @@ func Define[In, Out any](name string, run func(context.Context, Target, In) (Out
 		return json.NewEncoder(output).Encode(out)
 	}
 	return Operation[In, Out]{name, run}
+}
+
+// onControl returns the work of an operation that is one method of Control.
+func onControl[In, Out any](method func(Control, context.Context, In) (Out, error)) func(context.Context, Target, In) (Out, error) {
+	return func(ctx context.Context, t Target, in In) (Out, error) { return method(t.Control, ctx, in) }
 }
 
 // None is the input or output of an operation that has none.

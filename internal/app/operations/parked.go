@@ -7,6 +7,15 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
+// The actions on parked messages.
+var (
+	ListParked = add((*View).listParked, Action{Route: "GET parked", About: "messages that their topics refused", Lists: true})
+	Redrive    = add(byID("redrive", Control.Redrive), Action{
+		Route: "POST parked/{id}/redrive", About: "deliver a parked message to its topic", Example: "0",
+	})
+	DropParked = add(byID("drop", Control.DropParked), Action{Route: "DELETE parked/{id}", About: "forget a parked message", Example: "0"})
+)
+
 type parkedPart struct {
 	List  []control.Parked
 	Total int64
@@ -29,14 +38,8 @@ func readParked(ctx context.Context, t Target, q PageQuery[None]) (parkedPart, e
 	return parkedPart{page.Parked, page.Total, page.Next}, err
 }
 
-// Parked implements Operator. It returns the first page.
-func (v *View) Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error) {
-	page, err := v.ListParked(ctx, "", limit)
-	return page.Parked, page.Total, err
-}
-
-// ListParked is control.Control.ListParked for all groups.
-func (v *View) ListParked(ctx context.Context, after string, limit int) (control.ParkedPage, error) {
+func (v *View) listParked(ctx context.Context, in Paging) (control.ParkedPage, error) {
+	after, limit := in.After, in.Rows()
 	v.NameOutsiders("")
 	cursors, err := v.readCursors(after)
 	if err != nil {
@@ -60,6 +63,6 @@ func (v *View) ListParked(ctx context.Context, after string, limit int) (control
 	}
 	page := mergeParts(v, cursors, parts, limit,
 		func(a, b *control.Parked) int { return cmp.Compare(a.StoreMs, b.StoreMs) },
-		func(p *control.Parked, m *Member) { p.ID = v.qualify(p.ID, m) })
+		func(p *control.Parked, m *Member) { p.ID, p.Body = v.qualify(p.ID, m), NonNil(p.Body) })
 	return control.ParkedPage{Total: page.Count, Parked: page.Rows, Next: page.Next}, err
 }

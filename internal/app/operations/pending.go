@@ -59,8 +59,11 @@ var (
 	})
 )
 
-// ListPending implements Operator.
+// ListPending returns a page of the pending messages that a filter selects, in due order.
 func (v *View) ListPending(ctx context.Context, f control.PendingFilter) (control.PendingPage, error) {
+	if v.alone() {
+		return v.server().ListPending(ctx, f)
+	}
 	page, _, err := v.SearchPending(ctx, f, 0)
 	return page, err
 }
@@ -200,68 +203,22 @@ func badCursor(after string) error {
 	return fmt.Errorf("%w: after=%q: want next of the previous page", control.ErrInvalid, after)
 }
 
-// CountPending implements Operator.
-func (v *View) CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) ([]control.PendingCount, error) {
+// PendingCounts is the result of CountPending.
+type PendingCounts struct {
+	Total  int64                  `json:"total"`
+	Counts []control.PendingCount `json:"counts"`
+}
+
+// CountPending counts the pending messages that a filter selects: by topic, or with a step by due time.
+func (v *View) CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) (all PendingCounts, err error) {
 	v.NameOutsiders(f.Topic)
 	parts, err := countPending.All(ctx, v, pendingQuery{Filter: f, Step: step})
 	order := func(a, b control.PendingCount) int {
 		return cmp.Or(cmp.Compare(a.FromMs, b.FromMs), cmp.Compare(a.Topic, b.Topic))
 	}
-	return Sum(parts, order, func(sum *control.PendingCount, c control.PendingCount) { sum.Messages += c.Messages }), err
-}
-
-// messageChange names a message, and for a move its new time.
-type messageChange struct {
-	ID string
-	At time.Time `json:",omitzero"`
-}
-
-// changesMessage has the operations that the log must tell of, because their services name no user.
-var changesMessage = make(map[string]bool)
-
-func defineChange[In, Out any](name string, run func(context.Context, Target, In) (Out, error)) Operation[In, Out] {
-	changesMessage[name] = true
-	return Define(name, func(ctx context.Context, t Target, in In) (Out, error) { return run(context.WithoutCancel(ctx), t, in) })
-}
-
-func defineByID(name string, do func(*control.Control, context.Context, string) error) Operation[messageChange, string] {
-	return defineChange(name, func(ctx context.Context, t Target, c messageChange) (string, error) {
-		return "", do(t.Control, ctx, c.ID)
-	})
-}
-
-var (
-	cancelPending = defineByID("cancel", (*control.Control).CancelPending)
-	firePending   = defineByID("fire", (*control.Control).FireNow)
-	reschedule    = defineChange("reschedule", func(ctx context.Context, t Target, c messageChange) (string, error) {
-		return t.Control.Reschedule(ctx, c.ID, c.At)
-	})
-)
-
-// change changes one message on the group that has it, and returns its new ID.
-func (v *View) change(ctx context.Context, op Operation[messageChange, string], c messageChange) (string, error) {
-	m, own, err := v.owner(c.ID)
-	if err != nil {
-		return "", err
+	all.Counts = Sum(parts, order, func(sum *control.PendingCount, c control.PendingCount) { sum.Messages += c.Messages })
+	for _, c := range all.Counts {
+		all.Total += c.Messages
 	}
-	v.concern(m)
-	id, err := op.On(ctx, m, messageChange{own, c.At})
-	return v.qualify(id, m), v.blame(m, err)
-}
-
-// CancelPending implements Operator.
-func (v *View) CancelPending(ctx context.Context, id string) error {
-	_, err := v.change(ctx, cancelPending, messageChange{ID: id})
-	return err
-}
-
-// FireNow implements Operator.
-func (v *View) FireNow(ctx context.Context, id string) error {
-	_, err := v.change(ctx, firePending, messageChange{ID: id})
-	return err
-}
-
-// Reschedule implements Operator.
-func (v *View) Reschedule(ctx context.Context, id string, at time.Time) (string, error) {
-	return v.change(ctx, reschedule, messageChange{id, at})
+	return all, err
 }

@@ -6,14 +6,36 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
-var purge = Define("purge", func(ctx context.Context, t Target, p control.Purge) (control.Purged, error) {
-	return t.Control.Purge(ctx, p)
-})
+// The actions that purge a topic.
+var (
+	CountPurge = add((*View).countPurge, Action{
+		Route: "GET purge", About: "count what a purge of a topic would take", Example: "?topic=orders",
+	})
+	Purge = add((*View).purge, Action{
+		Route: "POST purge", About: "empty a topic without deleting it", Example: "?topic=orders&storedBefore=-1h",
+	})
+)
 
-// Purge empties a topic on the members that have it.
-func (v *View) Purge(ctx context.Context, p control.Purge) (sum control.Purged, err error) {
-	v.NameOutsiders(p.Topic)
-	parts, err := purge.All(ctx, v, p)
+type purgeInput struct {
+	Topic  string  `param:"topic,required"`
+	Before Instant `param:"storedBefore"`
+	dryRun bool
+}
+
+var purge = Define("purge", onControl(Control.Purge))
+
+func (v *View) countPurge(ctx context.Context, in purgeInput) (control.Purged, error) {
+	in.dryRun = true
+	return v.purge(ctx, in)
+}
+
+// purge empties a topic on the members that have the topic.
+func (v *View) purge(ctx context.Context, in purgeInput) (sum control.Purged, err error) {
+	if in.Before.Given && in.Before.Ms <= 0 {
+		return sum, Invalid("storedBefore: want a time, or leave it out to purge all messages")
+	}
+	v.NameOutsiders(in.Topic)
+	parts, err := purge.All(context.WithoutCancel(ctx), v, control.Purge{Topic: in.Topic, BeforeMs: in.Before.Ms, DryRun: in.dryRun})
 	for _, part := range parts {
 		sum.Messages += part.Output.Messages
 		sum.Pending += part.Output.Pending

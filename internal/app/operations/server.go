@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/json"
@@ -182,7 +183,7 @@ func (s *Server) answer(reply *remoting.Pending, name string, t *task) {
 	}
 	if next.err != nil {
 		reply.Reply.Ext.String(errorField, next.err.Error())
-		reply.Reply.Ext.String(kindField, kindOf(next.err))
+		reply.Reply.Ext.String(kindField, cmp.Or(KindOf(next.err).wire, "internal"))
 	}
 	reply.Send()
 }

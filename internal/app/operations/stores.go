@@ -5,11 +5,44 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 )
+
+// The actions on the server that is asked.
+var (
+	ShowScrub = add(onServer(Control.Scrub), Action{
+		Route: "GET scrub", About: "damaged records, and the progress of the search for them", Covers: OneServer,
+	})
+	StartScrub = add(onServer(Control.StartScrub), Action{
+		Route: "POST scrub", About: "check the whole store now", Covers: OneServer, Status: http.StatusAccepted,
+	})
+	Replication = add(onServer(Control.Replication), Action{
+		Route: "GET replication", About: "this broker's role, slaves and lag", Covers: OneServer,
+	})
+	Promote = add(changeRole(Control.Promote), Action{Route: "POST promote", About: "make this slave the master", Covers: OneServer, OrBody: true})
+	Demote  = add(changeRole(Control.Demote), Action{Route: "POST demote", About: "make this master a slave", Covers: OneServer, OrBody: true})
+)
+
+func onServer[Out any](do func(Control) (Out, error)) func(*View, context.Context, None) (Out, error) {
+	return func(v *View, _ context.Context, _ None) (Out, error) { return do(v.server()) }
+}
+
+type roleInput struct {
+	replica.Change
+	Force bool `param:"force" json:"force"`
+}
+
+func changeRole(do func(Control, context.Context, replica.Change) (replica.Status, error)) func(*View, context.Context, roleInput) (any, error) {
+	return func(v *View, ctx context.Context, in roleInput) (any, error) {
+		in.Change.Force = in.Force
+		return do(v.server(), ctx, in.Change)
+	}
+}
 
 // backupOperation is in no table, because only remoting.ReadBackup may start it.
 const backupOperation = "backup"

@@ -27,38 +27,6 @@ const (
 	kindField  = "kind"
 )
 
-// kinds are the errors that keep their identity across the network.
-var kinds = []struct {
-	name string
-	err  error
-}{
-	{"invalid", control.ErrInvalid}, {"not-found", control.ErrNotFound}, {"too-late", control.ErrTooLate},
-	{"refused", control.ErrRefused}, {"down", control.ErrDown}, {"down", context.Canceled}, {"timeout", context.DeadlineExceeded},
-}
-
-func kindOf(err error) string {
-	for _, kind := range kinds {
-		if errors.Is(err, kind.err) {
-			return kind.name
-		}
-	}
-	return "internal"
-}
-
-// remoteError is the error of an operation on another server.
-type remoteError struct{ text, kind string }
-
-func (e *remoteError) Error() string { return e.text }
-
-func (e *remoteError) Unwrap() error {
-	for _, kind := range kinds {
-		if kind.name == e.kind {
-			return kind.err
-		}
-	}
-	return nil
-}
-
 // A stream reads the output of a task on another server. The task's error follows the output.
 type stream struct {
 	ctx    context.Context
@@ -98,7 +66,7 @@ func (s *stream) fetch(req request) error {
 	s.task = string(task)
 	s.piece, s.end = reply.Body, io.EOF
 	if text, failed := reply.Ext.Get(errorField); failed {
-		s.end = &remoteError{string(text), string(kind)}
+		s.end = &worded{string(text), firstKind(func(k Kind) bool { return k.wire != "" && k.wire == string(kind) }).Err}
 	}
 	return nil
 }

@@ -12,6 +12,17 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 )
 
+// The actions on dead letters and stored messages.
+var (
+	CountDeadLetters = add((*View).countDeadLetters, Action{Route: "GET dead-letters", About: "count dead letters by group"})
+	ListDeadLetters  = add((*View).listDeadLetters, Action{
+		Route: "GET dead-letters/{group}", About: "list the dead letters that were not sent back", Example: "billing?limit=10", Lists: true,
+	})
+	Resend = add((*View).resend, Action{
+		Route: "POST messages/{id}/resend", About: "send a stored message again", Example: "7F00000100002A9F0000000000000000",
+	})
+)
+
 type deadLetterFilter struct {
 	Group     string
 	Selection control.Selection
@@ -23,9 +34,6 @@ type resending struct {
 }
 
 var (
-	redrive    = defineByID("redrive", (*control.Control).Redrive)
-	dropParked = defineByID("drop", (*control.Control).DropParked)
-
 	countDeadLetters = Define("dead-letter-groups", func(_ context.Context, t Target, _ None) ([]control.DeadLetterGroup, error) {
 		return t.Control.DeadLetterGroups()
 	})
@@ -42,22 +50,15 @@ var (
 	})
 )
 
-// Redrive implements Operator.
-func (v *View) Redrive(ctx context.Context, id string) error {
-	_, err := v.change(ctx, redrive, messageChange{ID: id})
-	return err
+func (v *View) countDeadLetters(ctx context.Context, _ None) (any, error) {
+	list, err := v.DeadLetterGroups(ctx)
+	return map[string]any{"groups": list}, err
 }
 
-// DropParked implements Operator.
-func (v *View) DropParked(ctx context.Context, id string) error {
-	_, err := v.change(ctx, dropParked, messageChange{ID: id})
-	return err
-}
-
-// DeadLetterGroups implements Operator.
-func (v *View) DeadLetterGroups() ([]control.DeadLetterGroup, error) {
+// DeadLetterGroups returns the consumer groups that have dead letters.
+func (v *View) DeadLetterGroups(ctx context.Context) ([]control.DeadLetterGroup, error) {
 	v.NameOutsiders("")
-	parts, err := countDeadLetters.All(v.ctx, v, None{})
+	parts, err := countDeadLetters.All(ctx, v, None{})
 	order := func(a, b control.DeadLetterGroup) int { return cmp.Compare(a.Group, b.Group) }
 	return Sum(parts, order, func(sum *control.DeadLetterGroup, g control.DeadLetterGroup) {
 		sum.Messages += g.Messages
@@ -75,7 +76,21 @@ func readDeadLetters(ctx context.Context, t Target, q PageQuery[deadLetterFilter
 	return page, err
 }
 
-// DeadLetters implements Operator. The selection must name no IDs.
+type deadLetterInput struct {
+	Group string `param:"group"`
+	Selector
+	Paging
+}
+
+func (v *View) listDeadLetters(ctx context.Context, in deadLetterInput) (any, error) {
+	selection, err := in.Filter().Selection()
+	if err != nil {
+		return nil, err
+	}
+	return v.DeadLetters(ctx, in.Group, selection, in.After, in.Rows())
+}
+
+// DeadLetters returns a page of the dead letters that were not sent back. The selection must name no IDs.
 func (v *View) DeadLetters(
 	ctx context.Context, group string, s control.Selection, after string, limit int,
 ) (control.DeadLetterPage, error) {
@@ -85,13 +100,8 @@ func (v *View) DeadLetters(
 	v.NameOutsiders(s.Topic)
 	page, err := MergePages(ctx, v, listDeadLetters, PageQuery[deadLetterFilter]{deadLetterFilter{group, s}, after, limit},
 		func(a, b *control.DeadLetter) int { return cmp.Compare(a.StoreMs, b.StoreMs) },
-		func(d *control.DeadLetter, m *Member) { d.ID = v.qualify(d.ID, m) })
+		func(d *control.DeadLetter, m *Member) { d.ID, d.Body = v.qualify(d.ID, m), NonNil(d.Body) })
 	return control.DeadLetterPage{DeadLetters: page.Rows, Next: page.Next, Unread: page.Count}, err
-}
-
-// Resend implements Operator.
-func (v *View) Resend(ctx context.Context, id, group, user string) (control.Resent, error) {
-	return v.ResendFrom(ctx, id, "", group, user)
 }
 
 // refuseAmbiguous refuses an ID that the members have in different topics. A single member checks that itself.
@@ -110,9 +120,22 @@ func refuseAmbiguous(ctx context.Context, members []*Member, r resending) error 
 	return nil
 }
 
-// ResendFrom is Resend for the message of one topic. It asks one group after the other, so that it is sent once.
-func (v *View) ResendFrom(ctx context.Context, id, topic, group, user string) (sent control.Resent, err error) {
-	members := v.members
+type resendInput struct {
+	ID    string  `param:"id"`
+	Group *string `param:"group"`
+	Topic *string `param:"topic"`
+}
+
+// resend asks one broker group after the other, so that the message is sent once.
+func (v *View) resend(ctx context.Context, in resendInput) (sent control.Resent, err error) {
+	group, topic := *cmp.Or(in.Group, new("")), *cmp.Or(in.Topic, new(""))
+	switch {
+	case in.Group != nil && group == "":
+		return sent, Invalid("group is empty; omit it to send to every group")
+	case in.Topic != nil && topic == "":
+		return sent, Invalid("topic is empty; omit it to search every topic")
+	}
+	members, id := v.members, in.ID
 	if _, name, _ := strings.Cut(id, "@"); slices.Contains(v.Names, name) { // a client's own ID may hold an @ too
 		members = make([]*Member, 1)
 		if members[0], id, err = v.owner(id); err != nil {
@@ -120,7 +143,7 @@ func (v *View) ResendFrom(ctx context.Context, id, topic, group, user string) (s
 		}
 		v.concern(members...)
 	}
-	op, request := resend, resending{id, group, user, topic}
+	op, request := resend, resending{id, group, v.Caller.Name, topic}
 	if topic != "" {
 		op = resendFrom
 	} else if err := refuseAmbiguous(ctx, members, request); err != nil {

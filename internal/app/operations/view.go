@@ -6,46 +6,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 )
-
-// Operator is what operators do to the waiting messages of one broker, or of a cluster. Package control describes the
-// methods.
-type Operator interface {
-	Clock() (control.ClockState, error)
-
-	ListPending(ctx context.Context, f control.PendingFilter) (control.PendingPage, error)
-	CountPending(ctx context.Context, f control.PendingFilter, step time.Duration) ([]control.PendingCount, error)
-	CancelPending(ctx context.Context, id string) error
-	FireNow(ctx context.Context, id string) error
-	Reschedule(ctx context.Context, id string, at time.Time) (string, error)
-	Histogram(ctx context.Context, q control.HistogramQuery) (control.Histogram, error)
-	Lateness(q control.HistogramQuery) (control.Lateness, error)
-
-	Parked(ctx context.Context, limit int) (list []control.Parked, total int64, err error)
-	Redrive(ctx context.Context, id string) error
-	DropParked(ctx context.Context, id string) error
-	DeadLetterGroups() ([]control.DeadLetterGroup, error)
-	DeadLetters(ctx context.Context, group string, s control.Selection, after string, limit int) (control.DeadLetterPage, error)
-	Resend(ctx context.Context, id, group, user string) (control.Resent, error)
-
-	Preview(ctx context.Context, change control.Change) (control.Preview, error)
-	StartJob(ctx context.Context, change control.Change, user string) (control.Job, error)
-	Jobs() ([]control.Job, error)
-	Job(id int64) (control.Job, error)
-	StopJob(ctx context.Context, id int64, user string) (control.Job, error)
-	ResumeJob(ctx context.Context, id, rate int64, user string) (control.Job, error)
-	UndoJob(ctx context.Context, id int64, user string) (control.Job, error)
-
-	NamedTimers(ctx context.Context, f control.NamedFilter) (control.NamedPage, error)
-	PauseNamed(ctx context.Context, topic, key string) (control.NamedTimer, error)
-	ResumeNamed(ctx context.Context, topic, key string) (control.NamedTimer, error)
-	ChangeNamed(ctx context.Context, topic, key string, to control.NamedChange) (control.NamedTimer, error)
-	EndNamed(ctx context.Context, topic, key string) error
-}
 
 // ErrLeftOut is wrapped when the answer may lie with a group that is left out.
 var ErrLeftOut = errors.New("left out")
@@ -63,12 +27,21 @@ type LeftOut struct {
 	Remedy string `json:"remedy,omitempty"` // after a change
 }
 
-// A View is the Operator of some groups, for one request and one goroutine.
+// A Caller is the person or program that asks for an action.
+type Caller struct {
+	Name           string // for the log and the list of jobs
+	User, Password string // sign a change of users
+	Super          bool   // the server has verified that User is a super user
+	OnePage        bool   // reads only the first page of pending messages, as the clients of the test API do
+}
+
+// A View is some broker groups as one, for one request and one goroutine.
 type View struct {
 	Names   []string // of all groups of the cluster
 	LeftOut []LeftOut
+	Caller  Caller
 
-	ctx     context.Context // of the methods that take none
+	ctx     context.Context // of the request
 	cluster *Cluster
 	members []*Member // by name; at least one
 	// outsiders are the groups of other clusters behind the same name servers, unless the view is narrowed to one group.
@@ -81,13 +54,18 @@ func (v *View) Members() []*Member { return v.members }
 // Several reports whether the cluster has more than one group.
 func (v *View) Several() bool { return len(v.Names) > 1 }
 
-// Operator returns the view or, if the cluster is only this server's broker, that broker's own operator.
-func (v *View) Operator() Operator {
-	if own := v.members[0].local; own != nil && !v.Several() && len(v.LeftOut)+len(v.outsiders) == 0 {
-		return own.Control
-	}
-	return v
+// Alone returns the view of one server, whatever its role and its cluster are.
+func Alone(ctx context.Context, server Control) *View {
+	return &View{ctx: ctx, cluster: new(Cluster), members: []*Member{{local: &Local{Control: server}}}}
 }
+
+// alone reports whether the view is only this server's broker, so that nothing has to be merged.
+func (v *View) alone() bool {
+	return v.members[0].IsLocal() && !v.Several() && len(v.LeftOut)+len(v.outsiders) == 0
+}
+
+// server returns the Control of a view that is alone.
+func (v *View) server() Control { return v.members[0].local.Control }
 
 // Admin returns a client for RocketMQ's requests to the view's members. It leaves bodies compressed.
 func (v *View) Admin() *admin.Client { return v.adminOf(v.members) }
@@ -119,8 +97,17 @@ func (v *View) adminOf(members []*Member) *admin.Client {
 	return v.cluster.Client.Among(brokers, own)
 }
 
-// Clock returns the time of this server's group, or else of the first. It counts no messages.
-func (v *View) Clock() (control.ClockState, error) { return v.Home().state.Clock, nil }
+// Clock returns the time at which Cluster.View found the Home member. It counts no messages.
+func (v *View) Clock() control.ClockState { return v.Home().state.Clock }
+
+// nowMs is the time of Clock, also for a view from Alone.
+func (v *View) nowMs() (int64, error) {
+	if !v.alone() {
+		return v.Clock().NowMs, nil
+	}
+	state, err := v.server().Clock()
+	return state.NowMs, err
+}
 
 // Home returns the member of this server's group, or else the first.
 func (v *View) Home() *Member {

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+)
+
+// An httpRequest goes to the HTTP port of a server.
+type httpRequest struct {
+	method     string // "" means GET
+	addr, path string
+	token      string
+	body       []byte
+}
+
+// send returns the response, whatever its status is.
+func (r httpRequest) send(ctx context.Context, credentials *credentialFlags) (*http.Response, error) {
+	client, scheme, err := credentials.tls.httpClient()
+	if err != nil {
+		return nil, err
+	}
+	request, err := http.NewRequestWithContext(ctx, r.method, scheme+"://"+r.addr+r.path, bytes.NewReader(r.body))
+	if err != nil {
+		return nil, fmt.Errorf("--http=%s: %w", r.addr, err)
+	}
+	switch name, password, err := credentials.user(); {
+	case err != nil:
+		return nil, err
+	case r.token != "":
+		request.Header.Set("Authorization", "Bearer "+r.token)
+	case name != "":
+		request.SetBasicAuth(name, password)
+	}
+	reply, err := client.Do(request)
+	if err != nil {
+		return nil, &exitError{exitUnreachable, unreachableHTTP(r.addr, err)}
+	}
+	return reply, nil
+}
+
+// unreachableHTTP adds the likely remedy to the error of a request that got no response.
+func unreachableHTTP(addr string, err error) error {
+	var untrusted *tls.CertificateVerificationError
+	var op *net.OpError
+	switch {
+	case errors.As(err, &untrusted):
+		return fmt.Errorf("cannot verify the certificate of %s, check --tls-ca and --tls-server-name: %w", addr, err)
+	case errors.As(err, &op) && op.Op == "remote error": // a TLS alert
+		return fmt.Errorf("%s refused the TLS handshake, check --tls-cert and --tls-key: %w", addr, err)
+	}
+	return fmt.Errorf("no server answers at %s, name its HTTP port with --http, or a name server with -n: %w", addr, err)
+}
+
+// refusedHTTP converts an error response into an error with an exit code.
+func refusedHTTP(addr string, status int, body []byte) error {
+	var said struct{ Error, Kind, Cause string }
+	if err := json.Unmarshal(body, &said); err != nil || said.Error == "" {
+		return fmt.Errorf("what answers at %s with status %d is not the HTTP port of a server", addr, status)
+	}
+	if status == http.StatusUnauthorized {
+		said.Error += " (pass --access-key and --secret-key, or --token)"
+	}
+	return actionFailed(operations.KindNamed(said.Kind, said.Cause), said.Error)
+}
