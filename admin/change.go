@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
@@ -42,12 +43,12 @@ func (c *Client) PutGroupWith(ctx context.Context, name string, values attribute
 	}
 	current, model := make(map[string]remoting.SubscriptionGroupConfig), remoting.DefaultSubscriptionGroupConfig(name)
 	for _, b := range brokers {
-		groups, err := c.groupConfigs(ctx, []Broker{b})
+		group, err := c.groupOn(ctx, b, name)
 		if err != nil {
 			return err
 		}
-		if group := groups[name]; group != nil {
-			model = group.SubscriptionGroupConfig
+		if group != nil {
+			model = *group
 			current[b.Name] = model
 		}
 	}
@@ -62,6 +63,20 @@ func (c *Client) PutGroupWith(ctx context.Context, name string, values attribute
 		}
 	}
 	return nil
+}
+
+// groupOn returns a group as one broker has it, or nil. The caller may change the result.
+func (c *Client) groupOn(ctx context.Context, b Broker, name string) (group *remoting.SubscriptionGroupConfig, err error) {
+	if c.isLocal(b.Addr) && c.opts.Local.Group != nil {
+		encoded, _ := json.Marshal(c.opts.Local.Group(name)) // a deep copy; plain data cannot fail
+		err = json.Unmarshal(encoded, &group)
+		return group, err
+	}
+	groups, err := c.groupConfigs(ctx, []Broker{b})
+	if groups[name] == nil {
+		return nil, err
+	}
+	return &groups[name].SubscriptionGroupConfig, nil
 }
 
 // CheckDeletion refuses a group with members, whose next heartbeat would create it again.

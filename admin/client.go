@@ -16,8 +16,12 @@ import (
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
-// ErrNotFound is wrapped for a topic, group or message that does not exist.
-var ErrNotFound = errors.New("not found")
+// Errors to test with errors.Is. Package control has the same values.
+var (
+	ErrNotFound = errors.New("not found") // a topic, a group, a user or a message does not exist
+	ErrInvalid  = errors.New("invalid")   // a user, a permission or an attribute is malformed
+	ErrRefused  = errors.New("refused")   // a change of users is not possible now
+)
 
 // UnreachableError reports that a server did not answer.
 type UnreachableError struct {

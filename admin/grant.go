@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
@@ -35,13 +34,13 @@ func (g Grant) IsEmpty() bool {
 // rules spells out a grant. strict adds what RocketMQ demands beyond WheelMQ.
 func (g Grant) rules(strict bool) ([]Rule, error) {
 	if len(items(g.Consumer)) > 0 && len(items(g.Groups)) == 0 {
-		return nil, userErrorf(control.ErrInvalid, "a consumer needs the name of its group")
+		return nil, userErrorf(ErrInvalid, "a consumer needs the name of its group")
 	}
 	for _, text := range items(g.Resources) {
 		resource, _ := auth.ParseResource(text) // namedRules refuses an invalid one
 		// A denial that denies nothing would give a false sense of safety.
 		if group, retries := topicname.CutRetry(resource.Name); g.Deny && retries && resource.Type == auth.Topic {
-			return nil, userErrorf(control.ErrInvalid, "a retry topic counts as its group: deny Group:%s", group)
+			return nil, userErrorf(ErrInvalid, "a retry topic counts as its group: deny Group:%s", group)
 		}
 	}
 	return g.namedRules(strict)
@@ -53,9 +52,9 @@ func (g Grant) namedRules(strict bool) (rules []Rule, err error) {
 	actions, resources := items(g.Actions), items(g.Resources)
 	switch {
 	case len(topics) == 0 && len(groups) > 0:
-		return nil, userErrorf(control.ErrInvalid, "a group needs the topics that it consumes")
+		return nil, userErrorf(ErrInvalid, "a group needs the topics that it consumes")
 	case (len(actions) == 0) != (len(resources) == 0):
-		return nil, userErrorf(control.ErrInvalid, "actions and resources go together, such as Pub and Topic:orders")
+		return nil, userErrorf(ErrInvalid, "actions and resources go together, such as Pub and Topic:orders")
 	}
 	add := func(resource string, actions ...string) {
 		rules = append(rules, Rule{Resource: resource, Actions: actions, Deny: g.Deny, SourceIPs: items(g.SourceIPs)})
@@ -105,7 +104,7 @@ var resourceName = regexp.MustCompile(`^[^:\pC]{0,512}$`)
 func parseResource(text string) (auth.Resource, error) {
 	resource, ok := auth.ParseResource(text)
 	if !ok || !resourceName.MatchString(resource.Name) {
-		return resource, userErrorf(control.ErrInvalid,
+		return resource, userErrorf(ErrInvalid,
 			"%.200q is not a resource: want Topic:NAME, Group:NAME, Cluster:NAME or *, where NAME may end in *", text)
 	}
 	return resource, nil
@@ -118,7 +117,7 @@ func parseActions(names []string) (set auth.Actions, err error) {
 	for _, name := range names {
 		action, ok := auth.ParseAction(name)
 		if !ok || action == auth.Any {
-			return 0, userErrorf(control.ErrInvalid, "%.64q is not an action: want Pub, Sub, Create, Update, Delete, Get, List or All", name)
+			return 0, userErrorf(ErrInvalid, "%.64q is not an action: want Pub, Sub, Create, Update, Delete, Get, List or All", name)
 		}
 		set |= action
 	}

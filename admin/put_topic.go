@@ -75,7 +75,7 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 		config, exists := cmp.Or(current[i], model), current[i] != nil
 		request, body, err := amend.Topic(config, exists, change.Attributes, change.Queues)
 		if err != nil {
-			return hidden, fmt.Errorf("admin: topic %q: %w", name, err)
+			return hidden, userErrorf(ErrInvalid, "admin: topic %q: %v", name, err)
 		}
 		request.Perm = withPerm(request.Perm, change.Perm)
 		if exists && request.ReadQueueNums < config.ReadQueueNums {
@@ -104,6 +104,9 @@ func isOrdered(topic *remoting.TopicConfig) bool {
 // topicConfig returns nil if the broker lacks the topic. It lists all topics if it may, since RocketMQ 4 cannot be asked
 // for one.
 func (c *Client) topicConfig(ctx context.Context, b Broker, name string) (*remoting.TopicConfig, error) {
+	if c.isLocal(b.Addr) && c.opts.Local.Topic != nil {
+		return c.opts.Local.Topic(name), nil
+	}
 	var all remoting.TopicConfigWrapper
 	switch err := c.read(ctx, b.Addr, remoting.GetAllTopicConfig, nil, &all); {
 	case hasCode(err, remoting.NoPermission):

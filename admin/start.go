@@ -63,11 +63,11 @@ func (c *Client) GroupSpread(ctx context.Context, group, topic string) (s GroupS
 		return s, err
 	}
 	for _, b := range brokers {
-		groups, err := c.groupConfigs(ctx, []Broker{b})
+		config, err := c.groupOn(ctx, b, group)
 		switch {
 		case err != nil:
 			return s, err
-		case groups[group] != nil:
+		case config != nil:
 			s.Having = append(s.Having, b.Name)
 		default:
 			s.Lacking = append(s.Lacking, b.Name)

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -28,10 +27,10 @@ const (
 const userLimitKey = "userMaxSendTps"
 
 // ErrNoUsers is wrapped for a broker that keeps no users.
-var ErrNoUsers = &userError{control.ErrRefused,
+var ErrNoUsers = &userError{ErrRefused,
 	"the broker keeps no users: start it with authenticationEnabled=true, or with aclEnable=true edit plain_acl.yml"}
 
-// A userError has the kind of one of package control's errors, and a text of its own.
+// A userError wraps ErrNotFound, ErrInvalid or ErrRefused, and has a text of its own.
 type userError struct {
 	kind error
 	text string
@@ -221,7 +220,7 @@ func (u *Users) Get(name string) ([]User, error) {
 	if forms := u.forms(name); len(forms) > 0 {
 		return forms, nil
 	}
-	return nil, userErrorf(control.ErrNotFound, "there is no user %.200q", name)
+	return nil, userErrorf(ErrNotFound, "there is no user %.200q", name)
 }
 
 func (u *Users) forms(name string) (forms []User) {

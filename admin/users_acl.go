@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -54,7 +53,7 @@ func (r *Rule) normalize() error {
 	}
 	for _, source := range r.SourceIPs {
 		if _, err := auth.ParseSource(source); err != nil {
-			return userErrorf(control.ErrInvalid, "%.300v", err)
+			return userErrorf(ErrInvalid, "%.300v", err)
 		}
 	}
 	r.Resource, r.Actions = resource.String(), actionNames(set)
@@ -130,7 +129,7 @@ func with(rules []Rule, add Rule) []Rule {
 	return append(rules, add)
 }
 
-var errEmptyGrant = userErrorf(control.ErrInvalid, "name a role, or actions and resources")
+var errEmptyGrant = userErrorf(ErrInvalid, "name a role, or actions and resources")
 
 // Grant adds permissions to a user's ACL. Other actions on the same resources stay.
 func (u *Users) Grant(ctx context.Context, name string, g Grant) error {
@@ -184,7 +183,7 @@ func (u *Users) Revoke(ctx context.Context, name string, g Grant) error {
 		}
 	}
 	if !changes {
-		return userErrorf(control.ErrNotFound, "%s has no such rule; a rule with * is revoked by that very resource", name)
+		return userErrorf(ErrNotFound, "%s has no such rule; a rule with * is revoked by that very resource", name)
 	}
 	return u.changeUser(ctx, name, func(c *userChange, stored *User) error { return c.putRules(stored, rest[c.userTable]) })
 }
@@ -229,7 +228,7 @@ func (c *userChange) putRules(stored *User, rules []Rule) error {
 			continue
 		}
 		if len(after[s]) > 1 && c.isRocketMQ() {
-			return userErrorf(control.ErrRefused, "RocketMQ keeps one rule for %s, so its actions must share their decision and sources", s.resource)
+			return userErrorf(ErrRefused, "RocketMQ keeps one rule for %s, so its actions must share their decision and sources", s.resource)
 		}
 		if n := len(body.Policies); n == 0 || body.Policies[n-1].PolicyType != s.policyType {
 			body.Policies = append(body.Policies, policy{PolicyType: s.policyType})

@@ -15,7 +15,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -33,13 +32,13 @@ func NewPassword() string { return rand.Text() }
 func checkPassword(password string) error {
 	switch {
 	case password == "":
-		return userErrorf(control.ErrInvalid, "the password is empty")
+		return userErrorf(ErrInvalid, "the password is empty")
 	case len(password) > MaxPassword:
-		return userErrorf(control.ErrInvalid, "the password is longer than %d bytes", MaxPassword)
+		return userErrorf(ErrInvalid, "the password is longer than %d bytes", MaxPassword)
 	case !utf8.ValidString(password) || strings.ContainsFunc(password, unicode.IsControl):
-		return userErrorf(control.ErrInvalid, "the password must be one line of UTF-8 without control characters")
+		return userErrorf(ErrInvalid, "the password must be one line of UTF-8 without control characters")
 	case strings.TrimFunc(password, typedlist.IsBlank) != password:
-		return userErrorf(control.ErrInvalid, "the password begins or ends with a space, which configuration files would drop")
+		return userErrorf(ErrInvalid, "the password begins or ends with a space, which configuration files would drop")
 	}
 	return nil
 }
@@ -123,7 +122,7 @@ func (u *Users) changeUser(ctx context.Context, name string, do func(*userChange
 	}
 	return u.change(ctx, func(c *userChange) error {
 		if c.users[name] == nil {
-			return userErrorf(control.ErrNotFound, "it has no user %s, which wheelmq grow or wheelmq users create adds", name)
+			return userErrorf(ErrNotFound, "it has no user %s, which wheelmq grow or wheelmq users create adds", name)
 		}
 		return do(c, c.users[name])
 	})
@@ -140,7 +139,7 @@ func (u *Users) Create(ctx context.Context, name, password string, super bool, g
 	}
 	for _, t := range u.tables {
 		if stored := t.users[name]; stored != nil && (t.passwords[name] != password || stored.Super != super) {
-			return userErrorf(control.ErrRefused,
+			return userErrorf(ErrRefused,
 				"the user %s exists on %s: to add it to the other groups, a super user must give the same password and type", name, t.Name)
 		}
 	}
@@ -170,11 +169,11 @@ func (u *Users) Create(ctx context.Context, name, password string, super bool, g
 // CheckNew returns the error that Create would for a name and a grant.
 func (u *Users) CheckNew(name string, g Grant) error {
 	if !userName.MatchString(name) {
-		return userErrorf(control.ErrInvalid,
+		return userErrorf(ErrInvalid,
 			"the name %.200q must be 1 to 128 ASCII letters, digits and the signs _ . @ + -, and begin with a letter, a digit or _", name)
 	}
 	if !slices.ContainsFunc(u.tables, func(t *userTable) bool { return t.users[name] == nil }) {
-		return userErrorf(control.ErrRefused, "the user %s exists", name)
+		return userErrorf(ErrRefused, "the user %s exists", name)
 	}
 	_, err := g.rules(false)
 	return err
@@ -236,7 +235,7 @@ func (u *Users) refuseLockOut(name string) error {
 		author = u.author.name
 	}
 	if name == author {
-		return userErrorf(control.ErrRefused, "%s would lock itself out: make this change as another super user", name)
+		return userErrorf(ErrRefused, "%s would lock itself out: make this change as another super user", name)
 	}
 	return u.spareInner(name)
 }
@@ -244,7 +243,7 @@ func (u *Users) refuseLockOut(name string) error {
 // spareInner keeps the visitor of a server from changing the user as whom that server calls the others.
 func (u *Users) spareInner(name string) error {
 	if u.author != nil && name == u.client.opts.Dialer.AccessKey {
-		return userErrorf(control.ErrRefused, "the servers call each other as %s: change innerClientAuthenticationCredentials first", name)
+		return userErrorf(ErrRefused, "the servers call each other as %s: change innerClientAuthenticationCredentials first", name)
 	}
 	return nil
 }
@@ -252,16 +251,16 @@ func (u *Users) spareInner(name string) error {
 // SetLimit changes a user's number in the key userMaxSendTps. 0 removes it.
 func (u *Users) SetLimit(ctx context.Context, name string, perSecond int64) error {
 	if perSecond < 0 || perSecond > config.MaxTPS {
-		return userErrorf(control.ErrInvalid, "the limit must be 1 to %d messages a second, or 0 for none", config.MaxTPS)
+		return userErrorf(ErrInvalid, "the limit must be 1 to %d messages a second, or 0 for none", config.MaxTPS)
 	}
 	// The name of a user that another tool has created may hold the key's separators.
 	alone, err := (&config.SendLimits{UserMaxSendTps: name + ":1"}).UserLimits()
 	if err != nil || alone[name] == 0 {
-		return userErrorf(control.ErrInvalid, "%s cannot hold the name %.200q", userLimitKey, name)
+		return userErrorf(ErrInvalid, "%s cannot hold the name %.200q", userLimitKey, name)
 	}
 	return u.changeUser(ctx, name, func(c *userChange, stored *User) error {
 		if _, known := c.settings[userLimitKey]; !known {
-			return userErrorf(control.ErrRefused, "the broker runs RocketMQ or an older WheelMQ, which cannot limit a user")
+			return userErrorf(ErrRefused, "the broker runs RocketMQ or an older WheelMQ, which cannot limit a user")
 		}
 		limits, err := c.limits()
 		if err != nil {

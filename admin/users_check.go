@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/difference"
 )
 
@@ -44,7 +43,7 @@ func (u *Users) Check(name, action, resource, source string) (verdicts []Verdict
 	var from netip.Addr
 	if source = strings.TrimSpace(source); source != "" {
 		if from, err = netip.ParseAddr(source); err != nil {
-			return nil, userErrorf(control.ErrInvalid, "%.64q is not an IP address", source)
+			return nil, userErrorf(ErrInvalid, "%.64q is not an IP address", source)
 		}
 	}
 	if _, err := u.Get(name); err != nil {
@@ -84,7 +83,7 @@ func (t *userTable) need(action, text string) (need auth.Need, err error) {
 	case err != nil:
 		return need, err
 	case resource.Pattern != auth.Literal || bits.OnesCount16(uint16(need.Actions)) != 1:
-		return need, userErrorf(control.ErrInvalid, "a request has one action and one resource, such as Pub and Topic:orders, or Get and Cluster")
+		return need, userErrorf(ErrInvalid, "a request has one action and one resource, such as Pub and Topic:orders, or Get and Cluster")
 	case resource.Type == auth.Topic:
 		return auth.OnTopic([]byte(resource.Name), need.Actions), nil
 	}

@@ -3,18 +3,16 @@ package control
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"strings"
 
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
-	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-// newTopicQueues is the number of queues that RocketMQ's producers ask for.
-const newTopicQueues = 4
-
-var verbIfExists = map[bool]string{false: "create", true: "change"}
 
 // CreateTopic creates a topic with the given number of read and write queues, or changes that number.
 func (c *Control) CreateTopic(ctx context.Context, name string, queues int) error {
@@ -48,16 +46,15 @@ func (c *Control) putTopic(ctx context.Context, name string, queues int, values 
 	if err != nil {
 		return ChangedTopic{}, err
 	}
-	current := b.TopicConfig(name)
-	config := cmp.Or(current, new(remoting.NewTopicConfig(name, newTopicQueues)))
-	req, body, err := amend.Topic(config, current != nil, values, int32(queues))
-	if err != nil {
-		return ChangedTopic{}, fmt.Errorf("%w: %w", ErrInvalid, err)
+	change, changed := admin.TopicChange{Queues: int32(queues), Attributes: values}, ChangedTopic{Topic: name}
+	if current := b.TopicConfig(name); current != nil {
+		changed.Queues = current.ReadQueueNums
+	} else if queues == 0 {
+		change.Queues = defaultQueues
 	}
-	changed := ChangedTopic{Topic: name, Queues: req.ReadQueueNums, Hidden: b.StoredIn(name, req.ReadQueueNums, config.ReadQueueNums)}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &req)
-	return changed, c.call(ctx, fmt.Sprintf("%s topic %q", verbIfExists[current != nil], name), remoting.UpdateAndCreateTopic, &ext, body)
+	changed.Queues = cmp.Or(change.Queues, changed.Queues)
+	changed.Hidden, err = adminOf(b).ChangeTopic(ctx, name, change)
+	return changed, refusal(err)
 }
 
 // CreateGroup creates a subscription group that retries a message maxRetry times, or changes that number.
@@ -88,43 +85,33 @@ func (c *Control) PutGroup(ctx context.Context, name string, maxRetry *int32, or
 }
 
 func (c *Control) putGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool, values attribute.Values) (int32, error) {
-	b, err := c.live()
-	if err != nil {
-		return 0, err
-	}
-	current := b.GroupConfig(name)
-	config := cmp.Or(current, new(remoting.DefaultSubscriptionGroupConfig(name)))
-	retries := *cmp.Or(maxRetry, &config.RetryMaxTimes)
-	body := amend.Group(*config, current != nil, values, func(g *remoting.SubscriptionGroupConfig) {
-		g.RetryMaxTimes = retries
-		g.ConsumeMessageOrderly = *cmp.Or(ordered, &g.ConsumeMessageOrderly)
+	return onBroker(c, func(b *broker.Broker) (retries int32, err error) {
+		err = adminOf(b).PutGroupWith(ctx, name, values, func(g *remoting.SubscriptionGroupConfig) {
+			retries = *cmp.Or(maxRetry, &g.RetryMaxTimes)
+			g.RetryMaxTimes = retries
+			g.ConsumeMessageOrderly = *cmp.Or(ordered, &g.ConsumeMessageOrderly)
+		})
+		return retries, refusal(err)
 	})
-	what := fmt.Sprintf("%s group %q", verbIfExists[current != nil], name)
-	return retries, c.call(ctx, what, remoting.UpdateAndCreateSubscriptionGroup, nil, body)
 }
 
-// call sends a request to the broker and returns a refusal as an error.
-func (c *Control) call(ctx context.Context, what string, code int32, ext *remoting.ExtWriter, body []byte) error {
-	b, err := c.live()
-	if err != nil {
-		return err
-	}
-	reply, err := b.Call(ctx, code, ext, body)
-	if err != nil {
-		return err
-	}
-	if reply.Code != remoting.Success {
-		return fmt.Errorf("%s: %w", what, refusal(reply))
-	}
-	return nil
+// adminOf returns a client for the changes that RocketMQ has too. The client opens no connection.
+func adminOf(b *broker.Broker) *admin.Client {
+	own := admin.Local{Broker: admin.Broker{Name: b.Config().BrokerName}, Call: b.Call, Topic: b.TopicConfig, Group: b.GroupConfig}
+	return admin.New(admin.Options{Local: &own})
 }
 
-// refusal converts an unsuccessful response to an error.
-func refusal(reply *remoting.Command) error {
+// refusal converts a *remoting.Error to ErrInvalid or ErrRefused, and keeps any other error.
+func refusal(err error) error {
+	reply, refused := errors.AsType[*remoting.Error](err)
+	if !refused {
+		return err
+	}
 	why := ErrInvalid
 	switch reply.Code {
 	case remoting.SystemBusy, remoting.ServiceNotAvailable, remoting.FlushDiskTimeout, remoting.FlushSlaveTimeout:
 		why = ErrRefused
 	}
-	return fmt.Errorf("%w: %s (%d): %s", why, remoting.ResponseCodeName(reply.Code), reply.Code, reply.Remark)
+	subject := strings.TrimSuffix(strings.TrimPrefix(err.Error(), "admin: "), reply.Error()) // such as `topic "T" on broker-a: `
+	return fmt.Errorf("%s%w: %s (%d): %s", subject, why, remoting.ResponseCodeName(reply.Code), reply.Code, reply.Remark)
 }

@@ -52,7 +52,7 @@ func (c *Control) Produce(ctx context.Context, p Produce) (Produced, error) {
 		return Produced{}, err
 	}
 	if reply.Code != remoting.Success {
-		return Produced{}, refusal(reply)
+		return Produced{}, refusal(&remoting.Error{Code: reply.Code, Remark: reply.Remark})
 	}
 	var sent remoting.SendMessageResponse
 	if err := remoting.DecodeHeader(&reply.Ext, &sent); err != nil {

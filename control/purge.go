@@ -3,11 +3,8 @@ package control
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"math"
-
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // A Purge selects the messages that leave a topic.
@@ -35,8 +32,5 @@ func (c *Control) Purge(_ context.Context, p Purge) (done Purged, err error) {
 	}
 	done.Pending = b.Delayed()[p.Topic]
 	done.Messages, err = b.Purge(p.Topic, cmp.Or(p.BeforeMs, math.MaxInt64), p.DryRun)
-	if refused, ok := errors.AsType[*remoting.Error](err); ok {
-		return done, refusal(&remoting.Command{Code: refused.Code, Remark: refused.Remark})
-	}
-	return done, err
+	return done, refusal(err)
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 )
 
@@ -12,13 +13,13 @@ var (
 	// ErrRealClock means that the server has no virtual clock to advance.
 	ErrRealClock = errors.New("this server runs on the real clock: start it with a virtual one")
 	// ErrNotFound is wrapped for a fault, snapshot, topic or group that does not exist.
-	ErrNotFound = errors.New("not found")
+	ErrNotFound = admin.ErrNotFound
 	// ErrRefused is wrapped for a temporary refusal, such as a full disk or a busy broker.
-	ErrRefused = errors.New("refused")
+	ErrRefused = admin.ErrRefused
 	// ErrTooLate is wrapped for a pending message that is delivered, or on its way.
 	ErrTooLate = errors.New("too late")
 	// ErrInvalid is wrapped for an invalid rule or request.
-	ErrInvalid = errors.New("invalid")
+	ErrInvalid = admin.ErrInvalid
 )
 
 // Errors that stop the clock from advancing.

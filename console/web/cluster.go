@@ -103,7 +103,7 @@ func (r *request) Repeats() map[string]string {
 
 // doubt says of something that was not found that a group which is left out may have it.
 func (r *request) doubt(err error) error {
-	if r.view != nil && (errors.Is(err, control.ErrNotFound) || errors.Is(err, admin.ErrNotFound)) {
+	if r.view != nil && errors.Is(err, control.ErrNotFound) {
 		return r.view.Doubt(err)
 	}
 	return err

@@ -45,7 +45,6 @@ var kinds = []Kind{
 	{ErrIncompleteID, "invalid", "incomplete-id", 400, 400, 1, ""},
 	{control.ErrInvalid, "invalid", "", 400, 400, ExitRefused, "invalid"},
 	{control.ErrNotFound, "not-found", "", 404, 404, ExitNotFound, "not-found"},
-	{admin.ErrNotFound, "not-found", "", 404, 404, ExitNotFound, "not-found"},
 	{errUnreachable, "refused", "unreachable", 409, 503, ExitUnreachable, ""},
 	{control.ErrTooLate, "too-late", "", 409, 409, ExitTooLate, "too-late"},
 	{control.ErrRefused, "refused", "", 409, 409, ExitRefused, "refused"},

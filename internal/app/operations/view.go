@@ -90,7 +90,7 @@ func (v *View) adminOf(members []*Member) *admin.Client {
 				v.leaveOut(m.Name, control.ErrDown)
 				continue
 			}
-			own = &admin.Local{Broker: b, Call: running.Call, Topic: running.TopicConfig}
+			own = &admin.Local{Broker: b, Call: running.Call, Topic: running.TopicConfig, Group: running.GroupConfig}
 		}
 		brokers = append(brokers, b)
 	}
