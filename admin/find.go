@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -165,13 +166,11 @@ func (c *Client) Withholds(ctx context.Context, b Broker) (bool, error) {
 // allTopics lists the topics of each broker.
 func (c *Client) allTopics(ctx context.Context, brokers []Broker) (names []string, err error) {
 	for _, b := range brokers {
-		configs, _, err := c.topicConfigs(ctx, b)
+		all, _, err := c.topicTable(ctx, b)
 		if err != nil {
 			return nil, err
 		}
-		for _, config := range configs {
-			names = append(names, config.TopicName)
-		}
+		names = slices.AppendSeq(names, maps.Keys(all.TopicConfigTable))
 	}
 	return names, nil
 }

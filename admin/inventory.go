@@ -71,19 +71,12 @@ func (c *Client) readTopics(ctx context.Context, v *inventory) (err error) {
 	if v.settings, err = c.Config(ctx, v.Broker); err != nil {
 		return err
 	}
-	var all remoting.TopicConfigWrapper
-	if err := c.read(ctx, v.Addr, remoting.GetAllTopicConfig, nil, &all); err != nil {
-		return err
-	}
-	var names remoting.TopicList
-	if err := c.read(ctx, v.Addr, remoting.GetSystemTopicListFromBroker, nil, &names); err != nil {
-		return err
-	}
+	all, system, err := c.topicTable(ctx, v.Broker)
 	v.topics, v.static = all.TopicConfigTable, all.TopicQueueMappingDetailMap
 	maps.DeleteFunc(v.topics, func(name string, _ remoting.TopicConfig) bool {
-		return KindOf(name, nil) != KindUser || slices.Contains(names.TopicList, name)
+		return KindOf(name, system) != KindUser
 	})
-	return nil
+	return err
 }
 
 func (c *Client) readConsumers(ctx context.Context, v *inventory) error {

@@ -74,10 +74,11 @@ func (c *Client) Topics(ctx context.Context, show func(done, total int64)) ([]To
 
 // topicsOf adds the topics of one broker (GET_ALL_TOPIC_CONFIG, 21).
 func (c *Client) topicsOf(ctx context.Context, b Broker, table map[string]*Topic, show func(done, total int64)) error {
-	configs, system, err := c.topicConfigs(ctx, b)
+	all, system, err := c.topicTable(ctx, b)
 	if err != nil {
 		return err
 	}
+	configs := slices.Collect(maps.Values(all.TopicConfigTable))
 	held := make([]TopicStats, len(configs))
 	err = each(len(configs), show, func(i int) (err error) {
 		held[i], err = c.statsOf(ctx, b, configs[i].TopicName)
@@ -114,20 +115,18 @@ func addTopic(table map[string]*Topic, b Broker, config remoting.TopicConfig, st
 	}
 }
 
-func (c *Client) topicConfigs(ctx context.Context, b Broker) (list []remoting.TopicConfig, system map[string]bool, err error) {
-	var all remoting.TopicConfigWrapper
+// topicTable returns all topics of a broker, and the names of its system topics.
+func (c *Client) topicTable(ctx context.Context, b Broker) (all remoting.TopicConfigWrapper, system map[string]bool, err error) {
 	if err := c.read(ctx, b.Addr, remoting.GetAllTopicConfig, nil, &all); err != nil {
-		return nil, nil, err
+		return all, nil, err
 	}
 	var names remoting.TopicList
-	if err := c.read(ctx, b.Addr, remoting.GetSystemTopicListFromBroker, nil, &names); err != nil {
-		return nil, nil, err
-	}
+	err = c.read(ctx, b.Addr, remoting.GetSystemTopicListFromBroker, nil, &names)
 	system = make(map[string]bool)
 	for _, name := range names.TopicList {
 		system[name] = true
 	}
-	return slices.Collect(maps.Values(all.TopicConfigTable)), system, nil
+	return all, system, err
 }
 
 // KindOf returns the kind of a topic, given the names of the broker's system topics.

@@ -16,6 +16,7 @@ func (c *Client) HalfEnded(ctx context.Context, b Broker, half *Message) (bool, 
 	if err != nil {
 		return false, err
 	}
+	offset := strconv.FormatInt(half.QueueOffset, 10)
 	for _, q := range queues {
 		from, err := c.offsetAt(ctx, b, message.TopicTransOpHalf, q.ID, half.StoreMs)
 		if err != nil {
@@ -23,7 +24,7 @@ func (c *Client) HalfEnded(ctx context.Context, b Broker, half *Message) (bool, 
 		}
 		e := end{b, q, q.Max}
 		err = c.walkQueue(ctx, &Tail{Topic: message.TopicTransOpHalf}, &e, from, func(ops []Message, _ int64) error {
-			if slices.ContainsFunc(ops, func(op Message) bool { return listsOffset(string(op.Body), half.QueueOffset) }) {
+			if slices.ContainsFunc(ops, func(op Message) bool { return slices.Contains(strings.Split(string(op.Body), ","), offset) }) {
 				return errFound
 			}
 			return nil
@@ -36,15 +37,4 @@ func (c *Client) HalfEnded(ctx context.Context, b Broker, half *Message) (bool, 
 		}
 	}
 	return false, nil
-}
-
-// listsOffset reports whether a comma-separated list contains an offset.
-func listsOffset(list string, offset int64) bool {
-	want := strconv.FormatInt(offset, 10)
-	for item := range strings.SplitSeq(list, ",") {
-		if item == want {
-			return true
-		}
-	}
-	return false
 }

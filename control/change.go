@@ -20,31 +20,18 @@ import (
 // CancelPending removes a pending message by its ID. It returns when that is as durable as a send.
 // The error wraps ErrNotFound, ErrTooLate, or ErrRefused.
 func (c *Control) CancelPending(ctx context.Context, id string) error {
-	b, err := c.master()
-	if err != nil {
-		return err
-	}
-	return changeError(b.CancelPending(ctx, id))
+	return c.changeMaster(func(b *broker.Broker) error { return b.CancelPending(ctx, id) })
 }
 
 // FireNow delivers a pending message at once. It returns the same errors as CancelPending.
 func (c *Control) FireNow(ctx context.Context, id string) error {
-	b, err := c.master()
-	if err != nil {
-		return err
-	}
-	return changeError(b.FireNow(ctx, id))
+	return c.changeMaster(func(b *broker.Broker) error { return b.FireNow(ctx, id) })
 }
 
 // Reschedule gives a pending message another instant and returns the ID that it has from now on.
 // The errors are those of CancelPending, and ErrInvalid for an instant beyond timerMaxDelaySec.
 func (c *Control) Reschedule(ctx context.Context, id string, at time.Time) (string, error) {
-	b, err := c.master()
-	if err != nil {
-		return "", err
-	}
-	id, err = b.Reschedule(ctx, id, at.UnixMilli())
-	return id, changeError(err)
+	return onMaster(c, func(b *broker.Broker) (string, error) { return b.Reschedule(ctx, id, at.UnixMilli()) })
 }
 
 // Parked returns up to limit messages that their topics refused permanently, and their total number. ListParked bounds
@@ -106,15 +93,13 @@ func (c *Control) DropParked(_ context.Context, id string) error {
 }
 
 func (c *Control) parked(id string, do func(b *broker.Broker, offset int64) error) error {
-	b, err := c.master()
-	if err != nil {
-		return err
-	}
-	offset, err := strconv.ParseInt(id, 10, 64)
-	if err != nil || offset < 0 {
-		return fmt.Errorf("parked message %q: %w", id, ErrNotFound)
-	}
-	return changeError(do(b, offset))
+	return c.changeMaster(func(b *broker.Broker) error {
+		offset, err := strconv.ParseInt(id, 10, 64)
+		if err != nil || offset < 0 {
+			return fmt.Errorf("parked message %q: %w", id, ErrNotFound)
+		}
+		return do(b, offset)
+	})
 }
 
 // changeError wraps a failed change in one of the exported errors.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -70,20 +71,13 @@ func (m *Message) decompress(budget *compression.Budget) {
 
 // messageOf copies a message with its body as it is stored.
 func messageOf(v *message.View) Message {
-	m := Message{
-		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset,
-		OffsetMsgID: string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)),
-		BornMs:      v.BornTimestamp, StoreMs: v.StoreTimestamp, ReconsumeTimes: v.ReconsumeTimes,
-		Properties: make(map[string]string), Body: slices.Clone(v.Body),
+	m := admin.StoredMessageOf(v, "")
+	return Message{
+		Topic: m.Topic, QueueID: m.QueueID, QueueOffset: m.QueueOffset, CommitLogOffset: m.CommitLogOffset,
+		MsgID: m.Properties[message.PropertyUniqKey], OffsetMsgID: m.OffsetMsgID, Tags: m.Tags, Keys: m.Keys,
+		BornMs: m.BornMs, StoreMs: m.StoreMs, ReconsumeTimes: m.ReconsumeTimes,
+		Properties: m.Properties, Body: m.Body, Compressed: m.Compressed,
 	}
-	if v.SysFlag&message.SysFlagCompressed != 0 {
-		m.Compressed = compression.Format(v.Body)
-	}
-	message.PropertyEach(v.Properties, func(name, value []byte) { m.Properties[string(name)] = string(value) })
-	m.MsgID = m.Properties[message.PropertyUniqKey]
-	m.Tags = m.Properties[message.PropertyTags]
-	m.Keys = m.Properties[message.PropertyKeys]
-	return m
 }
 
 // Lag is how many messages of a topic a group has not committed or acknowledged; of all its topics, retries

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 )
@@ -165,24 +166,18 @@ func (c *Control) ChangeNamed(ctx context.Context, topic, key string, to NamedCh
 }
 
 func (c *Control) changeNamed(ctx context.Context, topic, key string, change timer.NamedChange) (NamedTimer, error) {
-	b, err := c.master()
+	t, err := onMaster(c, func(b *broker.Broker) (timer.Named, error) {
+		return b.NamedTimers().ChangeNamed(ctx, topic, key, change)
+	})
 	if err != nil {
 		return NamedTimer{}, err
-	}
-	t, err := b.NamedTimers().ChangeNamed(ctx, topic, key, change)
-	if err != nil {
-		return NamedTimer{}, changeError(err)
 	}
 	return namedTimerOf(t), nil
 }
 
 // EndNamed cancels a named timer with all its runs. The error wraps ErrNotFound or ErrRefused.
 func (c *Control) EndNamed(ctx context.Context, topic, key string) error {
-	b, err := c.master()
-	if err != nil {
-		return err
-	}
-	return changeError(b.NamedTimers().EndNamed(ctx, topic, key))
+	return c.changeMaster(func(b *broker.Broker) error { return b.NamedTimers().EndNamed(ctx, topic, key) })
 }
 
 func namedTimerOf(t timer.Named) NamedTimer {

@@ -140,11 +140,7 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 	}
 	counts := make(map[PendingCount]int64)
 	count := func(topic []byte, dueMs int64) error {
-		if step == 0 {
-			counts[PendingCount{Topic: string(topic)}]++
-		} else {
-			counts[stepOf(dueMs, step)]++
-		}
+		counts[countKey(topic, dueMs, step)]++
 		if len(counts) > maxSteps {
 			return fmt.Errorf("%w: more than %d steps of %v: use a longer step", ErrInvalid, maxSteps, step)
 		}
@@ -197,8 +193,11 @@ func eachCounted(
 	}, needsTopic)
 }
 
-// stepOf returns the key under which a due time is counted.
-func stepOf(dueMs int64, step time.Duration) PendingCount {
+// countKey returns the key under which a message is counted: its topic, or with a step its due time.
+func countKey(topic []byte, dueMs int64, step time.Duration) PendingCount {
+	if step == 0 {
+		return PendingCount{Topic: string(topic)}
+	}
 	return PendingCount{FromMs: dueMs - dueMs%step.Milliseconds()}
 }
 
@@ -209,12 +208,8 @@ func countInTransit(b *broker.Broker, f *PendingFilter, step time.Duration, coun
 		return err
 	}
 	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
-		switch {
-		case !sel.Matches(topic, dueMs, properties):
-		case step == 0:
-			counts[PendingCount{Topic: string(topic)}]++
-		default:
-			counts[stepOf(dueMs, step)]++
+		if sel.Matches(topic, dueMs, properties) {
+			counts[countKey(topic, dueMs, step)]++
 		}
 	})
 	return nil

@@ -23,21 +23,14 @@ func (c *Control) Demote(ctx context.Context, change replica.Change) (replica.St
 	return onBroker(c, func(b *broker.Broker) (replica.Status, error) { return refused(b.Member().Demote(ctx, change)) })
 }
 
-// master returns the running broker if it may change messages.
-func (c *Control) master() (*broker.Broker, error) {
-	b, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	return refused(b, b.Member().Refusal())
-}
-
 // onMaster is onBroker for a change.
-func onMaster[T any](c *Control, do func(b *broker.Broker) (T, error)) (result T, err error) {
-	if _, err := c.master(); err != nil {
-		return result, err
-	}
-	return onBroker(c, do)
+func onMaster[T any](c *Control, do func(b *broker.Broker) (T, error)) (T, error) {
+	return onBroker(c, func(b *broker.Broker) (none T, _ error) {
+		if err := b.Member().Refusal(); err != nil {
+			return refused(none, err)
+		}
+		return do(b)
+	})
 }
 
 func refused[T any](result T, err error) (T, error) {
@@ -45,4 +38,10 @@ func refused[T any](result T, err error) (T, error) {
 		err = fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	return result, err
+}
+
+// changeMaster is onMaster for a change without a result.
+func (c *Control) changeMaster(do func(b *broker.Broker) error) error {
+	_, err := onMaster(c, func(b *broker.Broker) (any, error) { return nil, do(b) })
+	return err
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -30,13 +31,8 @@ const (
 // A full copy-on-write disk, such as Btrfs, refuses even reserved space and so breaks the store. A new process would break
 // at once, so this one serves its consumers until there is space, and then opens the store again.
 func watchBroken(ctx context.Context, instance *wheelmq.Instance, store string, log logrus.FieldLogger) error {
-	timer := clock.Real{}.NewTimer()
-	defer timer.Disarm()
 	for polls, wasFull := 0, false; ; {
-		timer.Arm(clock.Real{}.NowMillis() + brokenPollMs)
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, clock.Real{}, brokenPollMs) != nil {
 			return nil
 		}
 		switch broken := whatIsBroken(instance); {

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -14,9 +13,7 @@ import (
 
 func configCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "config", Short: "Inspect or change the configuration", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq config print"))
-		},
+		Use: "config", Short: "Inspect or change the configuration", Args: cobra.NoArgs, RunE: wantsCommand("config print"),
 	}
 	cmd.AddCommand(configPrint(), configSet())
 	return cmd

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -83,14 +84,9 @@ func followDrain(ctx context.Context, c *admin.Client, status remoting.DrainStat
 	name, wire := status.BrokerName, clock.Real{}
 	display := drainDisplay{out: out, bar: newProgress(out, "drained"), changed: wire.NowMillis()}
 	defer display.bar.end()
-	timer := wire.NewTimer()
-	defer timer.Disarm()
 	for answered := wire.NowMillis(); status.State == remoting.DrainDraining; {
 		display.show(&status, wire.NowMillis())
-		timer.Arm(wire.NowMillis() + drainPollMs)
-		select {
-		case <-timer.C():
-		case <-ctx.Done():
+		if tasks.Sleep(ctx, wire, drainPollMs) != nil {
 			word := plaintext.ShellWord(name)
 			return status, fmt.Errorf("the drain goes on: wheelmq drain %s follows it, and wheelmq drain %s --cancel calls it off", word, word)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 func groupsCommand() *cobra.Command {
@@ -37,10 +38,7 @@ func (f *askFlags) groupList(ctx context.Context, cmd *cobra.Command, c *admin.C
 	if err != nil {
 		return err
 	}
-	if groups == nil {
-		groups = []admin.Group{}
-	}
-	return f.print(cmd, groups, func(out *table) {
+	return f.print(cmd, operations.NonNil(groups), func(out *table) {
 		last := lastColumn(slices.ContainsFunc(groups, func(g admin.Group) bool { return attributesText(g.Attributes) != "" }))
 		out.row(last.after("ATTRIBUTES", "GROUP", "MEMBERS", "CONSUMES", "TOPICS", "LAG", "IN FLIGHT", "DELAYED", "DEAD")...)
 		for _, g := range groups {

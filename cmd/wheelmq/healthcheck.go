@@ -51,9 +51,6 @@ Exit code 0: up or degraded; 1: down, or no answer. Made for the health check of
 }
 
 func (f *healthcheckFlags) run(ctx context.Context, out io.Writer) error {
-	if ctx == nil {
-		ctx = context.Background()
-	}
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	body, err := f.ask(ctx)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/text/duration"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
@@ -264,13 +265,5 @@ func (t *table) delayed(g *admin.GroupLag) {
 
 // pause sleeps for d and reports whether ctx is still live.
 func pause(ctx context.Context, d time.Duration) bool {
-	timer := clock.Real{}.NewTimer()
-	timer.Arm(clock.Real{}.NowMillis() + d.Milliseconds())
-	defer timer.Disarm()
-	select {
-	case <-timer.C():
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return tasks.Sleep(ctx, clock.Real{}, d.Milliseconds()) == nil
 }

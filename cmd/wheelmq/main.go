@@ -43,9 +43,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 func command() *cobra.Command {
 	root := &cobra.Command{
 		Use: "wheelmq", Short: "A RocketMQ-compatible server", Version: version, SilenceUsage: true, SilenceErrors: true,
-		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq serve"))
-		},
+		Args: cobra.NoArgs, RunE: wantsCommand("serve"),
 	}
 	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return locate(cmd) }
 	root.SetVersionTemplate("wheelmq {{.Version}}\n")
@@ -69,6 +67,13 @@ func command() *cobra.Command {
 	readDecimals(root)
 	acceptSpellings(root)
 	return root
+}
+
+// wantsCommand is the work of a command that has only subcommands.
+func wantsCommand(example string) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
+		return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq "+example))
+	}
 }
 
 // showArgs appends the usage line to cobra's errors about the number of arguments.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -38,9 +37,7 @@ func offsetsCommand() *cobra.Command {
 	reset.MarkFlagsMutuallyExclusive("yes", "dry-run")
 	cmd := &cobra.Command{
 		Use: "offsets", Short: "Change the offsets of a consumer group", Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq offsets reset"))
-		},
+		RunE: wantsCommand("offsets reset"),
 	}
 	cmd.AddCommand(reset)
 	return cmd

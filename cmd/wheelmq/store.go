@@ -20,9 +20,7 @@ func storeCommand() *cobra.Command {
 		Long: "Inspect, check, export or import the store directory of a stopped WheelMQ or RocketMQ server.\n" +
 			"The directory is locked and not modified.\n\n" +
 			"Exit codes: 0 sound, 1 damaged, 2 not a store, in use, or one that this server refuses to open.",
-		Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq store check DIR"))
-		},
+		Args: cobra.NoArgs, RunE: wantsCommand("store check DIR"),
 	}
 	cmd.AddCommand(
 		storeReader("inspect DIR", "Show what a store holds", inspectStore),

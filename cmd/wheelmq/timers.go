@@ -29,9 +29,7 @@ func timersCommand() *cobra.Command {
 			"Exit codes: 0 done, 3 no such message waits, 4 too late: it is delivered or on its way, 5 refused, " +
 			"6 no server answers,\n9 a broker group was left out, 1 anything else.",
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			return errors.Join(cmd.Help(), errors.New("name a command, for example wheelmq timers list"))
-		},
+		RunE: wantsCommand("timers list"),
 	}
 	t := newAdminClient(cmd)
 	cmd.PersistentFlags().StringVar(&t.store, "store", "", "read the store directory of a stopped server")

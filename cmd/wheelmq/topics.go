@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/duration"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -74,10 +75,7 @@ func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.C
 	if !all {
 		topics = slices.DeleteFunc(topics, func(t admin.Topic) bool { return t.Kind != admin.KindUser })
 	}
-	if topics == nil {
-		topics = []admin.Topic{}
-	}
-	return f.print(cmd, topics, func(out *table) {
+	return f.print(cmd, operations.NonNil(topics), func(out *table) {
 		heads := []string{"TOPIC", "KIND", "QUEUES", "PERM", "TYPE", "MESSAGES", "NEWEST", "BROKERS"}
 		dedups := slices.ContainsFunc(topics, func(t admin.Topic) bool { return t.Dedup != nil })
 		if dedups {

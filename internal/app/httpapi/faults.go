@@ -94,7 +94,7 @@ func awaitFault(r *routed, in hitsInput) (any, error) {
 	case errors.Is(err, context.DeadlineExceeded):
 		return nil, timedOut("%v", err)
 	default: // the rule was removed
-		return nil, &problem{http.StatusNotFound, "not-found", err.Error()}
+		return nil, details(http.StatusNotFound, "not-found", err.Error())
 	}
 }
 

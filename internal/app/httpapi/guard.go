@@ -50,10 +50,10 @@ func (g *guard) admit(r *http.Request) error {
 }
 
 func (g *guard) forbidden(what string) error {
-	return &problem{
+	return details(
 		http.StatusForbidden, "forbidden",
-		"without a token " + g.name + " does not serve " + what + ": start the server with " + g.flag + " to admit clients that send it",
-	}
+		"without a token "+g.name+" does not serve "+what+": start the server with "+g.flag+" to admit clients that send it",
+	)
 }
 
 // bearer compares digests, so that timing reveals neither the token nor its length.
@@ -61,8 +61,8 @@ func (g *guard) bearer(r *http.Request) error {
 	scheme, token, _ := strings.Cut(r.Header.Get("Authorization"), " ")
 	given := sha256.Sum256([]byte(strings.TrimSpace(token)))
 	if !strings.EqualFold(scheme, "Bearer") || subtle.ConstantTimeCompare(given[:], g.token[:]) != 1 {
-		return &problem{http.StatusUnauthorized, "unauthorized",
-			"want the header Authorization: Bearer with the token that the server was started with"}
+		return details(http.StatusUnauthorized, "unauthorized",
+			"want the header Authorization: Bearer with the token that the server was started with")
 	}
 	return nil
 }

@@ -74,15 +74,15 @@ func checkName(what, name string, names []string) error {
 // checkJSON refuses a JSON body that is too large or not Unicode, or that was read with another error.
 func checkJSON(body []byte, err error) error {
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
-		return &problem{http.StatusRequestEntityTooLarge, "too-large",
-			"the body is larger than " + strconv.FormatInt(tooLarge.Limit, 10) + " bytes"}
+		return details(http.StatusRequestEntityTooLarge, "too-large",
+			"the body is larger than "+strconv.FormatInt(tooLarge.Limit, 10)+" bytes")
 	}
 	if err != nil {
 		return invalid("the body: %v", err)
 	}
 	if size := fastjson.Measure(body); size.Bytes > decodedLimit {
-		return &problem{http.StatusRequestEntityTooLarge, "too-large",
-			"the body lists too much: decoding it takes more than " + strconv.Itoa(decodedLimit) + " bytes"}
+		return details(http.StatusRequestEntityTooLarge, "too-large",
+			"the body lists too much: decoding it takes more than "+strconv.Itoa(decodedLimit)+" bytes")
 	}
 	return checkUnicode(body)
 }

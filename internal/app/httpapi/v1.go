@@ -149,7 +149,7 @@ func (m *Messages) serve(c *messageCall, to *messageRoute) (err error) {
 		}
 		if p != nil {
 			m.log.WithFields(logrus.Fields{"panic": p, "stack": string(debug.Stack())}).Error(m.guard.name + " panicked")
-			err = &problem{http.StatusInternalServerError, "internal", "internal error, see the server's log"}
+			err = details(http.StatusInternalServerError, "internal", "internal error, see the server's log")
 		}
 	}()
 	if err := m.admit(c); err != nil {
@@ -208,7 +208,7 @@ func (m *Messages) admit(c *messageCall) error {
 	c.user.User, c.user.Password = httpauth.Credentials(c.Request)
 	// A browser repeats basic credentials on requests that other sites trigger.
 	if err := m.sameOrigin.Check(c.Request); err != nil {
-		return &problem{http.StatusForbidden, "forbidden", fmt.Sprintf("%s does not serve a page of another site: %v", m.guard.name, err)}
+		return details(http.StatusForbidden, "forbidden", fmt.Sprintf("%s does not serve a page of another site: %v", m.guard.name, err))
 	}
 	return nil
 }
@@ -229,7 +229,7 @@ func (c *messageCall) permit(request proto.Message) error {
 func (m *Messages) describe(c *messageCall) error {
 	document, err := m.description()
 	if err != nil {
-		return &problem{http.StatusInternalServerError, "internal", err.Error()}
+		return details(http.StatusInternalServerError, "internal", err.Error())
 	}
 	c.begin(http.StatusOK, jsonTypes)
 	_, err = c.w.Write(document)

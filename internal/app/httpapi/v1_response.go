@@ -53,7 +53,7 @@ func dueAt(ms int64) dueTime {
 	return dueTime{ms, convert.Timestamp(ms).AsTime()}
 }
 
-// problemDetails is an error in the form of RFC 9457.
+// problemDetails is an error with an HTTP status. Below MessagesPrefix it is the answer, in the form of RFC 9457.
 type problemDetails struct {
 	Title  string `json:"title"`
 	Status int    `json:"status"`
@@ -109,10 +109,7 @@ func (m *Messages) fail(c *messageCall, err error) {
 // detailsOf classifies an error of this package, of access control or of the proxy.
 func (c *messageCall) detailsOf(err error) *problemDetails {
 	if p, ok := errors.AsType[*problemDetails](err); ok {
-		return p
-	}
-	if p, ok := errors.AsType[*problem](err); ok {
-		return details(p.status, p.kind, p.text)
+		return new(*p) // the caller adds to the result, and some errors are shared
 	}
 	if _, refused := errors.AsType[*auth.Refusal](err); refused {
 		return details(httpauth.Explain(c.caller.Known(), err))
