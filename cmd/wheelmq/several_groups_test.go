@@ -352,7 +352,7 @@ func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t 
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
 	t.Setenv(namesrvEnv, s.ready.NameServer)
 	way := func() string {
-		client := adminClient{addr: s.ready.HTTP}
+		client := adminClient{askFlags: new(askFlags), addr: s.ready.HTTP}
 		cmd := timersCommand()
 		require.NoError(t, client.chooseWay(cmd))
 		return client.namesrv

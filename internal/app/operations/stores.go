@@ -21,7 +21,7 @@ var (
 	StartScrub = add(onServer(Control.StartScrub), Action{
 		Route: "POST scrub", About: "check the whole store now", Covers: OneServer, Status: http.StatusAccepted,
 	})
-	Replication = add(onServer(Control.Replication), Action{
+	ShowReplication = add(onServer(Control.Replication), Action{
 		Route: "GET replication", About: "this broker's role, slaves and lag", Covers: OneServer,
 	})
 	Promote = add(changeRole(Control.Promote), Action{Route: "POST promote", About: "make this slave the master", Covers: OneServer, OrBody: true})
