@@ -131,6 +131,7 @@ func TestMessages_AreStoredListedResentAndPurged(t *testing.T) {
 	s.want("POST messages/"+id+"/resend?topic=U", "404")
 	s.want("POST messages/"+id+"/resend?topic=T", "200 {topic:T")
 	assert.EqualSlices(t, s.lists("messages?topic=T&limit=1", "a").all("total"), []string{"2"})
+	s.want("HEAD purge?topic=T", "200")
 	s.want("GET purge?topic=T", "200 {messages:2,")
 	s.want("POST purge?topic=T&storedBefore=-1s", "200 {messages:1,")
 	s.want("GET purge?topic=T", "200 {messages:1,")
