@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -33,7 +34,8 @@ func (c *Control) Groups() []string {
 	return b.Groups()
 }
 
-// Messages returns the messages of all queues of a topic, or of a light queue, in store order.
+// Messages returns the messages of all queues of a topic, or of a light queue, in store order. A message that a lane
+// has handed over is listed once.
 func (c *Control) Messages(topic string) ([]Message, error) {
 	b, err := c.live()
 	if err != nil {
@@ -44,7 +46,9 @@ func (c *Control) Messages(topic string) ([]Message, error) {
 	}
 	list := []Message{}
 	err = b.EachMessage(topic, func(v *message.View) error {
-		list = append(list, messageOf(v))
+		if m := messageOf(v); provenance.HandedTo(m.Topic, m.Properties) == "" {
+			list = append(list, m)
+		}
 		return nil
 	})
 	slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
@@ -55,7 +59,7 @@ func (c *Control) Messages(topic string) ([]Message, error) {
 	return list, err
 }
 
-// Stored is how many messages a topic has, 0 when it does not exist.
+// Stored counts the records of a topic, including the copies of a lane's hand-over. A missing topic has 0.
 func (c *Control) Stored(topic string) int64 {
 	b, err := c.live()
 	if err != nil {

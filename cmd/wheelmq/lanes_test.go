@@ -15,7 +15,7 @@ import (
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
+	l, a, b := newLabOfTwo(t, "--test-api")
 	l.topic("orders")
 	l.expect(exitNotFound, "billing", "lanes open billing gray")
 	l.expect(0, "", "groups create billing --max-retries 3")
@@ -70,6 +70,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	for _, listing := range []string{
 		output(t, "tail orders --json --last 5"+l.at), output(t, "export orders"+l.at),
 		l.visit(a, "GET /console/download?of=topic&topic=orders&format=jsonl", http.StatusOK),
+		l.visit(a, "GET /test/messages?topic=orders", http.StatusOK) + l.visit(b, "GET /test/messages?topic=orders", http.StatusOK),
 	} {
 		assert.Equal(t, strings.Count(listing, `"WMQ_LANE"`), 4, "%s", listing)
 		assert.True(t, !strings.Contains(listing, "__WMQ_FOR"), "%s", listing)
