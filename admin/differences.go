@@ -11,7 +11,7 @@ import (
 // A Difference is an item that the broker groups of a cluster do not have alike.
 type Difference struct {
 	Item
-	Says string `json:"says"` // it shows no password
+	Says string `json:"says"` // never shows a password
 }
 
 // String returns a sentence.

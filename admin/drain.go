@@ -15,7 +15,7 @@ import (
 // drainWork is the extra time of a request that makes a broker ask name servers and other groups.
 const drainWork = 20 * time.Second
 
-// Drain starts the drain of a broker group or calls it off. The group's master does the work, and DrainStatus follows it.
+// Drain starts the drain of a broker group or calls the drain off. The group's master does the work; DrainStatus shows the progress.
 func (c *Client) Drain(ctx context.Context, group string, r remoting.DrainRequest) (status remoting.DrainStatus, err error) {
 	err = c.askGroup(ctx, group, remoting.DrainBroker, r, drainWork, &status)
 	return status, err

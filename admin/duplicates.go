@@ -30,7 +30,7 @@ func (d Duplicates) Own(id string) *message.Duplicate {
 	return &d.Dropped[i]
 }
 
-// In returns the duplicates that were sent to a topic, or all if that is "".
+// In returns the duplicates that were sent to a topic, or all duplicates for the topic "".
 func (d Duplicates) In(topic string) (own Duplicates) {
 	for _, dropped := range d.Dropped {
 		if topic == "" || dropped.Topic == topic {

@@ -42,7 +42,7 @@ func (c *Client) FindAmong(
 			found = append(found, m)
 			id, topic = m.MsgID, cmp.Or(m.Origin(), m.Target())
 		case errors.Is(err, ErrNotFound):
-			missing = err // it may still be a unique key
+			missing = err // the ID may still be a unique key
 		default:
 			return nil, err
 		}

@@ -91,7 +91,7 @@ func (c *Client) PlanGrowth(ctx context.Context, opts GrowOptions) (*Growth, err
 	return g, nil
 }
 
-// growing returns the master of the growing group, and then those that it copies.
+// growing returns the master of the growing group, and then the masters that are copied.
 func (c *Client) growing(ctx context.Context, opts GrowOptions) ([]Broker, error) {
 	all, err := c.Brokers(ctx)
 	if err != nil {
@@ -113,7 +113,7 @@ func (c *Client) growing(ctx context.Context, opts GrowOptions) ([]Broker, error
 	return brokers, nil
 }
 
-// unite returns every item as the first broker that has it has it.
+// unite joins inventories. Where brokers differ on an item, the first broker's version counts.
 func unite(inventories []*inventory) *inventory {
 	u := &inventory{Broker: Broker{Name: "the others"}, settings: inventories[0].settings}
 	for _, v := range slices.Backward(inventories) {

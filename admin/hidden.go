@@ -34,7 +34,7 @@ func (c *Client) Hidden(ctx context.Context, id string) (topic string, storeMs i
 	return "", 0, nil
 }
 
-// HiddenIn is Hidden for the message of one topic, or of any if that is "".
+// HiddenIn is Hidden for the message of one topic, or of any topic if only is "".
 func (c *Client) HiddenIn(ctx context.Context, id, only string) (topic string, storeMs int64, err error) {
 	topic, storeMs, err = c.Hidden(ctx, id)
 	if topic == "" || only == "" || topic == only {
@@ -76,7 +76,7 @@ func (c *Client) askIndex(ctx context.Context, b Broker, indexType, topic, id st
 }
 
 // inheritable returns a broker's topic as a model for another one. It leaves out a reserve.time that has no effect there,
-// because setting it would put it into force.
+// because the copy would put the attribute into force.
 func (c *Client) inheritable(ctx context.Context, from Broker, topic remoting.TopicConfig) (remoting.TopicConfig, error) {
 	if topic.Attributes[attribute.ReserveTime] == "" {
 		return topic, nil

@@ -22,7 +22,7 @@ type QueueLag struct {
 	Expired int64 `json:"expired,omitempty"`
 	// ConsumedMs is the store time of the last message that the group has consumed, ms since the epoch; 0: none.
 	ConsumedMs int64 `json:"consumedMs"`
-	// Owner is the member that pulls the queue. Shared says that the members pop it, or that each reads all of it.
+	// Owner is the member that pulls the queue. Shared says that the members pop the queue, or that each reads the whole queue.
 	// RocketMQ tells neither.
 	Owner  string `json:"owner,omitempty"`
 	Shared bool   `json:"shared,omitempty"`
@@ -85,7 +85,7 @@ func (c *Client) Lags(ctx context.Context) ([]GroupLag, error) {
 	return list, err
 }
 
-// addUncommitted adds a group's topics on the brokers that did not report them, because it has not committed there.
+// addUncommitted adds a group's topics on the brokers where the group has committed nothing. Those brokers do not report the topics.
 func (c *Client) addUncommitted(ctx context.Context, brokers []Broker, g *GroupLag) error {
 	reporting := make(map[string][]string) // brokers by topic
 	for _, q := range g.Queues {

@@ -19,7 +19,7 @@ import (
 // Lane is a lane over all brokers. Its state is the least advanced one.
 type Lane struct {
 	lane.Status
-	// OpenOn lists the brokers on which it is open, if it is closed or unknown on others.
+	// OpenOn lists the brokers on which the lane is open. The list is nil if the lane is open everywhere.
 	OpenOn []string `json:"openOn,omitempty"`
 }
 
@@ -76,7 +76,7 @@ func (c *Client) askLanes(ctx context.Context, b Broker, query lane.Query) (answ
 	return answer, nil
 }
 
-// KnownLanes is Lanes for a caller that can do without them: it returns none to a user who may not list them.
+// KnownLanes is Lanes for a caller that can do without lanes. A user who may not list lanes gets none, and no error.
 func (c *Client) KnownLanes(ctx context.Context, group string, count bool) ([]Lane, error) {
 	lanes, err := c.Lanes(ctx, group, count)
 	if hasCode(err, remoting.NoPermission) {

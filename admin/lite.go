@@ -50,7 +50,7 @@ type LitePage struct {
 type LiteDetails struct {
 	Parent      string                    `json:"topic"`
 	Name        string                    `json:"liteTopic"`
-	Parts       []LiteTopic               `json:"brokers"` // those that have it
+	Parts       []LiteTopic               `json:"brokers"` // of the brokers that have the lite topic
 	Subscribers []remoting.LiteSubscriber `json:"subscribers"`
 }
 
@@ -132,7 +132,7 @@ func liteTopicOf(name string, b Broker, extent remoting.LiteTopicOffset) LiteTop
 	return LiteTopic{Name: name, Broker: b.Name, Min: extent.MinOffset, Max: extent.MaxOffset, LastMs: extent.LastUpdateTimestamp}
 }
 
-// LiteTopic describes one lite topic. It wraps ErrNotFound if that has neither messages nor subscribers.
+// LiteTopic describes one lite topic. It wraps ErrNotFound if the lite topic has neither messages nor subscribers.
 func (c *Client) LiteTopic(ctx context.Context, parent, name string) (LiteDetails, error) {
 	d := LiteDetails{Parent: parent, Name: name, Parts: []LiteTopic{}, Subscribers: []remoting.LiteSubscriber{}}
 	err := c.askParent(ctx, parent, func(b Broker) error {

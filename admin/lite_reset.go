@@ -9,7 +9,7 @@ import (
 )
 
 // planLite adds a lite group's reset on one broker to a plan. q has the sums of the offsets in all lite topics that
-// the group follows, and the broker moves it in each of them, and in the others where that skips a message.
+// the group follows. The broker moves the group in these lite topics, and in any other where the move skips a message.
 func (c *Client) planLite(ctx context.Context, b Broker, group string, q QueueLag, ms int64, plan *ResetPlan) error {
 	reset := QueueReset{QueueLag: q}
 	request := &remoting.ListLiteTopicsRequest{Topic: q.Topic, Group: group, Limit: MaxLiteRows}
@@ -54,7 +54,7 @@ func (c *Client) liteOffsetAt(ctx context.Context, b Broker, parent string, row 
 }
 
 // placesInLite returns where a lite group is in a lite topic on each broker that has it. A group that does not follow
-// it is at its start.
+// the lite topic stands at the first message.
 func (c *Client) placesInLite(ctx context.Context, group, parent, lite string) (GroupLag, error) {
 	g := GroupLag{Group: group}
 	err := c.askLiteGroup(ctx, group, func(b Broker) error {

@@ -23,7 +23,7 @@ func (c *Client) CreateTopic(ctx context.Context, name string, queues int32, kin
 
 // PutTopic makes or changes a topic on every broker (UPDATE_AND_CREATE_TOPIC, 17). kind is its attribute message.type.
 // 0 queues and the kind "" keep what the topic has, like all its other settings; a broker that lacks the topic takes
-// them from one that has it. hidden counts the messages in the queues that consumers can no longer read.
+// the settings from another broker. hidden counts the messages in the queues that consumers can no longer read.
 func (c *Client) PutTopic(ctx context.Context, name string, queues int32, kind string) (hidden int64, err error) {
 	if kind == "" {
 		return c.PutTopicWith(ctx, name, queues, nil)

@@ -109,7 +109,7 @@ func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology,
 	return t, nil
 }
 
-// replica returns the broker at an address, and adds it if it is new.
+// replica returns the broker at an address, and adds an unknown broker to the topology.
 func (t *Topology) replica(name, addr string) *Replica {
 	i, found := slices.BinarySearchFunc(t.Groups, name, func(g *ReplicaGroup, name string) int { return cmp.Compare(g.Name, name) })
 	if !found {

@@ -176,7 +176,7 @@ func (s *Sender) newID() string {
 	return string(message.AppendUniqKey(nil, netip.AddrFrom4([4]byte{127, 0, 0, 1}), idMillis(s.now.NowMillis())))
 }
 
-// Copy sends m as a copy of a stored message, under that one's ID if it has one. Copies from one queue go to one queue,
+// Copy sends m as a copy of a stored message, under the original's ID, if any. Copies from one queue go to one queue,
 // so they keep their order. A message group or a lite topic goes where a proxy would send it.
 func (s *Sender) Copy(ctx context.Context, m *ToSend, of *Message) (Sent, error) {
 	queue, err := s.queueOfCopy(m, of)

@@ -16,7 +16,7 @@ var (
 
 const frameLimit = "the limit of a frame"
 
-// nameLimit returns the remark of a refused send with the limit that it met, and the key that raises it.
+// nameLimit returns the remark of a refused send with the limit that the send met, and the key that raises the limit.
 func nameLimit(remark string, m *ToSend) string {
 	if ms, ok := limitIn(delayLimit, remark); ok {
 		return fmt.Sprintf("a message may be due at most %v ahead; the broker key timerMaxDelaySec raises that (%s)",

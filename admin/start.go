@@ -56,7 +56,7 @@ type GroupSpread struct {
 	Reading, Unstarted []string // of those with the topic
 }
 
-// GroupSpread asks each broker for a group, and whether it reads a topic there, unless that is "".
+// GroupSpread asks each broker for a group, and whether the group reads a topic there. The topic may be "".
 func (c *Client) GroupSpread(ctx context.Context, group, topic string) (s GroupSpread, err error) {
 	brokers, err := c.anyBroker(ctx)
 	if err != nil {

@@ -127,7 +127,7 @@ func (c *Client) All(ctx context.Context, t *Tail, progress func(done, total int
 	return nil
 }
 
-// AwaitTopic returns when a topic exists, and reports whether it had to wait. It calls waiting before it does.
+// AwaitTopic returns when a topic exists, and reports whether the topic was missing at first. It calls waiting before a wait.
 func (c *Client) AwaitTopic(ctx context.Context, topic string, waiting func()) (waited bool, err error) {
 	for {
 		_, err := c.readRoute(ctx, topic)

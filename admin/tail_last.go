@@ -50,7 +50,7 @@ func (c *Client) Last(ctx context.Context, t *Tail, show func(*Message) error) (
 	return ends, err
 }
 
-// lastStarts returns where Last begins in the queues that it reads, and a mark before which it shows nothing.
+// lastStarts returns where Last begins in each queue, and a mark before which Last shows nothing.
 func (c *Client) lastStarts(ctx context.Context, t *Tail, ends Ends) (starts map[int]int64, oldest mark, err error) {
 	starts = make(map[int]int64)
 	var marks []mark

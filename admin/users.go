@@ -151,7 +151,7 @@ func (u *Users) slavesWithOwnUsers(ctx context.Context) (slaves []Broker, err er
 // slaveMark stands between a group's name and the ID of its slave.
 const slaveMark = " slave "
 
-// judge returns the first error if every broker has one. Otherwise it leaves out those that do.
+// judge returns the first error if every broker has one. Otherwise judge leaves out the brokers that have failed.
 func (u *Users) judge(brokers []Broker, errs []error) error {
 	for i, err := range errs {
 		if err != nil && !slices.Contains(errs, nil) {

@@ -18,7 +18,7 @@ type Rule struct {
 	Actions   []string `json:"actions"`
 	Deny      bool     `json:"deny"`
 	SourceIPs []string `json:"sourceIps,omitempty"`
-	Default   bool     `json:"default,omitempty"` // it applies only where no other rule matches
+	Default   bool     `json:"default,omitempty"` // the rule applies only where no other rule matches
 }
 
 // Decision returns Allow or Deny.

@@ -28,7 +28,7 @@ const (
 
 type connKey struct{}
 
-// connection is the fixed cost of a connection. Only its own goroutine changes it, once it is served.
+// connection is the fixed cost of a connection. Once the connection is served, only the serving goroutine changes the cost.
 type connection struct {
 	holding  *memory.Holding
 	ofClient bool

@@ -82,7 +82,7 @@ func (c *Control) listParked(ctx context.Context, from int64, full func(listed i
 }
 
 // Redrive stores a parked message in its target and forgets it. The error wraps ErrNotFound, or
-// ErrRefused when the target refuses it again: it stays parked.
+// ErrRefused when the target refuses the message again; the message then stays parked.
 func (c *Control) Redrive(ctx context.Context, id string) error {
 	return c.parked(id, func(b *broker.Broker, offset int64) error { return b.Redrive(ctx, offset) })
 }

@@ -97,7 +97,7 @@ func (c *Control) StopJob(_ context.Context, id int64, user string) (Job, error)
 	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Stop(id, user) })
 }
 
-// ResumeJob continues a stopped or failed job, at a new rate unless that is 0.
+// ResumeJob continues a stopped or failed job. A rate of 0 keeps the job's rate.
 func (c *Control) ResumeJob(_ context.Context, id, rate int64, user string) (Job, error) {
 	return onMaster(c, func(b *broker.Broker) (Job, error) { return b.Jobs().Resume(id, rate, user) })
 }

@@ -19,7 +19,7 @@ const (
 	rankWall  = math.MaxInt32
 )
 
-// pendingResumer is a PendingSource that skips to a timer message faster than it lists those before.
+// pendingResumer is a PendingSource that skips to a timer message without listing the earlier messages.
 type pendingResumer interface {
 	EachPendingAfter(fromMs int64, wall bool, commitLogOffset int64, visit func(p broker.Pending) error) (unread int64, err error)
 }
@@ -44,7 +44,7 @@ func placeOf(p *broker.Pending) place {
 
 // Cursor returns the PendingFilter.After that continues a list after this message.
 func (p Pending) Cursor() string {
-	id, _ := timer.ParseID(p.ID) // that of a level has no clock
+	id, _ := timer.ParseID(p.ID) // the ID of a message with a delay level names no clock
 	return placeOf(&broker.Pending{
 		Due: p.DueMs, Level: int64(p.Level), Wall: id.Wall, QueueOffset: p.QueueOffset, CommitLogOffset: p.CommitLogOffset,
 	}).String()

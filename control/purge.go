@@ -10,7 +10,7 @@ import (
 // A Purge selects the messages that leave a topic.
 type Purge struct {
 	Topic    string `json:"topic"`
-	BeforeMs int64  `json:"beforeMs,omitempty"` // only those stored before it; 0 means all
+	BeforeMs int64  `json:"beforeMs,omitempty"` // only the messages stored before this time; 0 means all
 	DryRun   bool   `json:"dryRun,omitempty"`   // count them and change nothing
 }
 

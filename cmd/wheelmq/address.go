@@ -60,7 +60,7 @@ var errAddress = errors.New("want host:port, or a URL such as http://host:9878")
 
 func parseURL(text string) (address, error) {
 	u, err := url.Parse(text)
-	if err != nil { // it would repeat a password
+	if err != nil { // the text of err could show a password
 		return address{}, errAddress
 	}
 	port := map[string]string{"http": "80", "https": "443"}[u.Scheme]

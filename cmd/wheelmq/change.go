@@ -57,7 +57,7 @@ func (t *adminClient) orMany(cmd *cobra.Command, action bulk.Action, event strin
 
 // complete sets the change's selection from the flags.
 func (t *adminClient) complete(cmd *cobra.Command, c *changeFlags, ids []string) error {
-	values, err := t.parameters(cmd, operations.CountPending, nil) // that action has the parameters of a filter
+	values, err := t.parameters(cmd, operations.CountPending, nil) // CountPending has the parameters of a filter
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ var argumentNames = map[string]nameLister{
 	"TOPIC": (*admin.Client).TopicNames, "GROUP": (*admin.Client).GroupNames, "BASE": (*admin.Client).GroupNames, "USER": userNames,
 }
 
-// flagArguments has the word for each flag that takes such a name.
+// flagArguments has the word for each flag that takes the name of a topic or a group.
 var flagArguments = map[string]string{"topic": "TOPIC", "lite-parent": "TOPIC", "producer": "TOPIC", "consumer": "TOPIC", "group": "GROUP"}
 
 // asksForCompletion reports whether a shell has written the command line. Other lines need not wait for addCompletion.
@@ -96,7 +96,7 @@ func shellSafe(names []string) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return plaintext.ShellWord(name) != name })
 }
 
-// completeFlag lets the shell complete the value of a flag, if the command has it and it has no completion yet.
+// completeFlag lets the shell complete the value of a flag, if the command has the flag. An earlier completion stays.
 func completeFlag(cmd *cobra.Command, flag string, complete cobra.CompletionFunc) {
 	if _, has := cmd.GetFlagCompletionFunc(flag); has || cmd.Flag(flag) == nil {
 		return

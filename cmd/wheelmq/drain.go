@@ -199,7 +199,7 @@ func warnOfHoldings(ctx context.Context, c *admin.Client, name string, groups ma
 			}
 			return
 		} else if errors.As(err, new(*remoting.Error)) {
-			return // it has a master, which does not tell
+			return // the group has a master, which does not tell what the group holds
 		}
 	}
 	for other, g := range groups {

@@ -168,7 +168,7 @@ func (f *exportFlags) exportPending(ctx context.Context, cmd *cobra.Command, c *
 	if err != nil {
 		return err
 	}
-	// Each message takes two steps: it is fetched, and then it is written.
+	// Each message takes two steps: the fetch and the write.
 	done, steps := int64(0), 2*counts.Total
 	bar := newProgress(cmd.ErrOrStderr(), "of the pending messages exported")
 	defer bar.end()
@@ -199,7 +199,7 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 		}
 		timer, err := view.NamedTimer(ctx, p.Topic, key)
 		if errors.Is(err, control.ErrNotFound) {
-			return nil // it has ended meanwhile
+			return nil // the series has ended meanwhile
 		}
 		if err != nil {
 			return err

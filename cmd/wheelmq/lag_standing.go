@@ -14,7 +14,7 @@ func (t *table) standing(g *admin.GroupLag) {
 	}
 }
 
-// standingText says since when a group is behind and when it will have caught up, or "" if it keeps up.
+// standingText says since when a group is behind and when the lag will be gone. A group that keeps up gets "".
 func standingText(g *admin.GroupLag) string {
 	if g.Standing == nil {
 		return ""

@@ -245,7 +245,7 @@ func (f *sendFlags) message(cmd *cobra.Command) (*admin.ToSend, error) {
 	return m, nil
 }
 
-// addDuration sets a property to the value of a flag, if that was given.
+// addDuration sets a property to the value of a flag, if the flag was given.
 func addDuration(cmd *cobra.Command, flag string, d time.Duration, name string, properties map[string]string) error {
 	if !cmd.Flags().Changed(flag) {
 		return nil

@@ -60,7 +60,7 @@ func (f *tailFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		return fmt.Errorf("--last=%d: want at least 0", f.last)
 	}
 	t := admin.Tail{Topic: args[0], QueueID: f.queue, Filter: admin.Filter{Text: strings.Join(f.tags, " || ")}, Last: f.last, StoredBodies: true}
-	if tag := filter.MistypedTag(t.Filter.Text); tag != "" { // remoting clients may send such a tag
+	if tag := filter.MistypedTag(t.Filter.Text); tag != "" { // only a warning, because remoting clients may send any tag
 		cmd.PrintErrf("warning: %q is read as one tag: separate tags with ||, as in --tag 'a || b', and use * only alone\n", tag)
 	}
 	isNew := false

@@ -21,7 +21,7 @@ const (
 
 // A download is counted before its first byte is sent, so that a refusal is a page and never a file that lacks its end.
 type download struct {
-	Count      int64 // it may stop just beyond maxDownload
+	Count      int64 // the count may stop just beyond maxDownload
 	Unread     int64 // damaged records
 	Unfinished bool  // the count ran out of time
 	Incomplete bool  // the file would lack messages

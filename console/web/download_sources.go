@@ -169,7 +169,7 @@ func pendingLines(r *request, pending []control.Pending) (lines []messageline.Li
 		if key := messageline.SeriesKey(p); key != "" {
 			timer, err := r.view.NamedTimer(r.ctx, p.Topic, key)
 			if errors.Is(err, control.ErrNotFound) {
-				continue // it has ended meanwhile
+				continue // the series has ended meanwhile
 			}
 			if err != nil {
 				return nil, err

@@ -34,7 +34,7 @@ func (r *request) conflict(text string, args ...any) error {
 	return &problem{Status: http.StatusConflict, Title: r.T("Not possible now"), Text: r.T(text, args...)}
 }
 
-// small reads a field of 32 bits. It returns nil if that is empty.
+// small reads a field of 32 bits. An empty field gives nil.
 func (r *request) small(name string) *int32 {
 	n := r.number(name)
 	if n > math.MaxInt32 {

@@ -65,7 +65,7 @@ func loadMessage(r *request) (any, error) {
 	}
 	named := cmp.Or(r.Get("record"), m.OffsetMsgID)
 	d.Pending, err = findPending(r, m.MsgID, r.instant("due"), func(p control.Pending) bool { return p.OffsetMsgID == named })
-	if d.Pending == nil && err == nil { // it may have been moved, or wait for a retry
+	if d.Pending == nil && err == nil { // the message may have been moved, or wait for a retry
 		dueMs := cmp.Or(d.Why.DueMs, r.instant("due"))
 		if d.Why.State == explain.Timer && d.Why.DueMs == 0 {
 			dueMs = anyTime

@@ -21,7 +21,7 @@ type listing[Row any] struct {
 	Rows  []Row
 	Total int64
 	Field string // names the page
-	Next  any    // that field of the next page; zero on the last one
+	Next  any    // the value of Field for the next page; zero on the last one
 }
 
 // paginate cuts out the page of a screen's main list, which the field "after" names.

@@ -33,7 +33,7 @@ type redirect string
 // An act performs an action of the table, or else does something that has no route.
 type act struct {
 	action *operations.Action // the fields of the form are its parameters
-	body   func(*request) any // fills in the action's input, if that has a body
+	body   func(*request) any // fills in the input of an action that has a body
 	next   string             // the screen that follows the action
 	button string             // offers the action on the screen next, which is "topic" or "group"
 

@@ -123,7 +123,7 @@ func loadCluster(r *request) (any, error) {
 // replicasOf returns this server's broker, and then each other group as its master sees it.
 func replicasOf(r *request) ([]replica.Status, error) {
 	var list []replica.Status
-	if own, err := r.control.Replication(); err == nil { // it may run without a broker
+	if own, err := r.control.Replication(); err == nil { // this server may run without a broker
 		list = append(list, own)
 	}
 	parts, err := readReplication.All(r.ctx, r.view, operations.None{})

@@ -1,4 +1,4 @@
-// Package httpapi serves package control over HTTP: below /admin/ for operators on every server (Operations), and
+// Package httpapi serves the actions of package operations: below /admin/ for operators on every server (Operations), and
 // below /test/ for tests in any language (New). The contract is openapi.yaml. Below /api/v1/ it sends and receives
 // messages (NewMessages), with the contract v1.yaml.
 //

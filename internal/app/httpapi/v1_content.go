@@ -14,7 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/proxy/convert"
 )
 
-// clientBodyLimit is the size up to which RocketMQ's producers send a body, before they compress it, bytes.
+// clientBodyLimit is the largest body that RocketMQ's producers send, in bytes before compression.
 const clientBodyLimit = 4 << 20
 
 // content is what a producer has put into a message.

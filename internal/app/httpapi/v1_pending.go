@@ -15,7 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/proxy/backend"
 )
 
-// maxCandidates bounds the messages that one lookup reads. The index also returns those that have the text as a key.
+// maxCandidates bounds the messages that one lookup reads. The index also returns the messages that have the ID as a key.
 const maxCandidates = 16
 
 // foundPending is a pending message, and the groups among which it was found.

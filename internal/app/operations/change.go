@@ -60,7 +60,7 @@ var (
 	})
 )
 
-// divide returns the members that a change concerns, and the change as each of them knows it.
+// divide returns the members that a change concerns, and a function that gives each member's part of the change.
 func (v *View) divide(c control.Change) (members []*Member, own func(*Member) control.Change, err error) {
 	members, ids := v.members, make(map[*Member][]string)
 	for _, id := range c.IDs {
@@ -82,13 +82,13 @@ func (v *View) divide(c control.Change) (members []*Member, own func(*Member) co
 		if c.BeforeByBroker != nil {
 			part.Before = c.BeforeByBroker[m.Name]
 		} else if v.Several() && m != v.own() {
-			part.Before = 0 // it is an offset in one log
+			part.Before = 0 // Before is an offset in the log of this server's group
 		}
 		return part
 	}, nil
 }
 
-// hold keeps messages from passing between the members while they count, and returns those that have answered.
+// hold keeps messages from passing between the members during a count, and returns the members that have answered.
 func (v *View) hold(ctx context.Context, members []*Member, own func(*Member) control.Change) (held []*Member, err error) {
 	if len(members) < 2 {
 		return members, nil

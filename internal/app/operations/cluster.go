@@ -48,7 +48,7 @@ func (m *Member) IsMaster() bool { return m.state.Refusal == "" }
 type state struct {
 	Name     string
 	Refusal  string // why it makes no changes; empty on a master
-	Inherits bool   // it is a master that waits for its slaves
+	Inherits bool   // the broker is a master that waits for its slaves
 	Clock    control.ClockState
 }
 

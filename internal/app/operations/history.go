@@ -75,7 +75,7 @@ func (v *View) History(ctx context.Context, q history.Query) (history.History, e
 	for _, l := range v.LeftOut {
 		// A group without a master is left out too, but a slave's record stands in for it.
 		if !slices.ContainsFunc(parts, func(part Answer[history.History]) bool { return part.Name == l.Broker }) {
-			sum.Add(history.History{}) // it has no record of any step
+			sum.Add(history.History{}) // the group has no record of any step
 		}
 	}
 	return sum, nil

@@ -46,7 +46,7 @@ type PageQuery[Filter any] struct {
 // ended is the cursor of a group that has no more rows.
 const ended = "end"
 
-// MergePages returns a page of the groups' lists, merged in an order. Its cursor holds that of each group, so every row
+// MergePages returns a page of the groups' lists, merged in an order. The page's cursor holds each group's cursor, so every row
 // is on one page. adopt, if set, sees each row with its group.
 func MergePages[Filter, Row any](
 	ctx context.Context, v *View, op Operation[PageQuery[Filter], Page[Row]], q PageQuery[Filter],
@@ -63,7 +63,7 @@ func MergePages[Filter, Row any](
 	return mergeParts(v, cursors, parts, q.Limit, order, adopt), err
 }
 
-// mergeParts makes one page of those that the groups have sent for their cursors. Rows with a Size may end it early.
+// mergeParts merges the pages that the groups have sent for their cursors. Rows with a Size may end the page early.
 func mergeParts[Row any](
 	v *View, cursors url.Values, parts []Answer[Page[Row]], limit int, order func(a, b *Row) int, adopt func(*Row, *Member),
 ) (page Page[Row]) {
@@ -102,7 +102,7 @@ func mergeParts[Row any](
 	return page
 }
 
-// firstOf returns the part whose row comes next, or nil if that is unknown until a group has sent its next page.
+// firstOf returns the part whose row comes next. The result is nil if a group's next page may hold that row.
 func firstOf[Row any](parts []Answer[Page[Row]], order func(a, b *Row) int) (first *Answer[Page[Row]]) {
 	for i := range parts {
 		own := &parts[i].Output

@@ -30,7 +30,7 @@ type pendingPart struct {
 // lastingKey finds a message in any group, unlike the IDs that it had in one.
 type lastingKey struct{ Topic, Key string }
 
-// limited returns a context that ends after limit, unless that is 0.
+// limited returns a context that ends after limit. A limit of 0 means none.
 func limited(ctx context.Context, limit time.Duration) (context.Context, context.CancelFunc) {
 	if limit == 0 {
 		return ctx, func() {}
@@ -83,7 +83,7 @@ func (v *View) SearchPending(
 	type row struct {
 		control.Pending
 		member *Member
-		cut    bool // its group has more, which may be due before the next row
+		cut    bool // the member has more rows, which may be due before the next row
 	}
 	var rows []row
 	more := false

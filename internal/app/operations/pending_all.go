@@ -26,7 +26,7 @@ const (
 
 func init() { procedures[allPendingOperation] = sendAllPending }
 
-// pendingHead is what the reader needs of a line before it has sorted them. The last line has only Unread.
+// pendingHead is what the reader needs to sort a line. The last line has only Unread.
 type pendingHead struct {
 	DueMs           int64  `json:"dueMs,omitempty"`
 	CommitLogOffset int64  `json:"commitLogOffset,omitempty"`

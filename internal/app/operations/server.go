@@ -54,7 +54,7 @@ type piece struct {
 	err  error // of the operation, in the last piece
 }
 
-// NewServer returns a Server, which does nothing before its first request. It demands the token, unless that is empty.
+// NewServer returns a Server, which does nothing before its first request. An empty token is not demanded.
 func NewServer(local *Local, token string, wireClock clock.Clock, log logrus.FieldLogger) *Server {
 	return &Server{local: local, token: token, wireClock: wireClock, log: log, tasks: make(map[string]*task)}
 }
