@@ -69,6 +69,7 @@ func TestJobs_SelectByTimeAndAreUndone(t *testing.T) {
 	s.delay("T", "1h", "2h", "3h")
 	const change = `{"action":"reschedule","fromMs":"+2h","toMs":1800010800000,"atMs":"+4h"}`
 	s.want("POST jobs/preview "+change, "200 {messages:1,")
+	s.want(`POST jobs/preview {"action":"cancel","ids":["x@y"]}`, "400")
 	s.want("POST jobs "+change, "202 {id:1,")
 	s.await("GET jobs/1", "state:done")
 	s.lists("pending", "1h", "3h", "2h")

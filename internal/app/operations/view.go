@@ -185,6 +185,8 @@ func (v *View) GroupOf(id string) (string, error) {
 func (v *View) owner(id string) (m *Member, own string, err error) {
 	own, name, qualified := strings.Cut(id, "@")
 	switch {
+	case v.alone(): // the broker judges the whole ID
+		return v.members[0], id, nil
 	case qualified:
 	case len(v.members) == 1 && !slices.ContainsFunc(v.LeftOut, func(l LeftOut) bool { return l.Broker != v.members[0].Name }):
 		name = v.members[0].Name
