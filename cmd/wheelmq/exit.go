@@ -11,10 +11,9 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// Exit codes besides 0 for success and 1 for any other error.
+// Exit codes besides 0 for success and 1 for any other error. Only actions exit with operations.ExitTooLate.
 const (
 	exitNotFound    = operations.ExitNotFound
-	exitTooLate     = operations.ExitTooLate
 	exitRefused     = operations.ExitRefused
 	exitUnreachable = operations.ExitUnreachable
 	exitOverLimit   = 7 // the lag exceeds --limit
