@@ -128,7 +128,7 @@ test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both ser
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
 
-release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/start/install.md)
+release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
 test-release: release ## install, upgrade and remove each of them; needs root on Debian
@@ -167,8 +167,9 @@ soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour
 fuzz: ## each fuzz target for FUZZTIME (5m), two at a time
 	@tools/fuzz.sh $(FUZZTIME) $(FUZZED)
 
-docs: ## regenerate docs/reference/differences.md, docs/reference/requests.md, docs/reference/properties.md and docs/reference/configuration.md
+docs: ## regenerate the pages of docs/reference that come from the code
 	go run ./tools/docs
+	go test ./internal/app/docs ./cmd/wheelmq -run TestReference -update-docs
 
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data

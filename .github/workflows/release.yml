@@ -1,4 +1,4 @@
-# Builds, signs and publishes a tag. docs/start/install.md lists the secrets.
+# Builds, signs and publishes a tag. docs/reference/packages.md lists the secrets.
 name: release
 on:
   push:

@@ -142,7 +142,7 @@ func (s *session) round(ctx context.Context, started time.Time) (err error) {
 
 func forgotten(format string, args ...any) error {
 	return failure(health.Degraded, "check controllerAddr; if the controllers have lost their state, see "+
-		"\"Lost controllers\" in docs/run/replication.md", format, args...)
+		"\"Lost controllers\" in docs/runbooks/no-master.md", format, args...)
 }
 
 // join registers the broker, under a new id if it has none.

@@ -35,6 +35,8 @@ func applyContext(cmd *cobra.Command) error {
 		return fmt.Errorf("both --context and --%s: name one way to the cluster", elsewhere[0])
 	case name == "" && len(elsewhere) > 0:
 		return nil
+	case name == "" && flagText(cmd, "running") == "false":
+		return nil // config print shows what serve would read, and serve takes no context
 	}
 	name = cmp.Or(name, os.Getenv(contextEnv))
 	if name == "" && os.Getenv(namesrvEnv) != "" {

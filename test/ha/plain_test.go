@@ -102,7 +102,7 @@ func TestPlainHandOver(t *testing.T) {
 	g.AwaitEqualLogs(master)
 }
 
-// TestLiveMove follows the steps of docs/run/migrate.md from a RocketMQ master to WheelMQ, under traffic.
+// TestLiveMove follows the steps of docs/reference/migration.md from a RocketMQ master to WheelMQ, under traffic.
 func TestLiveMove(t *testing.T) {
 	requireJava(t)
 	t.Parallel()

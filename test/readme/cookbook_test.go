@@ -22,15 +22,15 @@ import (
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
-// blocks are the code blocks of a language in docs/build/testing.md.
+// blocks are the code blocks of a language in docs/reference/cookbook.md.
 func blocks(t *testing.T, language string) (list []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/build/testing.md")
+	text, err := os.ReadFile("../../docs/reference/cookbook.md")
 	require.NoError(t, err)
 	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
 		list = append(list, m[1])
 	}
-	require.AtLeast(t, len(list), 5, "docs/build/testing.md has only this many blocks of %s", language)
+	require.AtLeast(t, len(list), 5, "docs/reference/cookbook.md has only this many blocks of %s", language)
 	return list
 }
 
@@ -78,22 +78,13 @@ func TestTestingSnippet_TurnsTheClock(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	onlyOurs(t)
-	file := write(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "## Testing with WheelMQ", "go"), 1))
+	file := write(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "docs/build/testing.md", "In Go"), 1))
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
 	cmd.Dir = ".."
 	out, err := cmd.CombinedOutput()
 	if err != nil || !strings.Contains(string(out), "cancel what is unpaid\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
-}
-
-// TestTestingCommands runs the README's lines for a shell.
-func TestTestingCommands(t *testing.T) {
-	t.Parallel()
-	onlyOurs(t)
-	serve, ask, _ := strings.Cut(snippet(t, "## Testing with WheelMQ", "sh"), "\n")
-	s := serveCookbook(t, t.TempDir(), serve)
-	runShell(t, s, ask)
 }
 
 // TestCookbookInJava holds the Java blocks to the test class that they are said to be from, which

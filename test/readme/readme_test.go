@@ -1,44 +1,25 @@
-// Package readme_test runs the snippets of the README as a reader would, against a server of
-// its own.
+// Package readme_test runs the commands and programs of the README and the manual as a reader would.
 package readme_test
 
 import (
-	"bufio"
-	"context"
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
-// address is what the README's snippets connect to.
-const address = "127.0.0.1:9876"
-
-// javaLimit ends a snippet that never greets.
-var javaLimit = await.Scaled(5 * time.Minute)
-
-// snippet is the first code block of a language below a line of the README.
-func snippet(t *testing.T, below, language string) string {
+// snippet returns the first code block below a heading of a page.
+func snippet(t *testing.T, page, heading string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../README.md")
-	require.NoError(t, err)
-	_, rest, found := strings.Cut(string(text), "\n"+below+"\n")
-	require.True(t, found, "README.md has no line %q", below)
-	_, rest, found = strings.Cut(rest, "\n```"+language+"\n")
-	code, _, closed := strings.Cut(rest, "\n```\n")
-	if !found || !closed {
-		t.Fatalf("README.md has no %s block below %q", language, below)
-	}
-	return code
+	block := codeBlock.FindStringSubmatch(section(t, readPage(t, page), heading))
+	require.True(t, block != nil, "%s has no code below %q", page, heading)
+	return block[2]
 }
 
 func write(t *testing.T, name, program string) string {
@@ -46,83 +27,6 @@ func write(t *testing.T, name, program string) string {
 	path := filepath.Join(t.TempDir(), name)
 	require.NoError(t, os.WriteFile(path, []byte(program), 0o600))
 	return path
-}
-
-const javaProgram = `
-import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
-import org.apache.rocketmq.client.consumer.listener.*;
-import org.apache.rocketmq.client.producer.DefaultMQProducer;
-import org.apache.rocketmq.common.message.Message;
-
-public class Snippet {
-    public static void main(String[] args) throws Exception {
-        Thread.currentThread().setUncaughtExceptionHandler((thread, failure) -> {
-            failure.printStackTrace();
-            System.exit(1);
-        });
-SNIPPET
-    }
-}
-`
-
-func TestJavaSnippet_GreetsItself(t *testing.T) {
-	t.Parallel()
-	peer.RequireJava(t)
-	project, err := peer.BuildMaven(t.Context(), "../java")
-	require.NoError(t, err)
-	target := peer.StartTarget(t, nil)
-	code := strings.ReplaceAll(snippet(t, "## From Java", "java"), address, target.NameServerAddr)
-	file := write(t, "Snippet.java", strings.Replace(javaProgram, "SNIPPET", code, 1))
-	ctx, cancel := context.WithTimeout(t.Context(), javaLimit)
-	defer cancel()
-	cmd := peer.JavaClient(ctx, t.TempDir(), project.Classpath, file)
-	var said strings.Builder
-	cmd.Stderr = &said
-	stdout, err := cmd.StdoutPipe()
-	require.NoError(t, err)
-	require.NoError(t, cmd.Start())
-	lines := bufio.NewScanner(stdout)
-	greeted := false
-	for !greeted && lines.Scan() {
-		greeted = lines.Text() == "hello, in five seconds"
-	}
-	// The clients of the snippet live until somebody ends them.
-	_ = cmd.Process.Kill()
-	_, _ = io.Copy(io.Discard, stdout)
-	_ = cmd.Wait()
-	if !greeted {
-		t.Fatalf("the snippet ended without its greeting\n%s", &said)
-	}
-}
-
-const goProgram = `
-package main
-
-import (
-	"context"
-	"fmt"
-	"log"
-
-	"github.com/apache/rocketmq-client-go/v2"
-	"github.com/apache/rocketmq-client-go/v2/primitive"
-	"github.com/apache/rocketmq-client-go/v2/producer"
-)
-
-func main() {
-SNIPPET
-	if err != nil {
-		log.Fatal(err)
-	}
-	fmt.Println("status", result.Status == primitive.SendOK)
-}
-`
-
-func TestGoSnippet_Sends(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	code := strings.ReplaceAll(snippet(t, "## From Go", "go"), address, target.NameServerAddr)
-	out := goRun(t, "..", strings.Replace(goProgram, "SNIPPET", code, 1))
-	assert.Contains(t, out, "status true\n", "printed")
 }
 
 const embeddingProgram = `
@@ -162,7 +66,7 @@ func TestEmbeddingSnippet_Starts(t *testing.T) {
 	if peer.TargetKind() != peer.Ours {
 		t.Skip("only this server can be embedded")
 	}
-	out := goRun(t, "../..", strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "Embedded in a Go program:", "go"), 1))
+	out := goRun(t, "../..", strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "docs/reference/packages.md", "Embed the server"), 1))
 	assert.Contains(t, out, "address 127.0.0.1:", "printed")
 }
 

@@ -1,4 +1,4 @@
-// Command docs writes docs/reference/differences.md, docs/reference/requests.md, docs/reference/properties.md and docs/reference/configuration.md from the code.
+// Command docs writes the pages of docs/reference that consist wholly of the code's tables.
 package main
 
 import (

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Builds every release file into dist/ and publishes nothing. docs/start/install.md lists the files.
+# Builds every release file into dist/ and publishes nothing. docs/reference/packages.md lists the files.
 #
 #   RELEASE  the version; default: the tag of HEAD, or a prerelease of the version in java/pom.xml
 #   TARGETS  a subset of the platforms, such as linux_amd64,darwin_arm64

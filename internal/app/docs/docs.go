@@ -1,4 +1,4 @@
-// Package docs generates compat.md from the router tables, differences.md from the register of
+// Package docs generates requests.md from the router tables, differences.md from the register of
 // differences, properties.md from the table of properties, and configuration.md from the keys.
 package docs
 
@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"reflect"
 	"strings"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -91,14 +92,14 @@ const calls = `
 | code | name | when | tested by |
 |---|---|---|---|
 | 39 | CHECK_TRANSACTION_STATE | a half message is asked about | broker/transaction_test.go |
-| 40 | NOTIFY_CONSUMER_IDS_CHANGED | a group's members change | broker/sharing_test.go |
+| 40 | NOTIFY_CONSUMER_IDS_CHANGED | a consumer group's members change | broker/sharing_test.go |
 | 220 | RESET_CONSUMER_CLIENT_OFFSET | an offset is reset and useServerSideResetOffset=false | broker/processor/offset_reset_test.go |
 | 221 | GET_CONSUMER_STATUS_FROM_CLIENT | 223 | broker/processor/relay_test.go |
 | 307 | GET_CONSUMER_RUNNING_INFO | 307 | broker/processor/relay_test.go |
 | 309 | CONSUME_MESSAGE_DIRECTLY | 309 | broker/processor/relay_test.go |
 | 326 | PUSH_REPLY_MESSAGE_TO_CLIENT | a reply (324, 325) | broker/processor/reply_test.go |
 
-RocketMQ itself does not serve 13, 22, 23, 27, 47, 209 to 214, 301 and 302, constants of earlier versions.
+RocketMQ itself does not serve 13, 22, 23, 27, 47, 209 to 214, 301 and 302, which only its old releases used.
 `
 
 // unsupported are the features that have no request code of their own.
@@ -130,7 +131,7 @@ A request that needs one of these is refused with a remark that names it; nothin
 |---|---|---|
 | compaction topics | the topic attribute cleanup.policy=COMPACTION | 1, "value COMPACTION of attribute cleanup.policy is not supported" |
 | RocksDB queues | the topic attribute queue.type=RocksDBCQ | 1, "value RocksDBCQ of attribute queue.type is not supported" |
-| a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](../run/replication.md#controllers) |
+| a controller in one raft group with RocketMQ's | 1014 to 1018 | 3; see [replication](replication.md#controllers) |
 | queues and tables in RocksDB | 354, 355 | see the table above |
 | containers of brokers | 902, 903 | see the table above |
 `
@@ -161,8 +162,8 @@ func Differences(list []difference.Difference) string {
 		}
 		fmt.Fprintf(&s, "| %s | %s | %s | %s |\n", d.Name, d.Real, d.Ours, off)
 	}
-	s.WriteString("\n## Defaults\n\nEvery other key that both servers have has the same default.\n\n" +
-		"| key | the real 5.5.0 | this server | |\n|---|---|---|---|\n")
+	s.WriteString("\n## Defaults\n\nEvery other setting that both servers have has the same default.\n\n" +
+		"| setting | the real 5.5.0 | this server | |\n|---|---|---|---|\n")
 	for _, k := range config.Keys() {
 		if theirs, ok := config.RocketMQDefault(k.Name); ok && theirs != k.Default {
 			theirs = cmp.Or(theirs, "unset")
@@ -187,11 +188,24 @@ func Configuration(keys []config.Key) string {
 			change = "needs a restart; never over the network"
 		}
 		if k.Group {
-			k.Doc += " (of the group)"
+			k.Doc += " (of the broker group)"
 		}
-		fmt.Fprintf(&s, "| %s | %s | %s | %s |\n", k.Name, k.Default, change, k.Doc)
+		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s |\n", k.Name, k.Default, limitsOf(k.Name), change, k.Doc)
 	}
 	return s.String()
+}
+
+// limitsOf describes the values that the tags in config.Config allow for a setting.
+func limitsOf(name string) string {
+	var limits []string
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[config.Config]()) {
+		for _, limit := range []struct{ tag, words string }{{"min", "at least "}, {"max", "at most "}, {"oneof", ""}} {
+			if value := field.Tag.Get(limit.tag); value != "" && field.Tag.Get("key") == name {
+				limits = append(limits, limit.words+strings.ReplaceAll(strings.Trim(value, ","), ",", ", "))
+			}
+		}
+	}
+	return strings.Join(limits, ", ")
 }
 
 //go:embed configuration.md.in

@@ -18,7 +18,7 @@ func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
 	tables, err := docs.Tables()
 	require.NoError(t, err)
 	for file, want := range map[string]string{
-		"../../../docs/reference/requests.md":        docs.Compat(tables),
+		"../../../docs/reference/requests.md":      docs.Compat(tables),
 		"../../../docs/reference/differences.md":   docs.Differences(difference.All()),
 		"../../../docs/reference/properties.md":    docs.Properties(),
 		"../../../docs/reference/configuration.md": docs.Configuration(config.Keys()),

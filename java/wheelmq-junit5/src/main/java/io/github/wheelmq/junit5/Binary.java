@@ -37,7 +37,7 @@ final class Binary {
             .orElseThrow(() -> new WheelMQException("start", "no WheelMQ server found: name one with the system property "
                 + PROPERTY + " or the environment variable " + ENVIRONMENT + ", or put `wheelmq` on the PATH. Releases of"
                 + " this library include the server for Linux and macOS; elsewhere use wheelmq-testcontainers. See"
-                + " https://github.com/wheelmq/wheelmq/blob/main/docs/start/install.md"));
+                + " https://github.com/wheelmq/wheelmq/blob/main/docs/reference/packages.md"));
     }
 
     static Path find() {

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 
-/** The examples of docs/build/testing.md. */
+/** The examples of docs/reference/cookbook.md. */
 @WheelMQTest(virtualClock = true, topics = "orders:1")
 class CookbookTest {
     private static final Clients PRODUCERS = new Clients();

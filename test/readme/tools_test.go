@@ -1,0 +1,55 @@
+package readme_test
+
+import (
+	"fmt"
+	"runtime"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+// A tool prepares what an example needs, and returns the lines of shell that make it available.
+type tool func(t *testing.T) string
+
+func python(t *testing.T) string {
+	peer.RequireTools(t, "python3")
+	interpreter, err := peer.Python(t.Context(), "../proxy/clients/python/requirements.txt")
+	require.NoError(t, err)
+	return fmt.Sprintf(`venv/bin/python() { HOME=$PWD %q "$@"; }`, interpreter)
+}
+
+func node(t *testing.T) string {
+	peer.RequireTools(t, "node", "npm")
+	files := []string{"../proxy/clients/node/package.json", "../proxy/clients/node/package-lock.json"}
+	dir, err := peer.Prepared(t.Context(), "node", files, []string{"npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"})
+	require.NoError(t, err)
+	return fmt.Sprintf("HOME=$PWD\nln -s %q/node_modules .", dir)
+}
+
+// java defines the command run_java, which compiles the saved sources with the libraries of a Maven project and runs a class.
+// The JVM replaces the shell, so run_java needs a subshell.
+func java(project string) tool {
+	return func(t *testing.T) string {
+		peer.RequireJava(t)
+		built, err := peer.BuildMaven(t.Context(), project)
+		require.NoError(t, err)
+		jvm := peer.JavaClient(t.Context(), t.TempDir(), "classes:"+built.Classpath)
+		require.NoError(t, jvm.Err)
+		return fmt.Sprintf(`run_java() { javac -J%s -proc:none -d classes -cp %q *.java && exec '%s' "$1"; }`,
+			strings.Join(peer.QuickJVM, " -J"), built.Classpath, strings.Join(jvm.Args, "' '"))
+	}
+}
+
+func openssl(t *testing.T) string {
+	peer.RequireTools(t, "openssl")
+	return ""
+}
+
+func opensslOnLinux(t *testing.T) string {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux has several loopback addresses")
+	}
+	return openssl(t)
+}
