@@ -25,7 +25,7 @@ func aclCommand() *cobra.Command {
 		"  wheelmq acl grant shop Pub 'Topic:order*' --from 10.0.0.0/8\n" +
 		"  wheelmq acl grant shop Pub Topic:order-audit --deny"
 	revoke := f.changeRules("revoke", "Take permissions from a user", (*admin.Users).Revoke)
-	revoke.Example = "  wheelmq acl revoke billing --consumer orders    # keeps its group, for other topics\n" +
+	revoke.Example = "  wheelmq acl revoke billing --consumer orders    # keeps its consumer group, for other topics\n" +
 		"  wheelmq acl revoke shop Pub Topic:order-audit --deny"
 	cmd.AddCommand(
 		f.command("list", "List the permissions of all users", "", cobra.NoArgs, f.listRules),

@@ -21,7 +21,7 @@ func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Show masters, slaves and controllers, and what is wrong with them", Args: cobra.NoArgs,
 		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, and compare their answers.\n\n" +
-			"Exit codes: 0 all is well, 8 degraded, 9 a group or a broker is down or no group takes sends, 6 no name server answers.",
+			"Exit codes: 0 all is well, 8 degraded, 9 a broker group or a broker is down or no broker group takes sends, 6 no name server answers.",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "", "controllers host:port;host:port, instead of the brokers' own")
@@ -103,7 +103,7 @@ func (t *table) problems(list []replica.Problem) {
 
 func promoteCommand() *cobra.Command {
 	var change replica.Change
-	cmd := roleCommand("promote", "Make a slave the master of its group", remoting.PromoteBroker, &change)
+	cmd := roleCommand("promote", "Make a slave the master of its broker group", remoting.PromoteBroker, &change)
 	cmd.Long = "Make the slave at HOST:PORT the master. A running master first hands over all its messages and becomes a slave.\n" +
 		"With --force, a master stops waiting for its slaves to get the end of its log."
 	cmd.Flags().BoolVar(&change.Force, "force", false, "go on without the master; what only it has is lost")
@@ -113,7 +113,7 @@ func promoteCommand() *cobra.Command {
 func demoteCommand() *cobra.Command {
 	var change replica.Change
 	cmd := roleCommand("demote", "Make a master a slave", remoting.DemoteBroker, &change)
-	cmd.Long = "Make the master at HOST:PORT a slave. Without a controller, the group takes no messages until you promote a broker."
+	cmd.Long = "Make the master at HOST:PORT a slave. Without a controller, the broker group takes no messages until you promote a broker."
 	cmd.Flags().Int64Var(&change.BrokerID, "broker-id", 0, "its id as a slave, instead of a free one")
 	return cmd
 }

@@ -19,10 +19,10 @@ import (
 func (f *askFlags) forgetGroup() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "forget BROKER", Short: "Stop missing a broker group that is gone for good", Args: cobra.ExactArgs(1),
-		Long: "A name server remembers a group whose last broker has gone, so that commands can say that they leave it out.\n" +
-			"The other groups remember it too, and refuse the keys that it may hold. This makes all of them forget it.\n" +
-			"The group counts again when one of its brokers registers.\n\n" +
-			"Exit codes: 0 done, 3 no such group is missed, 5 the group is registered, 6 a master or every name server\n" +
+		Long: "A name server remembers a broker group whose last broker has gone, so that commands can say that they leave it out.\n" +
+			"The other broker groups remember it too, and refuse the keys that it may hold. This makes all of them forget it.\n" +
+			"The broker group counts again when one of its brokers registers.\n\n" +
+			"Exit codes: 0 done, 3 no such broker group is missed, 5 the broker group is registered, 6 a master or every name server\n" +
 			"does not answer, 9 done except at a name server that is silent, 1 anything else.",
 	}
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {

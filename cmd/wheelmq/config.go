@@ -29,15 +29,15 @@ type configFlags struct {
 func configPrint() *cobra.Command {
 	var f configFlags
 	cmd := &cobra.Command{
-		Use: "print [KEY...]", Short: "Print the value of each key and where it comes from",
-		Long: "Print the value of each key and where it comes from: as wheelmq serve would read it with the same options or, with\n" +
+		Use: "print [KEY...]", Short: "Print the value of each setting and where it comes from",
+		Long: "Print the value of each setting and where it comes from: as wheelmq serve would read it with the same options or, with\n" +
 			"--running, from a running broker. It gives the same errors and warnings as serve.",
 		Example:           "  wheelmq config print -c broker.conf --changed\n  wheelmq config print --running messageDelayLevel",
 		ValidArgsFunction: completeKeys,
 	}
 	f.add(cmd)
 	f.server.addSettings(cmd)
-	cmd.Flags().BoolVar(&f.changed, "changed", false, "print only the keys that were set")
+	cmd.Flags().BoolVar(&f.changed, "changed", false, "print only the settings that were given")
 	cmd.Flags().BoolVar(&f.running, "running", false, "query a running broker")
 	cmd.Flags().StringVar(&f.broker, "broker", "", "name of the broker, when there are several")
 	for _, flag := range []string{"config", "set", "listen-port", "namesrv-port", "http-port", "bind", "store"} {

@@ -27,8 +27,8 @@ type keyChange struct {
 func configSet() *cobra.Command {
 	var f configFlags
 	cmd := &cobra.Command{
-		Use: "set KEY=VALUE...", Short: "Change keys of the running brokers", Args: cobra.MinimumNArgs(1),
-		Long:    "Change keys of the running brokers. The change outlasts a restart.\n\n" + askCodes,
+		Use: "set KEY=VALUE...", Short: "Change settings of the running brokers", Args: cobra.MinimumNArgs(1),
+		Long:    "Change settings of the running brokers. The change outlasts a restart.\n\n" + askCodes,
 		Example: "  wheelmq config set fileReservedTime=168 autoCreateTopicEnable=false",
 		RunE:    f.asking(f.set), ValidArgsFunction: completeKeys,
 	}

@@ -41,13 +41,13 @@ func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
 	l.await("topics", "refunds user 4 rw FIFO")
 	l.visit(a, newTopic, http.StatusConflict, "exists already")
 
-	l.visit(a, "POST /console/new-group?group=plain", http.StatusOK, "The group was created.")
+	l.visit(a, "POST /console/new-group?group=plain", http.StatusOK, "The consumer group was created.")
 	l.visit(a, "POST /console/new-group?group=plain&topic=orders&target=end", http.StatusConflict, "exists already")
 	l.visit(a, "POST /console/new-group?group=repeated&topic=orders&target=end", http.StatusConflict, "with other settings")
 	l.visit(a, "GET /console/group-settings?group=saved", http.StatusOK, "on broker-b, without a starting point")
 	l.visit(a, "POST /console/group-settings?group=saved", http.StatusOK)
 	for _, group := range []string{"repeated", "saved"} {
-		l.visit(a, newGroup+group, http.StatusOK, "The group was created.", "on broker-a, and keeps its offsets")
+		l.visit(a, newGroup+group, http.StatusOK, "The consumer group was created.", "on broker-a, and keeps its offsets")
 		l.visit(a, newGroup+group, http.StatusConflict, "exists already, and keeps its offsets")
 	}
 	l.expect(0, "on broker-a, and keeps its offsets", command)

@@ -46,8 +46,8 @@ func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
 	}
 	waiting := printed[control.PendingPage](l, "timers list").Pending[0]
 	for text, want := range map[string]string{
-		hash: ">hashed<", "SO-2": "waits no more", "common": `href="topic?key=common&amp;topic=orders"`, "SO-3": "Nothing was found",
-		"orders": "<h1>orders</h1>", "ORDER": "2 topics", "refunds": "1 group", waiting.MsgID: "<h1>Message</h1>",
+		hash: ">hashed<", "SO-2": "is no longer pending", "common": `href="topic?key=common&amp;topic=orders"`, "SO-3": "Nothing was found",
+		"orders": "<h1>orders</h1>", "ORDER": "2 topics", "refunds": "1 consumer group", waiting.MsgID: "<h1>Message</h1>",
 		strings.Repeat("A", 32): "Nothing was found",
 	} {
 		l.visit(b, "GET /console/find?q="+text, http.StatusOK, want)
@@ -95,7 +95,7 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 	l.expect(exitNotFound, "", "groups x")
 
 	l.visit(a, "GET /console/delete-group?group=early", http.StatusOK, "offsets, retries and dead letters")
-	l.visit(a, "POST /console/delete-group?group=early&confirmed=1", http.StatusOK, "The group was deleted.")
+	l.visit(a, "POST /console/delete-group?group=early&confirmed=1", http.StatusOK, "The consumer group was deleted.")
 	l.expect(exitNotFound, "", "groups early")
 	l.visit(a, "GET /console/delete-topic?topic=orders", http.StatusOK, "all its messages", "late")
 	l.visit(slave, "POST /console/delete-topic?topic=orders&confirmed=1", http.StatusOK, "The topic was deleted.")

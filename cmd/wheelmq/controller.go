@@ -26,9 +26,9 @@ func controllerCommand() *cobra.Command {
 		cmd.Flag(name).Hidden = true
 	}
 	cmd.AddCommand(
-		askControllers("add ID HOST:PORT", "Add a running, empty controller to the group", cobra.ExactArgs(2), addController),
-		askControllers("remove ID", "Remove a controller from the group", cobra.ExactArgs(1), removeController),
-		askControllers("forget BROKERNAME ID...", "Remove stopped brokers from their group", cobra.MinimumNArgs(2), forgetBrokers),
+		askControllers("add ID HOST:PORT", "Add a running, empty controller to the others", cobra.ExactArgs(2), addController),
+		askControllers("remove ID", "Remove a controller from the others", cobra.ExactArgs(1), removeController),
+		askControllers("forget BROKERNAME ID...", "Remove stopped brokers from their broker group", cobra.MinimumNArgs(2), forgetBrokers),
 		askControllers("export [BROKERNAME...]", "Print broker groups as JSON; RocketMQ's controller needs their names",
 			cobra.ArbitraryArgs, exportGroups),
 		askControllers("import FILE", "Take over exported broker groups", cobra.ExactArgs(1), importGroups),

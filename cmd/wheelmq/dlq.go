@@ -14,7 +14,7 @@ import (
 func dlqCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "dlq", Short: "List dead letters and send them back", Args: noArgs,
-		Long: "List the messages whose retries are exhausted, and send them back to their group.\n\n" + jobExitCodes,
+		Long: "List the messages whose retries are exhausted, and send them back to their consumer group.\n\n" + jobExitCodes,
 	}
 	t := newAdminClient(cmd)
 	cmd.RunE = performing(t, operations.CountDeadLetters, (*table).deadLetterGroups)
@@ -30,7 +30,7 @@ func (t *table) deadLetterGroups(got *struct{ Groups []control.DeadLetterGroup }
 }
 
 func (t *adminClient) dlqList() *cobra.Command {
-	cmd := &cobra.Command{Use: "list [GROUP]", Short: "Count dead letters by group, or list those of one group"}
+	cmd := &cobra.Command{Use: "list [GROUP]", Short: "Count dead letters by consumer group, or list those of one consumer group"}
 	cmd.Args = func(cmd *cobra.Command, args []string) error {
 		if hasFilter(cmd) || flagText(cmd, "after") != "" { // a filter needs a group
 			return cobra.ExactArgs(1)(cmd, args)
@@ -58,11 +58,11 @@ func (t *adminClient) dlqList() *cobra.Command {
 
 func (t *adminClient) dlqResend() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resend GROUP [ID...]", Short: "Send dead letters back to their group, each once", Args: cobra.MinimumNArgs(1),
+		Use: "resend GROUP [ID...]", Short: "Send dead letters back to their consumer group, each once", Args: cobra.MinimumNArgs(1),
 		Example: "  wheelmq dlq resend billing --all --rate 500\n  wheelmq dlq resend billing --topic orders --from -2h --dry-run",
 	}
 	c := addChange(cmd, bulk.Resend, "stored")
-	cmd.Flags().BoolVar(&c.change.ToTopic, "to-topic", false, "send to the original topic, where every group receives them")
+	cmd.Flags().BoolVar(&c.change.ToTopic, "to-topic", false, "send to the original topic, where every consumer group receives them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c.change.Group = strings.TrimPrefix(args[0], message.PrefixDLQ)
 		return t.runChange(cmd, c, args[1:])
@@ -74,7 +74,7 @@ func resendCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "resend ID", Short: "Send a stored message again", Args: cobra.ExactArgs(1),
 		Long: "Send a message again, without its delay. ID is the client's or the offset message ID. The copy goes to the\n" +
-			"message's topic; with --group, or for an ID from wheelmq dlq list, to that group alone.\n" +
+			"message's topic; with --group, or for an ID from wheelmq dlq list, to that consumer group alone.\n" +
 			"An ID that several topics have is refused without --topic.\n\n" + jobExitCodes,
 	}
 	t := newAdminClient(cmd)

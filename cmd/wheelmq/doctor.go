@@ -29,7 +29,7 @@ func doctorCommand() *cobra.Command {
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&topic, "topic", "t", "", "topic to look for")
-	cmd.Flags().StringVarP(&group, "group", "g", "", "check the permission to consume the topic in this group, not to send")
+	cmd.Flags().StringVarP(&group, "group", "g", "", "check the permission to consume the topic in this consumer group, not to send")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		topic, err := oneTopic(topic, args)
 		if err != nil {

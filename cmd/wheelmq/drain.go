@@ -35,15 +35,15 @@ func drainCommand() *cobra.Command {
 	var onlyStatus, detach bool
 	cmd := &cobra.Command{
 		Use: "drain BROKER", Short: "Empty a broker group, so that it can be switched off", Args: cobra.ExactArgs(1),
-		Long: "Stop the sends to the group BROKER, move its pending, recurring and parked messages and its dead letters to the other\n" +
-			"groups, and wait for its transactions and consumers. The group's master does the work and goes on after a restart\n" +
+		Long: "Stop the sends to the broker group BROKER, move its pending, recurring and parked messages and its dead letters to the other\n" +
+			"broker groups, and wait for its transactions and consumers. The broker group's master does the work and goes on after a restart\n" +
 			"or a failover. If this command ends early, run it again.\n\n" +
-			"Exit codes: 0 done, 3 no such group, 5 refused, 6 no master answers, 9 none of its brokers is registered, 1 anything else.",
+			"Exit codes: 0 done, 3 no such broker group, 5 refused, 6 no master answers, 9 none of its brokers is registered, 1 anything else.",
 	}
 	f.add(cmd)
 	cmd.Flags().BoolVar(&request.Cancel, "cancel", false, "call the drain off; what has moved stays where it is")
-	cmd.Flags().BoolVar(&request.Force, "force", false, "start although a topic has no other writable group")
-	cmd.Flags().BoolVar(&onlyStatus, "status", false, "only show what the group holds")
+	cmd.Flags().BoolVar(&request.Force, "force", false, "start although a topic has no other writable broker group")
+	cmd.Flags().BoolVar(&onlyStatus, "status", false, "only show what the broker group holds")
 	cmd.Flags().BoolVar(&detach, "detach", false, "start the drain and do not wait for it")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "status", "detach")
 	cmd.MarkFlagsMutuallyExclusive("cancel", "status", "force")
@@ -171,7 +171,7 @@ func consumersBehind(consumers []remoting.Backlog) (text string) {
 func (t *table) drainStatus(s *remoting.DrainStatus) {
 	held := holdings(s)
 	if held == "" {
-		held = "no waiting message"
+		held = "no pending message"
 	}
 	switch s.State {
 	case remoting.DrainDrained:

@@ -50,7 +50,7 @@ func exportCommand() *cobra.Command {
 		Use: "export TOPIC", Short: "Print all messages of a topic as JSON lines, pending ones too",
 		Args: cobra.ExactArgs(1),
 		Long: "Print the messages of a topic as JSON lines for wheelmq import: first the stored ones, queue after queue,\n" +
-			"then the pending ones with their due times. No group's offset changes.\n\n" + askCodes,
+			"then the pending ones with their due times. No consumer group's offset changes.\n\n" + askCodes,
 		Example: "  wheelmq export orders > orders.jsonl\n  wheelmq export %DLQ%billing --since 1d | wheelmq import --topic inspect",
 	}
 	f.add(cmd)

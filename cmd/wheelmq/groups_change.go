@@ -17,15 +17,15 @@ import (
 
 func (f *askFlags) createGroup() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "create GROUP", Short: "Create a group on every broker, or change the given settings", Args: cobra.ExactArgs(1),
+		Use: "create GROUP", Short: "Create a consumer group on every broker, or change the given settings", Args: cobra.ExactArgs(1),
 		Example: "  wheelmq groups create billing --topic orders --start earliest",
 	}
 	flags := cmd.Flags()
 	retries := flags.Int32("max-retries", 16, "retries before a message becomes a dead letter")
 	orderly := flags.Bool("orderly", false, "deliver FIFO topics in order to pop and gRPC consumers")
-	consume := flags.Bool("consume", true, "with =false the group receives nothing")
+	consume := flags.Bool("consume", true, "with =false the consumer group receives nothing")
 	topic := flags.String("topic", "", "the topic in which --start counts")
-	flags.String("start", "", "where a group that has not read --topic begins: earliest, latest, a duration before now, or a time")
+	flags.String("start", "", "where a consumer group that has not read --topic begins: earliest, latest, a duration before now, or a time")
 	cmd.MarkFlagsRequiredTogether("topic", "start")
 	var lite liteGroupFlags
 	lite.add(cmd)
@@ -89,7 +89,7 @@ func planStart(ctx context.Context, cmd *cobra.Command, c *admin.Client, group, 
 
 func (f *askFlags) deleteGroup() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "delete GROUP", Short: "Delete a group with its offsets, retries and dead letters",
+		Use: "delete GROUP", Short: "Delete a consumer group with its offsets, retries and dead letters",
 		Args: cobra.ExactArgs(1),
 	}
 	sure := cmd.Flags().Bool("yes", false, "confirm the loss")

@@ -18,9 +18,9 @@ import (
 
 func (f *askFlags) pauseGroup() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "pause GROUP", Short: "Hand no messages to a group, or to one of its members",
+		Use: "pause GROUP", Short: "Hand no messages to a consumer group, or to one of its members",
 		Args: cobra.ExactArgs(1),
-		Long: "Hand no messages to a group until it is resumed. Its clients stay connected and see no error.\n" +
+		Long: "Hand no messages to a consumer group until it is resumed. Its clients stay connected and see no error.\n" +
 			"With --member only that client is paused, and the others take over its queues.\n\n" + askCodes,
 	}
 	cmd.Flags().String("member", "", "the client `ID`, as wheelmq groups GROUP shows it")
@@ -41,9 +41,9 @@ func (f *askFlags) pauseGroup() *cobra.Command {
 
 func (f *askFlags) resumeGroup() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "resume GROUP", Short: "End the pause of a group, or of one of its members",
+		Use: "resume GROUP", Short: "End the pause of a consumer group, or of one of its members",
 		Args: cobra.ExactArgs(1),
-		Long: "End the pause of a group. The pauses of single members stay, and end with --member.\n\n" + askCodes,
+		Long: "End the pause of a consumer group. The pauses of single members stay, and end with --member.\n\n" + askCodes,
 	}
 	cmd.Flags().String("member", "", "the client `ID`, as wheelmq groups GROUP shows it")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {

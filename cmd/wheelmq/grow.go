@@ -19,9 +19,9 @@ type growFlags struct {
 func growCommand() *cobra.Command {
 	var f growFlags
 	cmd := &cobra.Command{
-		Use: "grow BROKER", Short: "Give a new broker group the cluster's topics, groups, users and ACLs", Args: cobra.ExactArgs(1),
-		Long: "Copy to the broker group of this name what the other groups of its cluster have and it lacks. Existing consumer groups\n" +
-			"start at the first message of its queues. The command changes nothing that the group has, and can be repeated.\n\n" +
+		Use: "grow BROKER", Short: "Give a new broker group the cluster's topics, consumer groups, users and ACLs", Args: cobra.ExactArgs(1),
+		Long: "Copy to the broker group of this name what the other broker groups of its cluster have and it lacks. Existing consumer groups\n" +
+			"start at the first message of its queues. The command changes nothing that the broker group has, and can be repeated.\n\n" +
 			"Exit codes: 0 done, 3 no such broker, 5 a server refused, 6 no server answers, 9 a broker group was left out,\n" +
 			"1 anything else.",
 		Example: "  wheelmq grow broker-b --dry-run\n  wheelmq grow broker-b --skip payments",
@@ -29,8 +29,8 @@ func growCommand() *cobra.Command {
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.From, "from", "", "copy only from the broker group of this name")
-	cmd.Flags().BoolVar(&f.Ordered, "ordered", false, "copy ordered topics too, which moves their keys to other queues")
-	cmd.Flags().StringSliceVar(&f.Skip, "skip", nil, "`topics` that get no queues on the group; may be repeated")
+	cmd.Flags().BoolVar(&f.Ordered, "ordered", false, "copy ordered topics too, which moves their message groups to other queues")
+	cmd.Flags().StringSliceVar(&f.Skip, "skip", nil, "`topics` that get no queues on the broker group; may be repeated")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "list what is missing and change nothing")
 	return cmd
 }

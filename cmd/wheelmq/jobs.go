@@ -25,7 +25,7 @@ const (
 
 func jobsCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "jobs", Short: "List, stop, resume or undo changes to many messages", Args: noArgs,
+		Use: "jobs", Short: "List, stop, resume or undo jobs, which change many messages", Args: noArgs,
 		Long: "A change by filter runs in the server as a job, and continues after a restart.\n\n" + jobExitCodes,
 	}
 	t := newAdminClient(cmd)

@@ -34,19 +34,19 @@ func lagCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lag [GROUP]", Short: "Show how far consumer groups are behind",
 		Args: cobra.MaximumNArgs(1),
-		Long: "Show how far consumer groups are behind, one queue a row when a group is named.\n" +
+		Long: "Show how far consumer groups are behind, one queue a row when a consumer group is named.\n" +
 			"LAG counts unconsumed messages, IN FLIGHT those that members have received, DELAYED the pending delayed messages\n" +
-			"of its topics, the group's own retries included.\n" +
-			"A last line says since when a named group is behind, and when it will have caught up.\n" +
+			"of its topics, the consumer group's own retries included.\n" +
+			"A last line says since when a named consumer group is behind, and when it will have caught up.\n" +
 			"For a lite group the rows are the lite topics in which it is furthest behind.\n" +
 			"With --watch the rates are measured between two samples; with --json each sample is one line.\n\n" +
-			"Exit codes: 0 done, 3 no such group, 5 a server refused, 6 no server answers, " +
-			"7 a group is behind by more than --limit,\n9 a broker group was left out, 1 anything else.",
+			"Exit codes: 0 done, 3 no such consumer group, 5 a server refused, 6 no server answers, " +
+			"7 a consumer group is behind by more than --limit,\n9 a broker group was left out, 1 anything else.",
 	}
 	f.add(cmd)
 	cmd.Flags().VarP(newDuration(&f.watch, 0), "watch", "w", "refresh every "+watchEvery+", or at the given interval")
 	cmd.Flags().Lookup("watch").NoOptDefVal = watchEvery
-	cmd.Flags().Int64Var(&f.limit, "limit", -1, "exit with code 7 when a group is behind by more than this")
+	cmd.Flags().Int64Var(&f.limit, "limit", -1, "exit with code 7 when a consumer group is behind by more than this")
 	cmd.Flags().Var(&f.lite, "lite", "only in this lite topic of GROUP")
 	cmd.Flags().IntVar(&f.top, "top", 10, "how many lite topics of a lite group to show")
 	cmd.MarkFlagsMutuallyExclusive("lite", "top")

@@ -21,7 +21,7 @@ func lanesCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "lanes [GROUP]", Short: "List, open and close the lanes of consumer groups",
 		Args: cobra.MaximumNArgs(1),
-		Long: "List the lanes, or those of one group. While a lane is open, messages with its name in WMQ_LANE go to its group\n" +
+		Long: "List the lanes, or those of one consumer group. While a lane is open, messages with its name in WMQ_LANE go to its consumer group\n" +
 			"and not to its base. WAITING counts its unconsumed messages, RETRIES those that wait for their next attempt.\n\n" + askCodes,
 	}
 	f.add(cmd)
@@ -102,14 +102,14 @@ func (t *table) laneNotes(lanes []admin.Lane) {
 
 func (f *askFlags) openLane() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "open BASE LANE", Short: "Give the messages of a lane to a group of its own, BASE_LANE",
+		Use: "open BASE LANE", Short: "Give the messages of a lane to a consumer group of its own, BASE_LANE",
 		Args:    cobra.ExactArgs(2),
 		Example: "  wheelmq lanes open billing gray --idle 30m",
 	}
 	var idle time.Duration
 	cmd.Flags().Var(newDuration(&idle, 0), "idle", "close the lane after this time without a member; 0 means never")
-	group := cmd.Flags().String("group", "", "another name for the lane's group")
-	sure := cmd.Flags().Bool("yes", false, "confirm that a group in use becomes the lane, and skips its backlog")
+	group := cmd.Flags().String("group", "", "another name for the lane's consumer group")
+	sure := cmd.Flags().Bool("yes", false, "confirm that a consumer group in use becomes the lane, and skips its backlog")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		opening := admin.LaneOpening{Base: args[0], Name: lane.Trim(args[1]), Group: *group, Takeover: *sure}
 		if cmd.Flags().Changed("idle") {

@@ -399,7 +399,7 @@ func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
 	l.expect(exitNotFound, "", "offsets reset agents chats --lite none --to latest --yes")
 	l.expect(0, "repeats: 0 skips: 3", "offsets reset agents chats --lite one --to latest --yes")
 	l.expect(0, "repeats: 0 skips: 2", "offsets reset agents chats --to latest --yes")
-	l.expect(0, "holds no waiting message", "drain broker-a --status")
+	l.expect(0, "holds no pending message", "drain broker-a --status")
 }
 
 func TestLite_DoctorChecksTheBindingOfAGroup(t *testing.T) {

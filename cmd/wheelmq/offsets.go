@@ -23,8 +23,8 @@ type resetFlags struct {
 func offsetsCommand() *cobra.Command {
 	var f resetFlags
 	reset := &cobra.Command{
-		Use: "reset GROUP TOPIC", Short: "Move a group to a time, to repeat or skip messages", Args: cobra.ExactArgs(2),
-		Long:    "Move a group to the first messages stored at or after a time. Its members may stay online.\n\n" + askCodes,
+		Use: "reset GROUP TOPIC", Short: "Move a consumer group to a time, to repeat or skip messages", Args: cobra.ExactArgs(2),
+		Long:    "Move a consumer group to the first messages stored at or after a time. Its members may stay online.\n\n" + askCodes,
 		Example: "  wheelmq offsets reset billing orders --to 2h --dry-run\n  wheelmq offsets reset billing orders --to latest --yes",
 		RunE:    f.asking(f.run),
 	}

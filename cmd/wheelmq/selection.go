@@ -46,7 +46,7 @@ func addRange(cmd *cobra.Command, event string) {
 func addFilter(cmd *cobra.Command, event string) {
 	addRange(cmd, event)
 	cmd.Flags().Var(new(onceFlag), "topic", "only those for this topic")
-	cmd.Flags().Var(new(onceFlag), "key", "only those with this key or message ID")
+	cmd.Flags().Var(new(onceFlag), "key", "only those with this message key or message ID")
 	cmd.Flags().Var(new(onceFlag), "property", "only those with this name=value, such as REGION=eu")
 	cmd.Flags().Var(new(onceFlag), "tag", "only those with this tag")
 	cmd.MarkFlagsMutuallyExclusive("tag", "property")

@@ -27,7 +27,7 @@ import (
 )
 
 const sendCodes = "Exit codes: 0 done, 3 no such topic, 5 a server refused, 6 no server answers,\n" +
-	"8 stored, but not confirmed by the disk or a slave, 9 only a group that is down may have the topic, 1 anything else."
+	"8 stored, but not confirmed by the disk or a slave, 9 only a broker group that is down may have the topic, 1 anything else."
 
 type sendFlags struct {
 	askFlags
@@ -59,7 +59,7 @@ func sendCommand() *cobra.Command {
 	}
 	f.add(cmd)
 	cmd.Flags().Var(&f.tag, "tag", "its tag")
-	cmd.Flags().StringArrayVar(&f.keys, "key", nil, "its keys, separated by spaces; may be repeated")
+	cmd.Flags().StringArrayVar(&f.keys, "key", nil, "its message keys, separated by spaces; may be repeated")
 	listSpelling(cmd, "tags")
 	listSpelling(cmd, "keys")
 	cmd.Flags().Var(&f.lite, "lite", "send it to this lite topic of TOPIC")

@@ -23,11 +23,11 @@ func storeExport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "export --to COPY DIR", Short: "Copy a store so that RocketMQ delivers its pending messages",
 		Long: "Copy the store in DIR, whose server was stopped, to the new directory COPY, so that a RocketMQ 5.5.0\n" +
-			"opens the copy and delivers every message that waits for its time, none of them twice. DIR stays as it\n" +
+			"opens the copy and delivers every pending message, none of them twice. DIR stays as it\n" +
 			"is: start one server or the other from here on, not both.\n\n" +
 			"With --broker-name, unacknowledged popped messages are redelivered after their invisible time.\n" +
-			"Without it, pop groups restart at their first unacknowledged message.\n\n" +
-			"Put the printed keys into the real broker's broker.conf.",
+			"Without it, consumer groups that pop restart at their first unacknowledged message.\n\n" +
+			"Put the printed settings into the real broker's broker.conf.",
 		Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
 			asJSON, err := output.asJSON()
 			if err != nil {

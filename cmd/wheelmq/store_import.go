@@ -20,7 +20,7 @@ func storeImport() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "import FROM TO", Short: "Convert a RocketMQ store that uses RocksDB or DLedger",
 		Long: "Convert the store of a stopped RocketMQ broker in FROM into a new store in TO, which must be empty or not\n" +
-			"exist. FROM stays as it is. Messages, topics, groups, offsets, light queues, users, delayed messages, open\n" +
+			"exist. FROM stays as it is. Messages, topics, consumer groups, offsets, light queues, users, delayed messages, open\n" +
 			"transactions and unacknowledged popped messages carry over. A store of plain files is copied.\n\n" +
 			"Of a DLedger group, import the member that was the last leader.\n\n" +
 			"If something cannot be carried over, the command names it, leaves no store in TO, and exits with 2.",

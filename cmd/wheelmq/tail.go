@@ -36,7 +36,7 @@ func tailCommand() *cobra.Command {
 		Long: "Print the last messages of a topic, with --follow also new ones, until a signal ends it.\n" +
 			"--follow waits for a topic that does not exist yet.\n" +
 			"TOPIC may be a light queue, such as %LMQ%news.\n" +
-			"No group's offset changes. With --json each message is one line.\n\n" + askCodes,
+			"No consumer group's offset changes. With --json each message is one line.\n\n" + askCodes,
 	}
 	f.add(cmd)
 	cmd.Flags().IntVarP(&f.last, "last", "l", 10, "how many of the last messages")
@@ -46,7 +46,7 @@ func tailCommand() *cobra.Command {
 	cmd.Flags().Var(&f.lite, "lite", "only of this lite topic")
 	cmd.Flags().StringArrayVar(&f.tags, "tag", nil, "only with one of these tags, as 'a || b'; may be repeated")
 	listSpelling(cmd, "tags")
-	cmd.Flags().Var(&f.key, "key", "only with this key")
+	cmd.Flags().Var(&f.key, "key", "only with this message key")
 	cmd.Flags().StringVar(&f.sql, "sql", "", "only those for which this SQL92 expression holds")
 	cmd.MarkFlagsMutuallyExclusive("tag", "sql")
 	cmd.MarkFlagsMutuallyExclusive("last", "since")

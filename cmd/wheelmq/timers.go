@@ -26,7 +26,7 @@ func timersCommand() *cobra.Command {
 			"It asks the brokers that the name servers of -n list. Or it asks any server's HTTP port, from the same machine or\n" +
 			"with the token that the server was started with.\n" +
 			"With --store, list, count and find read the directory of a stopped WheelMQ or RocketMQ server.\n\n" +
-			"Exit codes: 0 done, 3 no such message waits, 4 too late: it is delivered or on its way, 5 refused, " +
+			"Exit codes: 0 done, 3 no such message is pending, 4 too late: it is delivered or on its way, 5 refused, " +
 			"6 no server answers,\n9 a broker group was left out, 1 anything else.",
 		Args: cobra.NoArgs,
 		RunE: wantsCommand("timers list"),
@@ -54,7 +54,7 @@ func (t *adminClient) list() *cobra.Command {
 
 func (t *adminClient) find() *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "find KEY", Short: "Find messages by a key, a timer's name or an ID",
+		Use: "find KEY", Short: "Find messages by a message key, a timer key or an ID",
 		Long: "Find pending messages by one of their KEYS, their WMQ_TIMER_KEY, their message ID, their offset message ID,\n" +
 			"or an ID that timers list has shown. An index answers, however far ahead they are due.\n" +
 			"A KEY with blanks also finds the messages that have all its words among their KEYS.\n" +

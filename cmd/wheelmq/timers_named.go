@@ -14,7 +14,7 @@ import (
 )
 
 func (t *adminClient) named() *cobra.Command {
-	cmd := t.namedList("named", "List, pause, change or end replaceable and recurring messages")
+	cmd := t.namedList("named", "List, pause, change or end series and other messages with a timer key")
 	cmd.Example = "  wheelmq send reports hello -p WMQ_TIMER_KEY=daily -p WMQ_TIMER_KEEP=true -p 'WMQ_REPEAT=TZ=Asia/Shanghai 0 9 * * *'\n" +
 		"  wheelmq timers named change reports daily --repeat '@every 6h'"
 	change := t.namedChange("change", "Change its rule, next run or limits", operations.ChangeNamed)
@@ -25,7 +25,7 @@ func (t *adminClient) named() *cobra.Command {
 	change.Flags().String("missed", "", "what becomes of missed runs: once or skip")
 	end := &cobra.Command{Use: "end TOPIC KEY", Short: "Cancel it with all its runs", Args: cobra.ExactArgs(2)}
 	end.RunE = t.saying(operations.EndNamed, "has ended")
-	cmd.AddCommand(t.namedList("list", "List them by topic and key"), change, end,
+	cmd.AddCommand(t.namedList("list", "List them by topic and timer key"), change, end,
 		t.namedChange("pause", "Withhold one until it is resumed", operations.PauseNamed),
 		t.namedChange("resume", "End its pause", operations.ResumeNamed))
 	return cmd
@@ -43,7 +43,7 @@ func (t *adminClient) namedList(use, short string) *cobra.Command {
 		out.pageEnd(0, page.Next)
 	})
 	cmd.Flags().String("topic", "", "only those for this topic")
-	cmd.Flags().String("prefix", "", "only those whose key starts with this")
+	cmd.Flags().String("prefix", "", "only those whose timer key starts with this")
 	cmd.Flags().Bool("recurring", false, "only series")
 	cmd.Flags().String("after", "", "continue after the cursor that ended the previous page")
 	cmd.Flags().Int("limit", 0, "maximum number of timers; the server's default if unset")

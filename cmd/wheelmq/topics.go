@@ -62,7 +62,7 @@ func topicsCommand() *cobra.Command {
 }
 
 // askCodes is the help text for the exit codes of the query commands.
-const askCodes = "Exit codes: 0 done, 3 no such topic, group or message, 5 a server refused, 6 no server answers,\n" +
+const askCodes = "Exit codes: 0 done, 3 no such topic, consumer group or message, 5 a server refused, 6 no server answers,\n" +
 	"9 a broker group was left out, 1 anything else."
 
 func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.Client, all bool) error {

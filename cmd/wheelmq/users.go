@@ -94,7 +94,7 @@ func usersCommand() *cobra.Command {
 		f.command("disable USER", "Refuse the requests of a user, and keep its permissions", "", cobra.ExactArgs(1), setDisabled(true)),
 		f.command("enable USER", "Admit a disabled user again", "", cobra.ExactArgs(1), setDisabled(false)),
 		f.command("limit USER NUMBER", "Limit the messages that a user sends a second",
-			"The limit holds for all brokers together, and 0 removes it. It is kept in the key userMaxSendTps.",
+			"The limit holds for all brokers together, and 0 removes it. It is kept in the setting userMaxSendTps.",
 			cobra.ExactArgs(2), f.changing(limitUser)),
 		f.deleteUser(),
 	)

@@ -17,7 +17,7 @@ func whyCommand() *cobra.Command {
 	var topic string
 	cmd := &cobra.Command{
 		Use: "why ID", Short: "Explain where a message is and how late it came", Args: cobra.ExactArgs(1),
-		Long: "Show where a message is, where its time went and its state in each group. " +
+		Long: "Show where a message is, where its time went and its state in each consumer group. " +
 			"ID is a message id or an offset id.\n\n" + askCodes,
 	}
 	f.add(cmd)

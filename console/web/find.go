@@ -213,7 +213,7 @@ func (f *results) findStored(r *request) error {
 			f.Records = append(f.Records, keyedRecord{*m, m.Target(), describe(r, m)})
 		case whole && !listed[key(m)] && len(f.Records) < pageSize:
 			listed[key(m)] = true
-			f.Records = append(f.Records, keyedRecord{*m, m.Target(), r.T("Was delayed, and waits no more")})
+			f.Records = append(f.Records, keyedRecord{*m, m.Target(), r.T("Was delayed, and is no longer pending")})
 		}
 	}
 	f.Holders = union(found.cut, nil)

@@ -71,7 +71,7 @@ func (r *request) measures(kind history.Kind) []measure {
 	}
 	lag := measure{title: "Lag", least: 2, label: chart.Short, exact: count, values: func(p *history.Point) []float64 { return one(p.Lag) }}
 	pending := measure{
-		title: "Waiting", least: 2, label: chart.Short, exact: count, values: func(p *history.Point) []float64 { return one(p.Pending) },
+		title: "Pending", least: 2, label: chart.Short, exact: count, values: func(p *history.Point) []float64 { return one(p.Pending) },
 	}
 	late := measure{
 		title: "Worst lateness of delays", least: 10, label: duration, exact: duration,
@@ -148,9 +148,9 @@ func (r *request) unrecorded(u history.Unrecorded) string {
 	case history.CauseOff:
 		return r.T("The history is switched off on %s: historyMaxSeries is 0.", u.Broker)
 	case history.CauseLimit:
-		return r.T("The history of %s has no room for more topics and groups. Raise historyMaxSeries.", u.Broker)
+		return r.T("The history of %s has no room for more topics and consumer groups. Raise historyMaxSeries.", u.Broker)
 	case history.CauseSystem:
-		return r.T("Only your own topics and groups have a history.")
+		return r.T("Only your own topics and consumer groups have a history.")
 	}
 	return r.T("The history of %s cannot be written. Its log has the cause.", u.Broker)
 }

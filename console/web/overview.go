@@ -169,7 +169,7 @@ func idleFindings(r *request, groups []groupRow) (list []finding) {
 	for _, g := range groups {
 		if g.Lag > 0 && g.Members == 0 && g.Rate == 0 {
 			list = append(list, finding{
-				Text:   r.T("Group %s has no consumer and is behind by %s.", g.Name, g.Lag),
+				Text:   r.T("Consumer group %s has no consumer and is behind by %s.", g.Name, g.Lag),
 				Advice: "Start a consumer, or reset the offsets", Link: link("group", "group", g.Name),
 			})
 		}
@@ -181,7 +181,7 @@ func deadFindings(r *request, groups []control.DeadLetterGroup) (list []finding)
 	for _, g := range groups {
 		if g.Messages > 0 {
 			list = append(list, finding{
-				Text:   r.T("Group %s gave up on %s.", g.Group, r.T("%s message|%s messages", g.Messages)),
+				Text:   r.T("Consumer group %s gave up on %s.", g.Group, r.T("%s message|%s messages", g.Messages)),
 				Advice: "Fix the consumer, then send the dead letters back", Link: link("dead", "group", g.Group),
 			})
 		}

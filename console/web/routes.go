@@ -51,11 +51,11 @@ const home = "overview"
 var screens = map[string]screen{
 	home:           {covers: allGroups, title: "Overview", load: loadOverview},
 	"delays":       {covers: allGroups, title: "Delays", load: inTurn(loadDelays)},
-	"named":        {covers: allGroups, title: "Recurring", load: loadNamed},
-	"series":       {covers: allGroups, title: "Recurring", section: "named", load: loadSeries},
+	"named":        {covers: allGroups, title: "Timer keys", load: loadNamed},
+	"series":       {covers: allGroups, title: "Timer keys", section: "named", load: loadSeries},
 	"change":       {covers: allGroups, title: "Preview", section: "jobs", needs: toChange, load: loadChange},
-	"jobs":         {covers: allGroups, title: "Changes", load: loadJobs},
-	"job":          {covers: allGroups, title: "Changes", section: "jobs", load: loadJob},
+	"jobs":         {covers: allGroups, title: "Jobs", load: loadJobs},
+	"job":          {covers: allGroups, title: "Jobs", section: "jobs", load: loadJob},
 	"topics":       {covers: allGroups, title: "Topics", load: loadTopics},
 	"topic":        {covers: allGroups, title: "Topic", section: "topics", load: inTurn(loadTopic)},
 	"lite":         {covers: allGroups, title: "Lite topics", section: "topics", load: loadLite},
@@ -63,8 +63,8 @@ var screens = map[string]screen{
 	"download":     {covers: allGroups, title: "Download", section: "topics", load: inTurn(loadDownload)},
 	"message":      {covers: allGroups, title: "Message", section: "topics", load: inTurn(loadMessage)},
 	"send":         {covers: allGroups, title: "Send a message", section: "topics", needs: toChange, load: inTurn(loadSend)},
-	"groups":       {covers: allGroups, title: "Groups", load: loadGroups},
-	"group":        {covers: allGroups, title: "Group", section: "groups", load: loadGroup},
+	"groups":       {covers: allGroups, title: "Consumer groups", load: loadGroups},
+	"group":        {covers: allGroups, title: "Consumer group", section: "groups", load: loadGroup},
 	"reset":        {covers: allGroups, title: "Reset offsets", section: "groups", needs: toChange, load: loadReset},
 	"dead":         {covers: allGroups, title: "Dead letters", load: inTurn(loadDead)},
 	"parked":       {covers: allGroups, title: "Parked", load: inTurn(loadParked)},
@@ -79,9 +79,9 @@ var screens = map[string]screen{
 	"new-topic":      {covers: allGroups, title: "New topic", section: "topics", needs: toChange, load: loadNewTopic},
 	"topic-settings": {covers: allGroups, title: "Settings", section: "topics", needs: toChange, load: loadTopicSettings},
 	"delete-topic":   {covers: allGroups, title: "Delete the topic", section: "topics", needs: toChange, load: loadTopicDeletion},
-	"new-group":      {covers: allGroups, title: "New group", section: "groups", needs: toChange, load: loadNewGroup},
+	"new-group":      {covers: allGroups, title: "New consumer group", section: "groups", needs: toChange, load: loadNewGroup},
 	"group-settings": {covers: allGroups, title: "Settings", section: "groups", needs: toChange, load: loadGroupSettings},
-	"delete-group":   {covers: allGroups, title: "Delete the group", section: "groups", needs: toChange, load: loadGroupDeletion},
+	"delete-group":   {covers: allGroups, title: "Delete the consumer group", section: "groups", needs: toChange, load: loadGroupDeletion},
 }
 
 var acts = map[string]act{
@@ -98,14 +98,14 @@ var acts = map[string]act{
 	"resume":       {action: operations.ResumeNamed, next: "series", done: "The timer runs again."},
 	"series":       {action: operations.ChangeNamed, next: "series", form: "series", done: "The timer was changed."},
 	"new-topic":    {covers: allGroups, needs: toChange, do: createTopic, form: "new-topic", done: "The topic was created."},
-	"new-group":    {covers: allGroups, needs: toChange, do: createGroup, form: "new-group", done: "The group was created."},
+	"new-group":    {covers: allGroups, needs: toChange, do: createGroup, form: "new-group", done: "The consumer group was created."},
 	"delete-topic": {
 		covers: allGroups, needs: toChange, do: deleteTopic, done: "The topic was deleted.",
 		question: "The topic and all its messages will be deleted.",
 	},
 	"delete-group": {
-		covers: allGroups, needs: toChange, do: deleteGroup, done: "The group was deleted.",
-		question: "The group will be deleted with its offsets, retries and dead letters.",
+		covers: allGroups, needs: toChange, do: deleteGroup, done: "The consumer group was deleted.",
+		question: "The consumer group will be deleted with its offsets, retries and dead letters.",
 	},
 	"topic-settings": {
 		covers: allGroups, needs: toChange, do: changeTopic, form: "topic-settings", done: "The settings were saved.",

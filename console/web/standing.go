@@ -16,13 +16,13 @@ func (r *request) standingNote(g *admin.GroupLag) *standingNote {
 	}
 	const layout = "2006-01-02 15:04"
 	since := r.Duration(max(locale.Minute, (r.NowMs-s.SinceMs)/locale.Minute*locale.Minute))
-	note := &standingNote{Tone: "warn", Since: r.T("This group has been behind since %s, for %s.", r.Format(s.SinceMs, layout), since)}
+	note := &standingNote{Tone: "warn", Since: r.T("This consumer group has been behind since %s, for %s.", r.Format(s.SinceMs, layout), since)}
 	switch outlook, inMs := s.Outlook(g.Lag); outlook {
 	case history.KeepsUp:
 		if g.Lag > 0 {
-			return &standingNote{Tone: "running", Outlook: r.T("No message has waited a minute for this group.")}
+			return &standingNote{Tone: "running", Outlook: r.T("No message has waited a minute for this consumer group.")}
 		}
-		return &standingNote{Tone: "good", Outlook: r.T("This group is not behind.")}
+		return &standingNote{Tone: "good", Outlook: r.T("This consumer group is not behind.")}
 	case history.Paused:
 		note.Outlook = r.T("It will not catch up while it is paused.")
 	case history.StandsStill:
@@ -46,7 +46,7 @@ func stillFindings(r *request, groups []groupRow) (list []finding) {
 	for _, g := range groups {
 		if ms := g.StandsStillMs(); ms > 0 {
 			list = append(list, finding{
-				Text:   r.T("Group %s is connected, but has consumed nothing for %s and is behind by %s.", g.Name, r.Duration(ms), g.Lag),
+				Text:   r.T("Consumer group %s is connected, but has consumed nothing for %s and is behind by %s.", g.Name, r.Duration(ms), g.Lag),
 				Advice: "See who owns its queues", Link: link("group", "group", g.Name),
 			})
 		}

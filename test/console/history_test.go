@@ -56,7 +56,7 @@ func TestHistory(t *testing.T) {
 	b.SampleHistory(180_000)
 
 	s.open("").sees("is connected, but has consumed nothing").press("Yesterday").sees("one step is 10 m", "No record")
-	s.open("").press(lagging).sees("This group has been behind since 2030-03-04 09:00, for 5 h 18 m.", "consumed nothing", "worker")
+	s.open("").press(lagging).sees("This consumer group has been behind since 2030-03-04 09:00, for 5 h 18 m.", "consumed nothing", "worker")
 	for _, page := range []screen{
 		{"history-overview", "?history=week", "Fullest disk"},
 		{"history-topic", "topic?topic=orders&history=day", "Disk, estimated"},

@@ -27,7 +27,7 @@ type screen struct{ name, path, shows string }
 func screens(p control.Produce, id string) []screen {
 	keys, tag := plaintext.Line(p.Keys), plaintext.Line(p.Tags)
 	return []screen{
-		{"overview", "../", "Group billing gave up on 3 messages."},
+		{"overview", "../", "Consumer group billing gave up on 3 messages."},
 		{"delays", "delays", tag},
 		{"change", "change?action=reschedule&property=KEYS=" + url.QueryEscape(p.Keys), keys},
 		{"jobs", "jobs", keys},
@@ -111,7 +111,7 @@ func TestAGroupWithMembersIsNotDeleted(t *testing.T) {
 	s.stock(order(1))
 	s.refused.Store(true)
 	s.open("group?group=shipping").sees("Client\tAddress").press("Delete").sees("stop the consumers first")
-	s.open("group?group=billing").press("Delete").press("Delete the group").sees("The group was deleted.", "1 group")
+	s.open("group?group=billing").press("Delete").press("Delete the consumer group").sees("The consumer group was deleted.", "1 consumer group")
 }
 
 const isDark = `(getComputedStyle(document.body).backgroundColor.match(/\d+/)[0] < 128)`

@@ -151,7 +151,7 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 		}},
 		{"create a topic and a group", func() {
 			c.press("New topic").fill("topic", "refunds").fill("queues", "3").press("Create").sees("The topic was created.")
-			c.press("New group").fill("group", "payouts").fill("retries", "5").press("Create").sees("The group was created.")
+			c.press("New consumer group").fill("group", "payouts").fill("retries", "5").press("Create").sees("The consumer group was created.")
 			c.onEach("the topic and the group", func(server *control.Control) bool {
 				b := server.Broker()
 				return b.TopicConfig("refunds").ReadQueueNums == 3 && b.GroupConfig("payouts").RetryMaxTimes == 5 &&

@@ -759,7 +759,7 @@ paths:
     delete:
       tags: [pending]
       operationId: endNamed
-      summary: End a named timer
+      summary: End the message with a timer key
       parameters:
         - {name: topic, in: query, required: true, schema: {type: string}}
         - {name: key, in: query, required: true, schema: {type: string}, description: "Its WMQ_TIMER_KEY"}
@@ -770,7 +770,7 @@ paths:
     post:
       tags: [pending]
       operationId: pauseNamed
-      summary: Pause a named timer
+      summary: Pause the message with a timer key
       parameters:
         - {name: topic, in: query, required: true, schema: {type: string}}
         - {name: key, in: query, required: true, schema: {type: string}, description: "Its WMQ_TIMER_KEY"}
@@ -800,7 +800,7 @@ paths:
     post:
       tags: [pending]
       operationId: changeNamed
-      summary: Change the rule, next run or limits of a named timer
+      summary: Change the rule, next run or limits of the message with a timer key
       parameters:
         - {name: topic, in: query, required: true, schema: {type: string}}
         - {name: key, in: query, required: true, schema: {type: string}, description: "Its WMQ_TIMER_KEY"}
