@@ -10,10 +10,17 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// A LogEnd is where another broker group's log has ended. A failover or a power cut may shorten that log, so a record
+// below Offset still counts as later if the group has stored the record after StoredMs.
+type LogEnd struct {
+	Offset   int64 `json:"offset"`
+	StoredMs int64 `json:"storedMs"`
+}
+
 // Homes knows the other broker groups that share timer keys with this one; see homes.Service.
 type Homes interface {
-	LogEnds(ctx context.Context) (map[string]int64, error)
-	FollowUses(topic string, sinceMs int64, ends map[string]int64, used func(key string)) (catchUp func(ctx context.Context, key string) error)
+	LogEnds(ctx context.Context) (map[string]LogEnd, error)
+	FollowUses(topic string, sinceMs int64, ends map[string]LogEnd, used func(key string)) (catchUp func(ctx context.Context, key string) error)
 	Stored(topic, key string)
 }
 
@@ -29,7 +36,7 @@ type overruled struct {
 	names map[uint64]bool
 
 	homes  func() Homes
-	ends   map[string]int64                                       // see job.OthersFrom
+	ends   map[string]LogEnd                                      // see job.OthersFrom
 	others map[string]func(ctx context.Context, key string) error // by topic, from FollowUses
 }
 

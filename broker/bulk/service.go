@@ -83,7 +83,7 @@ type job struct {
 	// LogFrom is a lower bound of the log offsets of the job's records.
 	LogFrom int64 `json:"logFrom"`
 	// OthersFrom has the log ends of the other broker groups at the start of a cancel. The undo inherits them.
-	OthersFrom map[string]int64 `json:"othersFrom,omitempty"`
+	OthersFrom map[string]LogEnd `json:"othersFrom,omitempty"`
 	// Reverses is the action that an undo reverses, and Next the log offset from which it selects records.
 	Reverses Action `json:"reverses,omitempty"`
 	Next     int64  `json:"next,omitempty"`

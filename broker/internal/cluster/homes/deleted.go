@@ -17,8 +17,8 @@ func (s *Service) DeleteTopic(name string) {
 	}
 }
 
-// dropDeleted forgets the members that lack a deleted topic too, and the topic with its last member. The other members
-// may still hold keys, which matter if the topic is created again. The next look repeats what fails.
+// dropDeleted forgets each group that has deleted the topic too, and drops the topic's state once no group is left. A group
+// that still has the topic may hold keys, which matter if the topic is created again. The next look repeats what fails.
 func (s *Service) dropDeleted(ctx context.Context, t *topicState) {
 	ctx, cancel := calllimit.Context(ctx, goneTimeout)
 	defer cancel()
@@ -29,10 +29,13 @@ func (s *Service) dropDeleted(ctx context.Context, t *topicState) {
 			absent = append(absent, group)
 		}
 	}
-	if !s.opts.Lacks(t.name) || s.opts.Members.Update(ctx, t.name, nil, absent) != nil || len(s.opts.Members.Of(t.name)) > 0 {
+	if !s.opts.Lacks(t.name) || s.opts.Members.Update(ctx, t.name, nil, absent) != nil {
 		return
 	}
-	t.dropped.Store(true)
+	// The topic may have been created again during the update. Its next survey then finds the groups again.
+	t.dropped.Store(s.opts.Lacks(t.name) && len(s.opts.Members.Of(t.name)) == 0)
 	t.replace(nil)
-	s.topics.Delete(t.name)
+	if t.dropped.Load() {
+		s.topics.Delete(t.name)
+	}
 }

@@ -2,6 +2,7 @@ package homes
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"sync/atomic"
 	"testing"
@@ -19,6 +20,7 @@ func open(t *testing.T, ofB any) (*clusterrig.Group, *Service) {
 	g.Answer(remoting.SurveyKeys, ofB)
 	return g, New(Options{
 		Names: g.Pending.Timers, Transfer: g.Transfer, State: g.State, Peers: g.Peers, Members: g.Members, Tasks: g.Tasks, Log: g.Log,
+		Store: g.Store,
 		Lacks: func(name string) bool { return name == "deleted" },
 		Rank:  func(string) Rank { return ReadOnly }, Holds: func(string) error { return nil }, HoldsKeys: func(string, uint32) bool { return false },
 	})
@@ -226,4 +228,49 @@ func TestDeletedTopic_IsForgottenOnceItsMembersLackItToo(t *testing.T) {
 	}
 	g.Is(g.Members.Any() || s.topic("deleted") == state, false)
 	g.Is(rig.Err(s.agreed(t.Context(), state)), errDeleted)
+}
+
+func TestDeletedTopic_ThatIsMadeAnewMeanwhileTakesKeys(t *testing.T) {
+	g, s := open(t, answer{Rank: Absent})
+	g.Must(g.Members.Update(t.Context(), "T", []string{"b"}, nil))
+	s.opts.Lacks = func(string) bool { return g.Members.Any() } // the topic returns during the write of the members
+	state := s.topic("T")
+	s.dropDeleted(t.Context(), state)
+	g.Must(rig.Err(s.agreed(t.Context(), state)))
+}
+
+func TestStep_LooksAtTheCalmTopicsOfOneSecondTogether(t *testing.T) {
+	g, s := open(t, nil)
+	s.opts.Rank = func(string) Rank { return Absent }
+	for n := range 100 {
+		s.topic(fmt.Sprint(n))
+		s.step(t.Context())
+		g.Advance(1)
+	}
+	g.Advance(s.step(t.Context()))
+	g.Is(s.step(t.Context()), calmMs)
+}
+
+func TestFollowUses_FindsLaterUsesInALogThatWasCut(t *testing.T) {
+	g, s := open(t, nil)
+	g.Must(g.Members.Update(t.Context(), "T", []string{"b"}, nil))
+	startPeer := func(afterMs int64, key string) {
+		peer, service := open(t, nil)
+		peer.Advance(afterMs)
+		peer.Delay("m", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY="+key)
+		g.Answer(remoting.SurveyKeys, remoting.Handler(func(ex *remoting.Exchange) (err error) {
+			var q question
+			g.Must(json.Unmarshal(ex.Req.Body, &q))
+			ex.Reply.Body, err = json.Marshal(answer{Uses: service.findUses(&q)})
+			return err
+		}))
+	}
+	var used []string
+	note := func(key string) { used = append(used, key) }
+	startPeer(0, "earlier")
+	ends := rig.Made(s.LogEnds(t.Context()))
+	g.Must(s.FollowUses("T", 1, ends, note)(t.Context(), "k"))
+	startPeer(1, "later")
+	g.Must(s.FollowUses("T", 1, ends, note)(t.Context(), "k"))
+	g.Is(used, "[later]")
 }

@@ -74,7 +74,7 @@ type topicState struct {
 	failure atomic.Pointer[error]
 	stuck   atomic.Pointer[error] // why the last move has failed
 	deleted atomic.Bool           // the topic was deleted, and may exist again
-	dropped atomic.Bool           // no question reaches this state any more, so nothing may act under its view
+	dropped atomic.Bool           // removed from Service.topics, so other groups cannot revoke the view
 
 	mu        sync.Mutex // guards the fields below
 	surveying *survey

@@ -163,19 +163,17 @@ func (s *Service) lookSoon(t *topicState, inMs int64) {
 func (s *Service) step(ctx context.Context) (pauseMs int64) {
 	wire := s.opts.Tasks.Clock
 	s.listTopics(wire.NowMillis())
+	next := s.listAt.Load()
 	for t := range s.eachTopic {
 		if s.placeStored(ctx, t) {
 			s.lookSoon(t, busyMs)
 		}
 		if now := wire.NowMillis(); t.lookAt.Load() <= now && ctx.Err() == nil {
-			t.lookAt.Store(now + calmMs)
+			t.lookAt.Store(now - now%1000 + calmMs) // whole seconds, so that one step serves many topics
 			if s.look(ctx, t) {
 				s.lookSoon(t, busyMs)
 			}
 		}
-	}
-	next := s.listAt.Load()
-	for t := range s.eachTopic {
 		next = min(next, t.lookAt.Load())
 	}
 	if next == math.MaxInt64 {

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -30,8 +31,9 @@ type question struct {
 	Rank  Rank     `json:"rank"`
 	Homes []string `json:"homes,omitempty"`
 	// With UsesSinceMs, the question asks only for a page of uses, from that store time and the log offset UsesFrom on.
-	UsesSinceMs int64 `json:"usesSinceMs,omitempty"`
-	UsesFrom    int64 `json:"usesFrom,omitempty"`
+	UsesSinceMs int64       `json:"usesSinceMs,omitempty"`
+	UsesFrom    int64       `json:"usesFrom,omitempty"`
+	UsesAfter   bulk.LogEnd `json:"usesAfter,omitzero"` // leaves out the uses up to this end
 }
 
 type answer struct {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/clock"
@@ -26,35 +27,37 @@ const (
 
 // uses is a page of the timer keys that a group has stored or cancelled. An earlier version answers with none.
 type uses struct {
-	Keys map[string]bool `json:"keys,omitempty"`
-	Next int64           `json:"next"` // log offset
-	More bool            `json:"more,omitempty"`
+	Keys   map[string]bool `json:"keys,omitempty"`
+	Next   int64           `json:"next"` // log offset
+	More   bool            `json:"more,omitempty"`
+	LastMs int64           `json:"lastMs,omitempty"` // the newest store time in the log
 }
 
 // LogEnds returns where the log of each other group ends. The ends tell earlier uses from later ones where the clocks cannot.
-func (s *Service) LogEnds(ctx context.Context) (ends map[string]int64, err error) {
+func (s *Service) LogEnds(ctx context.Context) (ends map[string]bulk.LogEnd, err error) {
 	ctx, cancel := calllimit.Context(ctx, logEndsTimeout)
 	defer cancel()
 	err = s.opts.Members.Load(ctx)
-	ends = make(map[string]int64)
+	ends = make(map[string]bulk.LogEnd)
 	for group := range s.opts.Members.All() {
-		q := question{UsesSinceMs: clock.Never}
-		err = errors.Join(err, s.askUses(ctx, group, &q, func(string) {}))
-		ends[group] = q.UsesFrom
+		var a answer
+		err = errors.Join(err, s.askOne(ctx, group, &question{UsesSinceMs: clock.Never}, &a))
+		ends[group] = bulk.LogEnd{Offset: a.Uses.Next, StoredMs: a.Uses.LastMs}
 	}
 	return ends, err
 }
 
-// FollowUses returns a function that calls used for the timer keys that other groups have stored or cancelled since a time,
-// and behind ends. Each call goes on where the last one ended. A silent group is an error unless this group is the home of key.
-func (s *Service) FollowUses(topic string, sinceMs int64, ends map[string]int64, used func(key string)) (catchUp func(ctx context.Context, key string) error) {
+// FollowUses returns a function that calls used for the timer keys that other groups have stored or cancelled both since
+// a time and after the result of LogEnds. Each call goes on where the last call ended.
+// A silent group is an error unless this group is the home of key.
+func (s *Service) FollowUses(topic string, sinceMs int64, ends map[string]bulk.LogEnd, used func(key string)) func(ctx context.Context, key string) error {
 	next := make(map[string]int64) // by group
 	var freshUntil int64
 	var failure error
 	return func(ctx context.Context, key string) error {
 		if failure == nil && s.opts.Tasks.Clock.NowMillis() >= freshUntil {
 			for _, group := range s.opts.Members.Of(topic) {
-				q := question{Topic: topic, UsesSinceMs: sinceMs, UsesFrom: max(ends[group], next[group])}
+				q := question{Topic: topic, UsesSinceMs: sinceMs, UsesFrom: next[group], UsesAfter: ends[group]}
 				failure = errors.Join(failure, s.askUses(ctx, group, &q, used))
 				next[group] = q.UsesFrom
 			}
@@ -90,7 +93,8 @@ var errPageFull = errors.New("homes: the page is full")
 // findUses serves askUses. It skips damaged records.
 func (s *Service) findUses(q *question) uses {
 	log := s.opts.Store
-	page := uses{Keys: make(map[string]bool), Next: max(q.UsesFrom, log.StoredBefore(message.TopicTimer, q.UsesSinceMs))}
+	after := min(q.UsesAfter.Offset, log.StoredBefore(message.TopicTimer, q.UsesAfter.StoredMs+1))
+	page := uses{Keys: make(map[string]bool), Next: max(q.UsesFrom, after, log.StoredBefore(message.TopicTimer, q.UsesSinceMs))}
 	read := 0
 	_, full := log.Walk(log.Queue([]byte(message.TopicTimer), 0), page.Next, clock.Never, func(v *message.View) error {
 		if read == usesPage {
@@ -110,5 +114,6 @@ func (s *Service) findUses(q *question) uses {
 		return nil
 	})
 	page.More = full != nil
+	page.LastMs = log.LastTimestamp()
 	return page
 }

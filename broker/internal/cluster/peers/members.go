@@ -20,7 +20,7 @@ type Members struct {
 
 	changing tasks.Lock // orders the changes, and guards the fields below
 	loaded   bool
-	unsure   []string // topics of a failed change, which the log may hold all the same
+	unsure   []string // topics whose patch was appended but not confirmed; the next patch sets them again
 }
 
 // memberTable is the value in the log, or a change of it: the changed topics and all groups that are gone.
@@ -77,7 +77,7 @@ func (m *Members) All() map[string]bool {
 	return all
 }
 
-// Topics returns the topics with remembered groups that match.
+// Topics returns the matching topics among those with remembered groups.
 func (m *Members) Topics(match func(topic string) bool) []string { return m.topics.Names(match) }
 
 // Any reports whether a group is remembered.

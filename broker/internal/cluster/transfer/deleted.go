@@ -12,16 +12,22 @@ func (s *Service) DeleteTopic(name string) {
 	}
 }
 
-// dropDeleted removes the rows of deleted dead-letter topics from a table, which is a member of a value in the log.
+// dropDeleted removes the rows of deleted dead-letter topics from a table, and from the JSON member that holds the table
+// in the log. All rows go in one patch, because a patch costs the whole value while an older release follows.
 func dropDeleted[R any](s *Service, value logstate.Name, member string, table map[string]R) error {
+	removed := make(logstate.Rows)
 	for key := range table {
-		name := deadLetterTopic(key)
-		if name == "" || s.opts.Topics.GetString(name) != nil {
-			continue
+		if name := deadLetterTopic(key); name != "" && s.opts.Topics.GetString(name) == nil {
+			removed[key] = nil
 		}
-		if err := s.opts.State.Patch(value, logstate.Rows{member: logstate.Rows{key: nil}}); err != nil {
-			return err
-		}
+	}
+	if len(removed) == 0 {
+		return nil
+	}
+	if err := s.opts.State.Patch(value, logstate.Rows{member: removed}); err != nil {
+		return err
+	}
+	for key := range removed {
 		delete(table, key)
 	}
 	return nil

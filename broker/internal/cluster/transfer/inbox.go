@@ -102,8 +102,9 @@ func (s *Service) receive(ctx context.Context, b *batch, records []byte) (none s
 	return none, errors.Join(err, s.saveInbox(b.Stream), s.opts.State.Sync(ctx))
 }
 
-// saveInbox logs the state after a change of one stream. Only the streams of dead letters are many, and patched. So even
-// a release that reads no patch stores no pending message twice. The caller holds the lock.
+// saveInbox logs the state after a change of one stream. A stream of dead letters is patched, because there may be
+// thousands. Other streams are written whole, so a release that reads no patch stores no pending message twice.
+// The caller holds the lock.
 func (s *Service) saveInbox(stream string) (err error) {
 	state := s.inbox.state
 	if s.inbox.unsaved || deadLetterTopic(stream) == "" {

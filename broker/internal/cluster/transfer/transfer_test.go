@@ -265,11 +265,13 @@ func TestRows_CostTheSameAmongManyAndGoWithTheirTopic(t *testing.T) {
 	drain(letter, fmt.Sprint(topic, "@", many-1))
 	target.Is(target.Queue(topic).Max(), many)
 	for value, g := range map[logstate.Name]*clusterrig.Group{logstate.Outbox: source, logstate.Inbox: target} {
+		before := logged()
 		g.Must(errors.Join(rig.Err(g.Topics.Delete(topic)), g.Transfer.Start()))
 		await.Until(t, "the removal of the rows", func() bool {
 			var state struct{ Targets, Streams map[string]any }
 			g.Must(g.State.Peek(value, &state))
 			return len(state.Targets)+len(state.Streams) == 0
 		})
+		g.Is(logged()-before < 50*many, true) // one record names all rows
 	}
 }
