@@ -30,6 +30,9 @@ func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
 	if err := b.offsets.SaveAll(); err != nil {
 		b.opts.Log.WithError(err).Warn("cannot save the consumer offsets; the backup has older ones")
 	}
+	if err := b.cluster.state.Fold(); err != nil {
+		b.opts.Log.WithError(err).Warn("cannot write the cluster's state whole; restore the backup with this version or a later one")
+	}
 	var log backup.Log = b.store
 	if b.opts.Member.Inherits() {
 		log = inheritedLog{b.store}

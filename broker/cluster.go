@@ -24,9 +24,10 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// How long the state in the log is kept whole for a release that reads no patch. A replica calls once a second.
+// Release 024f170a reads no patches of logstate, so a master writes whole values for these times. A replica shows its
+// release in a call once a second.
 const (
-	olderReplicaMs = 10 * 60_000 // after the call of such a replica
+	olderReplicaMs = 10 * 60_000 // after each call of an older replica
 	changeOfRoleMs = 5000        // until the replicas have called a new master, or a hand-over has ended
 )
 

@@ -351,11 +351,17 @@ func TestState_IsWholeWhenAnOlderReleaseMayReadIt(t *testing.T) {
 	for name, event := range map[string]func(*lab){
 		"stop":      func(l *lab) { l.close(); l.assemble(startMs) },
 		"hand-over": func(l *lab) { require.NoError(t, l.broker.FlushRecords()) },
+		"backup":    func(l *lab) { rig.Made(l.broker.Snapshot()).Close() },
 		"older replica": func(l *lab) {
 			l.call(remoting.GetSeedOffer, new(remoting.ExtWriter), fmt.Appendf(nil, `{"brokerName":%q}`, l.config.BrokerName))
 		},
 	} {
 		l := newLab(t)
+		if name == "backup" {
+			l.disk = nil
+			l.config.StorePathRootDir = t.TempDir()
+			l.config.DiskSpaceWarningLevelRatio = 100
+		}
 		l.openUntilTheEnd()
 		wholes := func() int64 {
 			return l.broker.Store().Queue([]byte(message.TopicCluster), int32(logstate.Expiring)).Max()

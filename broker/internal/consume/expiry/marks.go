@@ -45,7 +45,8 @@ func (m *marks) has(name string) bool {
 
 // read takes the last marks of the log.
 func (m *marks) read() {
-	// While add holds mu, add may be the caller, or may wait for the caller's append.
+	// An append of marks calls read, so Lock could deadlock: add holds mu during its own append, and while it waits for
+	// the append of a renewal. In both cases add has set written.
 	for !m.mu.TryLock() {
 		if m.written.Load() {
 			return

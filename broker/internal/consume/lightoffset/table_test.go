@@ -160,3 +160,17 @@ func TestSet_OffsetOfAQueueThatIsBeingMadeAnewIsVoid(t *testing.T) {
 	<-stored
 	assert.Equal(t, table.Get(device(0), queue), none, "the offset in the new queue")
 }
+
+// A second import would set the offsets back to those of RocketMQ's file.
+func TestStart_RemembersTheImportWhileTheLastRecordIsRepaired(t *testing.T) {
+	r := rig.New(t)
+	o := optionsOn(r)
+	table := New(o)
+	table.imported = 7
+	r.Must(table.Save())
+	last := r.Store.LogEnd()
+	table.Set(device(1), queue, 5)
+	r.Must(table.Save())
+	r.Damage(r.At(last), true)
+	r.Is(New(o).imported, 7)
+}

@@ -112,7 +112,7 @@ func (l *Log) write(name Name, content any, put func(*value, []byte) error) erro
 	return put(v, body)
 }
 
-// KeepWhole folds all values, and writes no patch for at least so long. The Log repeats a fold that fails.
+// KeepWhole folds all values, and writes no patch for the next ms milliseconds. The Log repeats a fold that fails.
 func (l *Log) KeepWhole(ms int64) {
 	now := l.tasks.Clock.NowMillis()
 	old := l.wholeUntil.Load()
@@ -124,7 +124,7 @@ func (l *Log) KeepWhole(ms int64) {
 	}
 }
 
-// Fold writes the values whole that have patches or pin an old log file. It does nothing on a slave, or while the log
+// Fold writes the values whole that have patches or need a renewal. Fold does nothing on a slave, or while the log
 // may hold a value of an earlier master that is not readable yet.
 func (l *Log) Fold() (err error) {
 	if !l.leads() {

@@ -101,3 +101,13 @@ func TestPatch_WritesOnlyItsRowsUnlessAnOlderReleaseReads(t *testing.T) {
 	r.Damage(r.At(last), true)
 	r.Says(l.Peek(Members, new(Rows)), "being repaired")
 }
+
+func TestRenew_ReplacesADamagedValueAndKeepsASpareOfAnOldOne(t *testing.T) {
+	r, l := open(t)
+	r.Damage(r.At(0), false)
+	l.renew(t.Context())
+	r.Must(l.Peek(Members, new(int)))
+	r.Advance(renewMs)
+	l.renew(t.Context())
+	r.Is(r.Queue(message.TopicCluster).Max(), 3)
+}

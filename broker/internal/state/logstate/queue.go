@@ -57,7 +57,7 @@ func Confirm(ctx context.Context, s *store.Store, end int64) error {
 	return s.Flush()
 }
 
-// Read calls use with a record. Any error but that of use is ErrUnreadable, or one that store.MayReturn accepts.
+// Read calls use with a record. A failed read wraps ErrUnreadable, unless store.MayReturn accepts the error.
 func Read(s *store.Store, units *store.ConsumeQueue, at int64, use func(*message.View) error) (err error) {
 	defer store.CatchFault(&err)
 	var v message.View
@@ -96,15 +96,19 @@ func (q *Queue) Follow(from int64, use func(*message.View) error) (next int64, m
 	return end, missed
 }
 
-// Last passes the records to use, the newest first, until one is read and accepted. A miss ends the search too.
+// Last passes the records to use, the newest first, until one is read and accepted. If a newer record may still
+// be repaired, Last returns that record's error although use has accepted an older record.
 func (q *Queue) Last(use func(*message.View) error) (err error) {
+	var missed error
 	units, first, end := q.bounds()
 	for at := end - 1; at >= first; at-- {
-		if err = Read(q.Store, units, at, use); err == nil || store.MayReturn(err) {
+		if err = Read(q.Store, units, at, use); err == nil {
 			break
+		} else if store.MayReturn(err) {
+			missed = err
 		}
 	}
-	return err
+	return cmp.Or(missed, err)
 }
 
 // Pin returns the log offset that retention must keep for the records from an offset on, and for the last readable one.
@@ -119,16 +123,25 @@ func (q *Queue) Pin(from int64) (logOffset int64, pinned bool) {
 
 // NeedsRenewal reports whether state of so many bytes, which begins at an offset, should be written again.
 func (q *Queue) NeedsRenewal(from, bytes int64) bool {
-	units, first, end := q.bounds()
+	_, _, end := q.bounds()
 	pin, _ := q.Pin(from)
 	logEnd, fileSize := q.Store.LogEnd(), q.Store.CommitLogFileSize()
 	if from >= end || pin/fileSize == logEnd/fileSize {
 		return false
 	}
+	return logEnd-pin-bytes > growthFactor*bytes || q.oldOrDamaged(from)
+}
+
+// oldOrDamaged reports whether a published record is older than renewMs or cannot be read.
+func (q *Queue) oldOrDamaged(at int64) bool {
+	units, first, end := q.bounds()
+	if at >= end {
+		return false
+	}
 	var bornMs int64
-	err := Read(q.Store, units, max(from, first), func(v *message.View) error {
+	err := Read(q.Store, units, max(at, first), func(v *message.View) error {
 		bornMs = v.BornTimestamp
 		return nil
 	})
-	return err != nil || logEnd-pin-bytes > growthFactor*bytes || clock.WallMillis(q.Clock)-bornMs >= renewMs
+	return err != nil || clock.WallMillis(q.Clock)-bornMs >= renewMs
 }

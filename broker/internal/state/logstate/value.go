@@ -57,7 +57,7 @@ func (v *value) read() (*version, error) {
 	_, missed := v.patches.Follow(first, func(rec *message.View) error {
 		var p patch
 		err := json.Unmarshal(rec.Body, &p)
-		// A later base is a damaged record, whose patches are still the best that is known.
+		// A greater base means that a newer whole record is damaged. Its patches still hold the newest rows.
 		if err == nil && p.Base >= found.logOffset {
 			found.add(p.Rows)
 		}
@@ -108,7 +108,8 @@ func (v *value) change(rows []byte, whole bool) error {
 	return err
 }
 
-// renew folds a value that has patches or pins an old log file.
+// renew folds a value that has patches, pins an old log file, or is old or damaged. An unchanged value thus gets a second
+// record, so damage to one record does not bring back an outdated value.
 func (v *value) renew() error {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -116,7 +117,7 @@ func (v *value) renew() error {
 	if err != nil || now.whole == nil {
 		return err
 	}
-	if len(now.patches) > 0 || v.wholes.NeedsRenewal(now.queueOffset, int64(len(now.whole))) {
+	if len(now.patches) > 0 || v.wholes.oldOrDamaged(now.queueOffset) || v.wholes.NeedsRenewal(now.queueOffset, int64(len(now.whole))) {
 		return v.fold(now)
 	}
 	return nil

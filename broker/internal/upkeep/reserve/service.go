@@ -233,7 +233,7 @@ func (s *Service) Edited(edited *topic.Config) error {
 	return errors.Join(s.expireFor(edited.TopicName), s.follow(edited.TopicName), s.expireFor(edited.TopicName))
 }
 
-// expireFor calls expire, which visits all rules, only if one topic needs it. Caller holds mu.
+// expireFor calls hideExpired, which visits all rules, only if the topic has expired messages. Caller holds mu.
 func (s *Service) expireFor(name string) error {
 	if s.opts.Store.HasExpired(name) {
 		return s.hideExpired()
