@@ -21,7 +21,6 @@ import (
 var (
 	histories = flag.Uint64("histories", 12, "the number of histories")
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history; 0 draws one")
-	meetKnown = flag.Bool("known", false, "take the steps that meet a known fault too")
 	failures  = flag.Int64("failures", 1, "start no history after this many have failed")
 	attempts  = flag.Int("shrink", 200, "the number of shorter histories to try for each failure")
 	patience  = flag.Duration("patience", await.Patience, "how long to wait for what the model expects")
