@@ -173,7 +173,7 @@ func (b *Broker) whyOrphaned(topic, id string) (reason string, err error) {
 }
 
 // waits reports whether the delayed record of a topic with an offset message ID is pending. known is false if the broker
-// cannot tell, or if the message waits on in a later record.
+// cannot tell, or if a later record has taken the place of this record.
 func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
 	s := b.newSearch(context.Background())
 	record, err := s.recordOf(id)
@@ -184,8 +184,8 @@ func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
 	if err != nil {
 		return false, false, fmt.Errorf("broker: the record of %s: %w", id, err)
 	}
-	// The user's permission covers only topic. In a deleted topic, nobody could tell a delivery from a cancel.
-	if string(provenance.Origin(&v)) != topic || b.topics.Get([]byte(topic)) == nil || !b.finder.Covers(v.CommitLogOffset) {
+	// The user's permission covers only topic.
+	if string(provenance.Origin(&v)) != topic || !b.finder.Covers(v.CommitLogOffset) {
 		return false, false, nil
 	}
 	if err := s.byID(id); err != nil || len(s.seen) > 0 || s.found.Unread > 0 {

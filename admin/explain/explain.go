@@ -100,11 +100,13 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 	return x.e, err
 }
 
-// classify sets x.h, with the broker's verdict. If the message was delivered since the search, classify adds the copy.
+// classify sets x.h, with the broker's verdict. If the message waits no more, classify adds the delivered copy that the first
+// search has missed: the copy is newer than that search, or its topic is deleted.
 func (x *explainer) classify(ctx context.Context, records []admin.Message) ([]admin.Message, error) {
 	x.h = historyOf(records)
 	w := x.h.waiting
-	if w == nil || x.h.left {
+	// Without a unique key, no search finds the record that has delivered or rescheduled a message.
+	if w == nil || x.h.left || w.MsgID == w.OffsetMsgID {
 		return records, nil
 	}
 	switch pending, known, err := x.c.Waits(ctx, x.brokers[w.Broker], w.Origin(), w); {
@@ -147,6 +149,11 @@ func (x *explainer) explain(ctx context.Context) error {
 			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason])
 	case h.recalled():
 		x.e.State, x.e.Sentence = Cancelled, "was cancelled at "+instant(h.recall.StoreMs)+", before it was due"
+	case h.waiting != nil && h.verdict == ended:
+		x.e.State, x.e.Sentence = Cancelled, "was cancelled before it was due"
+		if key := h.waiting.Properties[message.PropertyTimerName]; key != "" {
+			x.e.Sentence = fmt.Sprintf("was replaced or cancelled before it was due: its timer key is %q", key)
+		}
 	case h.waiting != nil:
 		return x.pending(ctx)
 	case h.half != nil:
@@ -169,15 +176,6 @@ func (x *explainer) pending(ctx context.Context) error {
 		x.e.State = Delayed
 	}
 	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now)
-	// Without a unique key, the search would miss the delivered copy of a message that was due.
-	if x.h.verdict == ended && (w.MsgID != w.OffsetMsgID || x.e.DueMs > x.now) {
-		x.e.State, x.e.DueMs = Cancelled, 0
-		x.e.Sentence = "was cancelled before it was due"
-		if key := w.Properties[message.PropertyTimerName]; key != "" {
-			x.e.Sentence = fmt.Sprintf("was replaced or cancelled before it was due: its timer key is %q", key)
-		}
-		return nil
-	}
 	x.e.Sentence, err = x.withParking(ctx, x.e.Sentence)
 	return err
 }

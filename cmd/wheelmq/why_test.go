@@ -3,14 +3,19 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 // ask runs a client command against the server.
@@ -71,4 +76,47 @@ func TestWhy_AsksTheBrokerWhetherATimerWaits(t *testing.T) {
 		l.expect(0, "", "send orders x "+strings.ReplaceAll(c.second, "{id}", id))
 		l.expect(0, c.want, "why "+id)
 	}
+}
+
+// onlyTimer returns the ID of the lab's only pending message.
+func (l *groupsLab) onlyTimer() string {
+	l.await("timers count", "1 in all")
+	return printed[control.PendingPage](l, "timers list").Pending[0].ID
+}
+
+func TestWhy_KnowsTheEndOfATimerInADeletedTopic(t *testing.T) {
+	l, _ := newCopyLab(t)
+	delivered := printed[admin.Sent](l, "send orig x --in 1h").MsgID
+	l.expect(0, "", "timers fire "+l.onlyTimer())
+	l.await("why "+delivered, "stored:")
+	replaced := printed[admin.Sent](l, "send orig x --in 1h -p WMQ_TIMER_KEY=a").MsgID
+	pending := printed[admin.Sent](l, "send orig x --in 1h -p WMQ_TIMER_KEY=a").MsgID
+	l.expect(0, "", "topics delete orig --yes")
+	l.expect(0, "expired: cannot be read any more: its topic was deleted", "why "+delivered)
+	l.expect(0, "cancelled: was replaced", "why "+replaced)
+	l.expect(0, "it will be parked", "why "+pending)
+}
+
+func TestWhy_SeesTheOffsetOfAGroupWhoseMembersReadAnotherTopic(t *testing.T) {
+	l, a := newCopyLab(t)
+	id := printed[admin.Sent](l, "send orig x").MsgID
+	l.visit(a, "POST /console/new-group?group=mixed&topic=orig&target=start", http.StatusOK)
+	l.visit(a, "POST /api/v1/topics/orig/groups/mixed/receive?tag=other&wait=0s", http.StatusOK)
+	member := must(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
+	defer member.Close()
+	must(member.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
+		`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"copy","subString":"*"}]}]}`)))(t)
+	l.expect(0, "consumed: group mixed", "why "+id)
+}
+
+func TestWhy_SaysThatARetryWasCancelled(t *testing.T) {
+	l, a := newCopyLab(t)
+	l.expect(0, "", "groups create billing")
+	sent := printed[admin.Sent](l, "send orig x")
+	_, offset, err := message.ParseOffsetID(sent.OffsetMsgID)
+	require.NoError(t, err)
+	l.request(a.ready.Broker, remoting.ConsumerSendMsgBack, "", "group", "billing", "offset", fmt.Sprint(offset), "delayLevel", "18")
+	l.expect(0, "once and will retry", "why "+sent.MsgID)
+	l.expect(0, "", "timers cancel "+l.onlyTimer())
+	l.expect(0, "cancelled: group billing failed to consume it once and will not retry: the retry was cancelled at", "why "+sent.MsgID)
 }
