@@ -23,9 +23,11 @@ func BenchmarkPopAndAck(b *testing.B) {
 	popEx.Req.Code, ackEx.Req.Code = remoting.PopMessage, remoting.AckMessage
 	setFields(&popEx.Req, pop)
 	frame := make([]byte, 0, 1<<16)
+	handle, offset := make([]byte, 0, 64), make([]byte, 0, 20)
+	handleKey, offsetKey := []byte("extraInfo"), []byte("offset")
+	fixed := [][2][]byte{{[]byte("consumerGroup"), []byte("g")}, {[]byte("topic"), []byte("T")}, {[]byte("queueId"), []byte("0")}}
 	b.ReportAllocs()
 	b.ResetTimer()
-	handle := make([]byte, 0, 64)
 	for at := 0; at < b.N; {
 		popEx.Begin(c)
 		router.Serve(&popEx)
@@ -37,11 +39,11 @@ func BenchmarkPopAndAck(b *testing.B) {
 			handle = append(append(handle, popEx.Reply.Ext.Value("popTime")...), " 60000 1 0 broker-a 0 "...)
 			handle = strconv.AppendInt(handle, int64(at+i), 10)
 			ackEx.Req.Ext.Reset()
-			ackEx.Req.Ext.Add([]byte("consumerGroup"), []byte("g"))
-			ackEx.Req.Ext.Add([]byte("topic"), []byte("T"))
-			ackEx.Req.Ext.Add([]byte("queueId"), []byte("0"))
-			ackEx.Req.Ext.Add([]byte("offset"), strconv.AppendInt(nil, int64(at+i), 10))
-			ackEx.Req.Ext.Add([]byte("extraInfo"), handle)
+			for _, field := range fixed {
+				ackEx.Req.Ext.Add(field[0], field[1])
+			}
+			ackEx.Req.Ext.Add(offsetKey, strconv.AppendInt(offset, int64(at+i), 10))
+			ackEx.Req.Ext.Add(handleKey, handle)
 			ackEx.Begin(c)
 			router.Serve(&ackEx)
 			frame = remoting.AppendReplyHead(frame[:0], 1, &ackEx.Reply)
