@@ -52,7 +52,8 @@ func (b *Broker) assembleServices() error {
 		b.assembleDeletions, b.assemblePolls,
 		b.assembleAppender, b.assembleDedup, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
 		b.assembleLite, b.assembleRetries, b.assembleLanes, b.assembleStatic, b.assembleJobs, b.assembleSeeding, b.assembleCluster,
-		b.assembleExpiry, b.assemblePace, b.assembleQuota,
+		b.assembleExpiry, // after the lanes, or a group would count the expired messages of another lane
+		b.assemblePace, b.assembleQuota,
 		b.assembleReserve, b.assembleHistory,
 		// A new service goes above, because the scan and the constructors below use the earlier rows.
 		b.assembleChanges, b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,

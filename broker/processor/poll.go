@@ -21,7 +21,7 @@ import (
 const (
 	// stoppedHoldMs is how long a poll waits for a decider that has stopped the read at the first record.
 	stoppedHoldMs = 1000
-	// stoppedRetryMs is the first pause of that wait. Each further pause doubles the time so far.
+	// stoppedRetryMs is the first pause of that wait. Each further pause is as long as all earlier pauses together.
 	stoppedRetryMs = 5
 	// thresholdHoldMs is how long a poll waits while its group is over a threshold for cold reads.
 	thresholdHoldMs = 1000
@@ -33,7 +33,7 @@ var errDiskBusy = &remoting.Error{Code: remoting.SystemBusy, Remark: "too many r
 type reader interface {
 	// read takes the messages that the poll may have now, and says what a poll without messages should wait for.
 	read() wait
-	// missed reports whether the cause of a wake-up came between the read and the parking.
+	// missed reports whether a message, or another reason to read again, came between the read and the parking.
 	missed() bool
 	// passOn wakes another poll of the group, because this poll will not use its own wake-up.
 	passOn()
@@ -59,7 +59,7 @@ type ending uint8
 
 const (
 	notYet   ending = iota
-	asRead          // the last read stands
+	asRead          // the reply is the result of the last read
 	stopping        // the broker holds no more polls
 	crowded         // too many pops are parked
 	diskBusy        // too many requests wait for the disk
@@ -80,7 +80,7 @@ type driver struct {
 // Invariants:
 //   - A poll is answered at most once. Nobody touches the poll afterwards, because polls are pooled.
 //   - One goroutine owns a poll at a time. A wait may end before await has returned, so Resume takes handOver first.
-//   - A waiting poll holds no message, no token and no pop window.
+//   - A waiting poll holds no message, no token and no pop window. A lite pop keeps its claims during a wait forDisk.
 //
 // Example: a pop of a group with a limit of 10 messages a second finds nothing, and waits forMessage. A message arrives,
 // but the second attempt gets no token, and waits forTurn. 100 ms later the third attempt takes the message and answers.
@@ -100,7 +100,7 @@ type poll struct {
 	deadline int64          // end of the long poll on the wire clock; 0 for none
 	conn     remoting.Conn
 	connID   uint64
-	clientID string // "" if only the connection's heartbeats tell
+	clientID string // if "", the gate takes the ID from the connection's heartbeats
 	waitKey  string // if not "", replaces the topic under which the poll waits forMessage
 
 	ex      *remoting.Exchange // until detach
@@ -130,7 +130,7 @@ func (p *poll) begin(d *driver, ex *remoting.Exchange, r reader) {
 	p.driver, p.reader = d, r
 	p.ex, p.reply = ex, &ex.Reply
 	p.conn, p.connID = ex.Conn, ex.Conn.ID()
-	// The proxy in this process gives each poll a connection of its own.
+	// The proxy in this process gives each poll a new connection, so no heartbeat names the client.
 	if local, ok := ex.Conn.(interface{ GRPCClientID() string }); ok {
 		p.clientID = local.GRPCClientID()
 	}
@@ -182,7 +182,8 @@ func (p *poll) proceed(next wait) {
 	}
 }
 
-// mayWait reports whether the poll has the time for a wait, and the broker has the room. ParkPop bounds the pops.
+// mayWait reports whether the poll has the time for a wait, and the broker has the room. Pops and notifications
+// that wait forMessage have their own limit, in ParkPop.
 func (p *poll) mayWait(next wait) bool {
 	now := p.wireClock.NowMillis()
 	switch next {
@@ -222,7 +223,7 @@ func (p *poll) await(next wait) ending {
 		p.sleepUntil(p.wireClock.NowMillis() + thresholdHoldMs)
 	case forTurn:
 		p.turn = p.gate.Wait(new(p.atGate()), p.turn, p.deadline, p.conn, p)
-		p.reader.passOn() // the next poll needs its own place in the line, and its member may not be paused
+		p.reader.passOn() // the next parked pop must join the line too, or belongs to a member that is not paused
 	case forDecider:
 		now := p.wireClock.NowMillis()
 		p.sleepUntil(min(now+max(stoppedRetryMs, now-p.stoppedAt), p.stoppedUntil()))
@@ -238,7 +239,7 @@ func (p *poll) sleepUntil(wireMs int64) {
 	p.polls.Park(&p.waiter)
 }
 
-// park begins the wait forMessage. Whatever has happened since the read has woken nobody, so park looks again.
+// park begins the wait forMessage. A message that has arrived since the read found no waiter, so park looks again.
 func (p *poll) park() ending {
 	if p.kind == longpoll.Pull {
 		p.polls.Park(&p.waiter)

@@ -22,7 +22,7 @@ type litePoll struct {
 	client      *lite.Client
 	attemptID   string
 	invisibleMs int64
-	brief       bool         // the deadline is not the client's; see sweepWaitMs
+	brief       bool         // the client asked for no wait, and the deadline comes from sweepWaitMs
 	claims      []lite.Claim // the lite topics that wait for the disk, one for each of poll.cold or poll.loaded
 
 	// The present attempt.

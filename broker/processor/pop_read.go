@@ -52,7 +52,7 @@ type popBuffers struct {
 	name, groupName       []byte
 	counts                []int32      // redelivery counts of the source
 	start, offsets, times []byte       // the fields of the reply
-	initial               func() int64 // initialOffset, bound once
+	initial               func() int64 // initialOffset; a method value for each read would allocate
 }
 
 var popPolls = sync.Pool{New: func() any {
@@ -358,7 +358,7 @@ func (r *popPoll) answer(why ending) {
 	}
 	r.fields()
 	if r.cold != nil {
-		r.disk.Load(r.cold, r.maxNums, func() {}) // or busy queues could starve the cold one
+		r.disk.Load(r.cold, r.maxNums, func() {}) // otherwise the queues in memory could fill every later reply too
 	}
 	if r.got.msgs > 0 && r.rest > 0 {
 		r.passOn()

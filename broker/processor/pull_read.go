@@ -33,7 +33,7 @@ func (r *pullPoll) read() wait {
 		r.take()
 	}
 	switch {
-	case got.cold && got.msgs == 0 && r.loaded == nil && !got.leftOut: // only once for an offset
+	case got.cold && got.msgs == 0 && r.loaded == nil && !got.leftOut: // a pull waits only once for the same offset
 		r.cold = append(r.cold, r.at(r.queue, got.next))
 		return forDisk
 	case got.leftOut && r.goesOn():
@@ -48,7 +48,7 @@ func (r *pullPoll) read() wait {
 	switch {
 	case got.code != remoting.PullNotFound:
 	case got.stopped && (r.holdMs > 0 || r.p.opts.Lanes.Decider(r.group.GroupName, r.topic.TopicName) != nil):
-		return forDecider // a lane stops reads only to write one record, so even a pull that asks for no hold waits
+		return forDecider // a lane's stop is short, so even a pull that asks for no hold waits for a lane
 	case !r.resumed:
 		return forMessage
 	}
@@ -66,7 +66,7 @@ func (r *pullPoll) goesOn() bool {
 	return now < r.passingUntil
 }
 
-// count reports a read. InFlight must know of the messages before the gate learns that the read is done.
+// count adds a read to the statistics. InFlight must know of the messages before the gate learns that the read is done.
 func (r *pullPoll) count(started int64) {
 	if r.got.code == remoting.Success {
 		r.counters.Got(int64(r.got.msgs), r.got.bytes)
