@@ -10,7 +10,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"unsafe"
 
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -139,8 +138,10 @@ func (s *Store) KeptFrom(topic string) int64 {
 // Hidden reports whether a record is past its topic's time or purged. Record still returns it while its bytes exist, so
 // that a consumer which holds the message can send it back.
 func (s *Store) Hidden(topic []byte, logOffset int64) bool {
-	if rule, ok := s.RuleOf(unsafe.String(unsafe.SliceData(topic), len(topic))); ok {
-		return logOffset < rule.Below
+	if s.rules.topics.Len() > 0 { // spares each read the hash
+		if rule := s.rules.topics.Lookup(topic); rule != nil {
+			return logOffset < rule.Below
+		}
 	}
 	return logOffset < s.commitLog.min()
 }
