@@ -18,8 +18,8 @@ type Need struct {
 	Explicit bool
 }
 
-// OnTopic returns the need for a topic. A retry topic counts as its group, and writing to it is part of consuming.
-// The queue of a lite topic counts as its parent.
+// OnTopic returns the need for a topic. A retry topic counts as its consumer group, because writing a retry is part of
+// consuming. The queue of a lite topic counts as the parent topic.
 func OnTopic(name []byte, actions Actions) Need {
 	if parent, lite := lightname.Parent(name); lite {
 		return Need{Type: Topic, Name: parent, Actions: actions}

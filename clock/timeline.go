@@ -115,8 +115,8 @@ func (l *Timeline) keep() {
 // farthest limits NotBefore: a timestamp further ahead is corrupt.
 const farthest = 366 * 24 * time.Hour
 
-// NotBefore advances the clock to the store's newest timestamp. The clock can be behind it if its file was lost or
-// the store came from another machine. Call it before Start.
+// NotBefore advances the clock to the store's newest timestamp. The clock can be behind if the clock's file was lost or the
+// store came from another machine. Call NotBefore before Start.
 func (l *Timeline) NotBefore(atMillis int64) {
 	if l.resumed != nil {
 		atMillis = l.resumed.reached(atMillis)

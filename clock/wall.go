@@ -29,8 +29,8 @@ func FromWall(c Clock, wallMillis int64) int64 {
 	return wallMillis - WallOffsetMillis(c)
 }
 
-// LatestBefore returns the present on the clock, c or its wall clock, that comes closest to an instant without having
-// reached it. If both have reached it, it returns the earlier. A cancel need not say which clock its instant is on.
+// LatestBefore compares two present times, of c and of c's wall clock, and returns the latest that is before atMillis. If
+// neither is, LatestBefore returns the earlier time. So a cancel need not say which clock atMillis is on.
 func LatestBefore(c Clock, atMillis int64) int64 {
 	now, wall := c.NowMillis(), WallMillis(c)
 	if later := max(now, wall); later < atMillis {

@@ -126,7 +126,7 @@ type Config struct {
 
 	AllowUnprotected bool `key:"allowUnprotected" local:"true" default:"false" doc:"start although a configured protection is not enforced"`
 
-	// A subsystem declares its keys in a struct in its own file and embeds it here.
+	// Each subsystem has a file with a struct of keys, which is embedded here.
 	Auth
 	Transport
 	NameServer

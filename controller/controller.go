@@ -51,8 +51,8 @@ type Controller struct {
 	table    *table
 	liveness *election.Liveness
 
-	// deciding is held from reading a group until its change is applied. Reads take it too, or they could renew the
-	// lease of a master whose successor is being committed.
+	// deciding is held from reading a group until the group's change is applied. Reads take the lock too, or a read could
+	// renew the lease of a master whose successor is being committed.
 	deciding sync.Mutex
 
 	unclean, notifies atomic.Bool // enableElectUncleanMaster, notifyBrokerRoleChanged

@@ -36,8 +36,8 @@ var (
 type Master struct {
 	Addr   string // of its replication port
 	Native bool   // it is WheelMQ, and tells the next two fields itself
-	// FileSize is its mappedFileSizeCommitLog, and MinOffset the start of its log. FileSize 0 means that both are
-	// unknown; RocketMQ's plain master then sends an empty slave only its last file.
+	// FileSize is the master's mappedFileSizeCommitLog, and MinOffset the start of the master's log. FileSize 0 means that
+	// both are unknown; RocketMQ's plain master then sends only the last file to an empty slave.
 	FileSize, MinOffset int64
 	Epoch               int32 // its epoch according to the controller
 }

@@ -97,7 +97,8 @@ func (r *receiver) check(f frame) error {
 		r.received = f.offset
 		r.anywhere = false
 	}
-	// RocketMQ's plain master does not say that it lacks an offset. It sends heartbeats until its log has passed it.
+	// RocketMQ's plain master does not refuse an offset beyond its log, but sends heartbeats until the log has passed that
+	// offset.
 	idle := r.wire.plain && f.size == 0 && !r.agreed
 	again := idle && r.idle
 	switch r.idle = idle; {

@@ -95,8 +95,8 @@ func (s *Server) SetInSync(set SyncStateSet) {
 	}
 }
 
-// Unanimous reports whether puts wait for every broker that the controller could elect, and all of them are
-// connected. An acknowledgement then proves that none of them leads, so it needs no lease.
+// Unanimous reports whether puts wait for every broker that the controller could elect, and all these brokers are connected.
+// An acknowledgement then proves that no other broker leads, so the master needs no lease.
 func (s *Server) Unanimous() bool { return s.replicas.complete.Load() }
 
 // Secured reports whether no failover can take back a record that the log held when the Server began.

@@ -34,8 +34,8 @@ func Overstated(b []byte) bool {
 	return end <= len(b) && int64(end) < int64(binary.BigEndian.Uint32(b))
 }
 
-// Resembles reports whether the damaged bytes b still show that they were the record good. They must have its time and
-// port of birth, or else its CRC and its position.
+// Resembles reports whether the damaged bytes b were recognizably the record good. b must have good's born timestamp and born
+// port, or else good's CRC and position.
 func Resembles(good, b []byte) bool {
 	same := func(from, to int) bool { return string(good[from:to]) == string(b[from:to]) }
 	return same(offBornTimestamp, offBornHost+8) || same(offBodyCRC, offSysFlag)

@@ -16,8 +16,8 @@ const (
 	registrationRoundMs = 35_000
 )
 
-// doubt is what a name server knows about the age of its routes. Clients keep the name server that answers them, so
-// one whose routes may be stale must refuse them and disconnect.
+// doubt is what a name server knows about the age of its routes. Clients stay with a name server that answers, so a name
+// server whose routes may be stale must refuse the clients and disconnect.
 type doubt struct {
 	mu          sync.Mutex              // guards the fields below
 	cutOff      remoting.BrokerIdentity // the broker in this process, while that is cut off

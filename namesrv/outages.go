@@ -12,8 +12,8 @@ import (
 // maxOutageTopics bounds the topics that a name server remembers for all groups without a master.
 const maxOutageTopics = 200_000
 
-// outage is what a group had when it lost its master. With it, proxies keep each ordered message in its queue, whether or
-// not they have seen the route before.
+// outage is what a broker group had at the loss of its master. The record lets a proxy keep each ordered message in the same
+// queue, even if the proxy has never seen the route.
 type outage struct {
 	sinceMs int64
 	cluster string

@@ -75,8 +75,8 @@ func New(opts Options) *Server {
 // KVConfigLost reports whether OpenKVConfig has set a damaged file aside.
 func (s *Server) KVConfigLost() bool { return s.kv.lost }
 
-// OpenKVConfig reads kvConfig.json and writes every later change to it. Without it the
-// configuration lives in memory. Call it before Start.
+// OpenKVConfig reads kvConfig.json and writes every later change to that file. Without this call, which must come before
+// Start, the configuration lives in memory.
 func (s *Server) OpenKVConfig(tree region.FS, name string) error {
 	s.config.set("kvConfigPath", name)
 	return s.kv.open(tree, name, s.opts.Log)

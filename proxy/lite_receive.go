@@ -90,8 +90,8 @@ func (r *receive) popLite(ctx context.Context, set *liteset.Set, wait time.Durat
 	return r.deliver(pop)
 }
 
-// takeLite pops at r.source, which first gets the client's set if it lacks it. It returns a request only if that has
-// records; the caller must free it.
+// takeLite pops at r.source, after sending the client's set there if the broker lacks the set. takeLite returns only a request
+// that has records; the caller must free the request.
 func (r *receive) takeLite(ctx context.Context, set *liteset.Set, wait time.Duration) (*backend.Request, error) {
 	room, err := r.room()
 	if err != nil {

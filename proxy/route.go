@@ -117,8 +117,8 @@ func (s *service) topic(ctx context.Context, name string) (*backend.Topic, error
 	return topic, nil
 }
 
-// provisional stands in for a missing topic if its first message may create it. Clients ask for the route
-// before they send, and only the message shows which type the topic needs.
+// provisional stands in for a missing topic that the first message may create. Clients ask for the route before sending, and
+// only the message shows which type the topic needs.
 func (s *service) provisional(ctx context.Context, name string, cause error) (*backend.Topic, error) {
 	if !backend.HasCode(cause, remoting.TopicNotExist) || !s.Config().AutoCreateTopicEnable || convert.OfGroup(name) ||
 		!s.Differences.On(difference.GRPCTopicAtFirstUse) {

@@ -138,8 +138,8 @@ func (s *Server) probe(ctx context.Context) {
 	s.setState(err, cutOff)
 }
 
-// TurnAway disconnects the clients and refuses them for a moment, so that they use another of their endpoints. A server
-// calls it for as long as it is cut off.
+// TurnAway disconnects the clients and refuses new connections for a moment, so that each client uses another endpoint. A
+// server that is cut off calls TurnAway again and again.
 func (s *Server) TurnAway() {
 	if s.admission.turnAway() {
 		s.service.Log.Warn("this server is cut off: disconnecting its gRPC clients, so that they use another endpoint")

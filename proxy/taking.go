@@ -137,8 +137,8 @@ func (r *taking) newDelivery(topic *v2.Resource, record *message.View, handle *c
 	return delivery{m, lease.Receipt{Broker: r.source, Topic: r.topicName, Group: r.groupName, Handle: *handle}}
 }
 
-// discard settles a message that the client must not get and reports whether d is one: its tag only has
-// the hash of a wanted one, or it has used up its attempts.
+// discard disposes of d if the client must not get the message, and reports that. Either the message's tag only shares the
+// hash of a wanted tag, or the message has no attempts left.
 func (r *taking) discard(d delivery) bool {
 	sys := d.message.SystemProperties
 	// A dead letter keeps its count. Whoever subscribes to dead letters wants to see it.

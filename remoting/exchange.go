@@ -52,8 +52,8 @@ func (r *Reply) CopyFrom(response *Command) {
 	r.Ext.Copy(&response.Ext)
 }
 
-// Exchange is one request on its way through the server. The server owns and reuses
-// it; a handler touches it only until it returns.
+// Exchange is one request on its way through the server. The server reuses each Exchange, so a handler must not touch one
+// after returning.
 type Exchange struct {
 	Conn  Conn
 	Req   Command

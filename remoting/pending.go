@@ -58,7 +58,7 @@ func (ex *Exchange) Refuse(why *Error) error {
 	return nil
 }
 
-// awaiting is a Conn that counts its deferred replies so that it stays open for them.
+// awaiting is a Conn that counts deferred replies, and stays open until the replies are sent.
 type awaiting interface{ Await(more int64) }
 
 // Conn returns the connection the request came from.

@@ -18,8 +18,7 @@ type Plan struct {
 	Awaited bool
 }
 
-// answer applies the plan. If it returns true, it has taken over the reply and its parts, and the caller must send
-// nothing.
+// answer applies the plan. If taken is true, the plan owns the reply with all parts, and the caller must send nothing.
 func (p *Plan) answer(conn Conn, opaque int32, oneway bool, r *Reply) (taken bool) {
 	if p.Decide != nil {
 		p.Decide(r)

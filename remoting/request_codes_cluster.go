@@ -51,7 +51,7 @@ type DrainStatus struct {
 	Consumers []Backlog `json:"consumers,omitempty"`
 	// Unread are the largest topics from which no group consumes here. A drain neither moves them nor waits for them.
 	Unread []Backlog `json:"unread,omitempty"`
-	// Peers are the other groups with which it shares keys, and Left those that it knows to be drained or forgotten.
+	// Peers are the other broker groups that share keys with this group. Left are the groups known to be drained or forgotten.
 	Peers   []string `json:"peers,omitempty"`
 	Left    []string `json:"left,omitempty"`
 	Problem string   `json:"problem,omitempty"` // what holds the drain or the messages in transit up

@@ -12,8 +12,8 @@ const (
 	FieldFirstIDs = "firstIds"
 )
 
-// TopicDedup is the member "dedup" of a topic's statistics. A topic has it if its attributes differ from the defaults,
-// or once it has taken a key.
+// TopicDedup is the member "dedup" of a topic's statistics. The member is present if the topic's attributes differ from the
+// defaults, or once the topic has taken a key.
 type TopicDedup struct {
 	WindowMs int64 `json:"windowMs"`
 	Retries  bool  `json:"retries"` // it drops a client's own retries

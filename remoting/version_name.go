@@ -2,8 +2,8 @@ package remoting
 
 import "fmt"
 
-// firstRegular is V4_0_0. From it on versions are numbered in a row: ten patches to a minor version, ten
-// minor versions to a major one, each with its snapshot before it.
+// firstRegular is V4_0_0. From there on, versions are numbered in a row: ten patches to a minor version, ten minor versions to
+// a major version, and a snapshot before each release.
 const firstRegular = 213
 
 // VersionName is RocketMQ's name of a protocol version, e.g. v5_5_0 or v4_9_8_snapshot. Those before 4.0

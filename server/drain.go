@@ -34,8 +34,8 @@ func (s *Server) drain(ctx context.Context) {
 	poll(ctx, func() bool { return !slices.ContainsFunc(s.openConns(), func(c *conn) bool { return late[c] }) })
 }
 
-// awaitDeferred waits up to AnswerLimit for the deferred replies, and adds their connections to late. A client without
-// an answer sends its message again, although a slow disk has stored it.
+// awaitDeferred waits up to AnswerLimit for the deferred replies, and adds their connections to late. A client without an
+// answer would send again, although a slow disk has stored the message.
 func (s *Server) awaitDeferred(ctx context.Context, late map[*conn]bool) {
 	if s.opts.AnswerLimit == nil {
 		return

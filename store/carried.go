@@ -13,7 +13,7 @@ import (
 
 // carriedFile is a file of package carried.
 type carriedFile struct {
-	// The file's start places its last byte at the end of its range, so no record seems older than it is.
+	// The file's start is chosen so that the last byte lies at the end of the file's range. So no record seems too old.
 	*file
 	id     carried.Name
 	layout atomic.Pointer[carried.Layout] // nil until the tables are checked

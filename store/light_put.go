@@ -98,8 +98,8 @@ func (s *Store) appendLight(buf []byte, at int64, rec *message.Record, queue *Co
 	return s.append(buf, at, rec, queue)
 }
 
-// assignBatch gives the records of a batch that begins at a log offset their places in light queues, and their final
-// sizes. The result gives them their own properties back. Caller holds mu.
+// assignBatch gives places in light queues, and final sizes, to the records of a batch that begins at a log offset. restore
+// gives the records their original properties back. Caller holds mu.
 func (s *Store) assignBatch(recs []message.Record, at int64) (restore func()) {
 	sent := make([][]byte, len(recs))
 	s.light.properties = s.light.properties[:0]

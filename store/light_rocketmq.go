@@ -20,8 +20,8 @@ type LightBounds struct{ Min, Max int64 }
 // topicsFile is the broker's table of topics.
 const topicsFile = "config/topics.json"
 
-// takeFiledLight takes RocketMQ's light queues out of the loaded queues. A topic may have such a name too; then it is in
-// the table of topics, or its last unit leads to a record of its own.
+// takeFiledLight takes RocketMQ's light queues out of the loaded queues. A topic may be named like a light queue; that topic
+// is in the table of topics, or its last unit leads to a record of the same topic.
 func (s *Store) takeFiledLight() error {
 	t := s.queues
 	topics := sync.OnceValues(s.topicsWithLightNames)

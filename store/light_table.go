@@ -45,8 +45,8 @@ func (s *Store) openLightTable(mark *lightMark) error {
 	return nil
 }
 
-// syncLight makes the table durable, after the log that it covers, and returns its mark. All records below published
-// must be in it. The mark is nil if there is no table.
+// syncLight makes the log durable and then the table, and returns the table's mark. The table must hold all records below
+// published. The mark is nil if there is no table.
 func (s *Store) syncLight(published int64) (*lightMark, error) {
 	l := &s.light
 	table := l.table.Load()

@@ -10,8 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// A RocketMQ with popConsumerKVServiceEnable=true keeps its popped messages in flight in this RocksDB. The groups'
-// offsets have passed them, so a start that ignored them would lose them.
+// A RocketMQ with popConsumerKVServiceEnable=true keeps popped messages in flight in this RocksDB. The groups' offsets have
+// passed these messages, so a start that ignored the directory would lose them.
 const popStateDir, popStateFamily = "kvStore", "popState"
 
 // strandedPops describes the messages in popStateDir and what to do about them, or returns "" if there are none.

@@ -8,8 +8,8 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// Suspect reports whether the message at a queue offset needs Message rather than Peek or AppendRecords: another
-// process wrote it or its unit, or damage is known after it.
+// Suspect reports whether the message at a queue offset needs Message rather than Peek or AppendRecords: another process wrote
+// the record or the unit, or damage is known after the record.
 func (s *Store) Suspect(q *ConsumeQueue, offset int64, u Unit) bool {
 	return offset < q.inherited || u.CommitLogOffset < s.commitLog.damage.suspectBelow.Load()
 }

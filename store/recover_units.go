@@ -157,7 +157,7 @@ func (r *recovery) repair(q *ConsumeQueue, offset int64, want Unit) error {
 	_, met := r.seen[q]
 	r.seen[q] = offset + 1
 	if !met && (offset < q.Min() || q.Max() == q.first()) {
-		// The queue lost its head or all its units, so rebuild all of it.
+		// The queue has lost the first units or all units, so rebuild the whole queue.
 		return q.reset()
 	}
 	if offset >= q.Max() {

@@ -135,8 +135,8 @@ func (s *Store) KeptFrom(topic string) int64 {
 	return s.commitLog.min()
 }
 
-// Hidden reports whether a record is past its topic's time or purged. Record still returns it while its bytes exist, so
-// that a consumer which holds the message can send it back.
+// Hidden reports whether a record is past the topic's retention time or purged. Record still returns a hidden record while the
+// bytes exist, so that a consumer which holds the message can ask for a retry.
 func (s *Store) Hidden(topic []byte, logOffset int64) bool {
 	if s.rules.topics.Len() > 0 { // spares each read the hash
 		if rule := s.rules.topics.Lookup(topic); rule != nil {

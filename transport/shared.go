@@ -85,8 +85,8 @@ func (a *Acceptor) sharedTLS() *tls.Config {
 	}}
 }
 
-// identifySecured identifies a connection after its handshake. Remoting and simple HTTPS clients use no ALPN, so it
-// reads their first bytes.
+// identifySecured identifies a connection after the handshake. Remoting and simple HTTPS clients use no ALPN, so the first
+// bytes decide.
 func (a *Acceptor) identifySecured(c *tls.Conn) (net.Conn, *Acceptor, error) {
 	if a.shared == nil {
 		return c, a, nil

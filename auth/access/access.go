@@ -149,8 +149,8 @@ func (c *Control) Sign(d client.Dialer) client.Dialer {
 	return d
 }
 
-// ProxySigns reports whether the proxy uses those credentials. One that does not check its clients' permissions
-// would lend them a super user, so it signs only if told to.
+// ProxySigns reports whether the proxy signs its requests with the inner credentials. A proxy that does not check permissions
+// would lend every client a super user, so that proxy signs only if told to.
 func (c *Control) ProxySigns() bool {
 	s := c.settings
 	return s.inner.Name != "" && (s.AuthorizationEnabled || s.plain() || s.EnableACLRPCHookForClusterMode)

@@ -22,7 +22,7 @@ var Probes = []string{"/health", "/ready", "/live", "/metrics"}
 // historyPath returns only figures, which the console shows to the same users.
 const historyPath = "/admin/history"
 
-// backupPath returns the user table with its passwords, so it needs a super user, and no token opens it.
+// backupPath serves the users' passwords, so the route needs a super user and accepts no token.
 const backupPath = "/admin/backup"
 
 // NameServersPath lists the name servers, as RocketMQ's address server does. Every user may read it.

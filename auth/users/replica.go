@@ -33,7 +33,7 @@ type Replica struct {
 	fetchedAt   int64
 }
 
-// Refresh publishes the broker's users if they changed. When it has failed for too long it withdraws them.
+// Refresh publishes the broker's users if the table has changed. After failing for too long, Refresh withdraws the users.
 func (r *Replica) Refresh(ctx context.Context) error {
 	err := r.refresh(ctx)
 	if now := r.WireClock.NowMillis(); err == nil {

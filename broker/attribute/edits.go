@@ -40,8 +40,8 @@ func lower(name string) string {
 	return strings.ToLower(name)
 }
 
-// Edits returns the edits for one broker, which refuses to remove what it lacks. had are the attributes there or, if the
-// topic or group is new there, those that it has elsewhere.
+// Edits returns the edits for one broker, which refuses to remove a missing attribute. had holds the attributes at that broker
+// or, if the topic or group is new there, the attributes at the other brokers.
 func (v Values) Edits(had map[string]string, exists bool) map[string]string {
 	edits := make(map[string]string)
 	for name, value := range had {

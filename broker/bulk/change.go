@@ -100,7 +100,8 @@ func (s *Selection) Matches(topic []byte, timeMs int64, props []byte) bool {
 	return s.Key == "" || message.HasTypedKey(props, s.Key)
 }
 
-// isPaused reports whether a timer is paused. Such a timer has no due time: its record only says when it is stored again.
+// isPaused reports whether a timer is paused. A paused timer has no due time: the time in the record only says when the broker
+// stores the timer again.
 func isPaused(props []byte) bool {
 	_, paused := message.PropertyGet(props, message.PropertyTimerPaused)
 	return paused

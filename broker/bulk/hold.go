@@ -87,8 +87,8 @@ func (s *Service) countInTransit(c *Change) (n int64) {
 	return n
 }
 
-// countLeft counts the messages of a job that have left before it reached them. It reads the log, so it also covers
-// the time in which the job was stopped.
+// countLeft counts the messages that moved to another broker group before the job reached them. The count comes from the log,
+// and so also covers the time in which the job was stopped.
 func (s *Service) countLeft(j *job) (n int64) {
 	if !s.movable(&j.Change) || j.Reverses == Cancel {
 		return 0

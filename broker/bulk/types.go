@@ -67,7 +67,8 @@ type Preview struct {
 	FirstMs  int64            `json:"firstMs,omitempty"` // the earliest time, as in Selection.FromMs
 	LastMs   int64            `json:"lastMs,omitempty"`
 	Unread   int64            `json:"unread,omitempty"` // damaged records, which may or may not match
-	// InTransit counts further matches that are on their way to a group that has not confirmed them. No job reaches them.
+	// InTransit counts further matches whose transfer another broker group has not confirmed yet. No job reaches these
+	// messages.
 	InTransit int64 `json:"inTransit,omitempty"`
 	// Before, copied to the Change, keeps later arrivals out of the job.
 	Before int64 `json:"before"`

@@ -19,8 +19,8 @@ const (
 	returnMs = 35_000
 )
 
-// expected holds the members from before a restart that have not sent a heartbeat since. They keep consuming their
-// queues, so a rebalance must count them. Registry.mu guards it.
+// expected holds the members from before a restart that have not sent a heartbeat since. These members keep consuming, so a
+// rebalance must count them. Registry.mu guards the fields.
 type expected struct {
 	groups map[string]map[string]bool // client IDs by group
 	until  int64                      // deadline on the wire clock, or 0

@@ -45,7 +45,7 @@ type Message struct {
 	level schedule.PendingMessage
 }
 
-// Level returns the message as its delay level lists it, unless it is a timer message.
+// Level returns the message's entry in the list of its delay level. ok is false for a timer message.
 func (m *Message) Level() (p schedule.PendingMessage, ok bool) { return m.level, m.timer == nil }
 
 // Timer returns a timer message as the timers list it.

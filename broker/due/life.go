@@ -13,8 +13,7 @@ type lives interface {
 	MessageTTL(name []byte) int64
 }
 
-// startLife lets the time to live of a copy count from its due time, however late it is delivered. A retry keeps the start
-// that it has.
+// startLife lets a copy's time to live count from the due time, however late the delivery is. A retry keeps its earlier start.
 func (c *Copier) startLife(target, pending []byte) {
 	if topicname.IsRetry(target) {
 		return

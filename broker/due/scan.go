@@ -11,7 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// Search describes the copies that one service stored after it last saved its progress.
+// Search describes the copies that one service has stored since the last save of its progress.
 type Search struct {
 	Store     *store.Store
 	WireClock clock.Clock // paces progress reports

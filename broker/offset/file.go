@@ -218,8 +218,8 @@ func (t *Table) load() {
 	t.loadReplication(&f)
 }
 
-// clamp lowers offsets to the ends of their queues and saves them. A power cut may have removed consumed messages,
-// and the new messages at their offsets must not be skipped.
+// clamp lowers each offset to the end of its queue, and saves the table. A power cut may have removed consumed messages, and
+// consumers must not skip the new messages that take the same offsets.
 func (t *Table) clamp() {
 	if t.opts.End == nil {
 		return

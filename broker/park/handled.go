@@ -193,8 +193,8 @@ func (s *Service) Drop(offset int64) error {
 	return s.handle(offset, "dropped", nil)
 }
 
-// Redrive moves a parked message to its target. It stays parked if the target refuses it. A crash during the move may
-// leave it in both places.
+// Redrive moves a parked message to its target. If the target refuses, the message stays parked. A crash during the move may
+// leave the message in both places.
 func (s *Service) Redrive(ctx context.Context, offset int64) error {
 	return s.handle(offset, "redriven", func(p Parked, v *message.View) error { return s.deliver(ctx, p, v) })
 }

@@ -11,8 +11,8 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// RocketMQ 5.5.0 records pops in its revive topic. Its timer delivers a checkpoint there one second before the
-// messages are visible again, and their acknowledgements when they are.
+// RocketMQ 5.5.0 records pops in the revive topic. RocketMQ's timer delivers a checkpoint there one second before the messages
+// become visible again, and delivers the acknowledgements at the moment of visibility.
 const (
 	reviveTopicPrefix = message.PrefixSystem + "REVIVE_LOG_"
 	reviveGroup       = "CID_RMQ_SYS_REVIVE_GROUP"

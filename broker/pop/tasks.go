@@ -17,8 +17,7 @@ type task struct {
 	n      uint32
 }
 
-// taskHeap orders tasks by due time. Acknowledgements do not touch it; a task is checked against its window when it
-// is due.
+// taskHeap orders tasks by due time. Acknowledgements leave the heap alone, so each due task is checked against its window.
 type taskHeap struct {
 	mu    sync.Mutex
 	tasks []task

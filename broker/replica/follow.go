@@ -44,8 +44,8 @@ type follower struct {
 	err    atomic.Pointer[error]     // of the last attempt
 }
 
-// follow makes a slave follow a master, unless it does already. On probation it counts as a copy only once it has
-// the master's tables.
+// follow makes a slave follow a master, and does nothing if the slave already does. A slave on probation counts as a copy only
+// after receiving the master's tables.
 func (m *Member) follow(master upstream, probation bool) {
 	if f := m.view().follower; f != nil && f.upstream == master {
 		return

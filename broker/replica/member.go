@@ -329,8 +329,8 @@ func (m *Member) release() {
 // leaveTimeout bounds how long slaves and controllers can delay a stop.
 const leaveTimeout = 8 * time.Second
 
-// Close stops the Member; the broker is closed after it. A master first lets its slaves catch up, and has the
-// controller elect one of them.
+// Close stops the Member, and comes before the close of the broker. A master first lets the slaves catch up, and has the
+// controller elect a slave.
 func (m *Member) Close(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, leaveTimeout)
 	defer cancel()

@@ -241,7 +241,8 @@ func (c *changes) supersedingRecord(v *message.View, id ID, due *message.Due) (*
 		return nil, err
 	}
 	if t == nil {
-		// The run waits for its topic, and its series has gone on or ended. With its plan it would start another.
+		// The run waits for its topic, and the series has gone on or ended. A copy that kept the plan would start a second
+		// series.
 		plain := *v
 		plain.Properties = message.PropertyRest(v.Properties, message.PropertyEnd(v.Properties, 0))
 		v = &plain

@@ -128,8 +128,8 @@ func (f *Finder) Covers(commitLogOffset int64) bool {
 	return commitLogOffset < s.enqueuer.oldest()
 }
 
-// ByKey finds the messages that have key as their UNIQ_KEY or among their KEYS. With names, it also finds those with that
-// name, and a series of which an earlier run had the key.
+// ByKey finds the messages that have key as UNIQ_KEY or among KEYS. With names, ByKey also finds the timers of that name, and
+// a series of which an earlier run had the key.
 func (f *Finder) ByKey(ctx context.Context, key string, names bool) (Found, error) {
 	l := f.newLookup(ctx, func(v *message.View, _ int64) bool {
 		props := v.Properties
@@ -287,7 +287,8 @@ func (l *lookup) find() (Found, error) {
 	}
 }
 
-// read adds the matching messages of a place to found. If it has not seen all cancels there, it adds their keys too.
+// read adds the matching messages of a place to found. If read has not seen all cancels there, the messages' keys go into
+// keys.
 func (l *lookup) read(at place, found *Found, keys *[]string) error {
 	hints := l.hints[at]
 	entries := slices.Collect(maps.Values(hints))

@@ -57,7 +57,7 @@ func (ld *loader) load(tl *timeline, tlNow int64) {
 		if ld.state.loaded >= maxLoaded && len(tl.loaded) >= minBuckets && ld.state.copies.len() <= maxCopies {
 			return
 		}
-		// The seconds before it are empty. Mark them loaded, so that arrivals for them get buckets.
+		// The earlier seconds are empty. Mark these seconds loaded, so that a message which arrives for one gets a bucket.
 		tl.loadedTo = max(tl.loadedTo, second-1)
 		if err := ld.beginLoad(tl, second); err != nil {
 			ld.cannotRead(tl, second, err)
@@ -311,8 +311,8 @@ func (tl *timeline) loadFrom(second int64) int64 {
 }
 
 const (
-	// hotBytes is the tail of the commit log whose records are fetched only if they are not in memory. Older ones may
-	// leave it before they are due.
+	// hotBytes is the tail of the commit log in which a record is fetched only if absent from memory. An older record may
+	// leave memory before its due time.
 	hotBytes = 64 << 20
 	// fetchers is the number of goroutines that prefetch one bucket; disks serve parallel reads faster.
 	fetchers = 4

@@ -108,8 +108,8 @@ func (n *names) get(name string) (*named, error) {
 	return t, err
 }
 
-// pending returns the entry of a name unless its timer has ended. A message that was delivered before the start keeps
-// its row until its second is loaded again.
+// pending returns the entry of a name unless the timer has ended. The row of a message that was delivered before the start
+// stays until the message's second is loaded again.
 func (n *names) pending(name string) (*named, error) {
 	t, err := n.get(name)
 	if t == nil || t.phase == phaseEnded || n.state.delivered.has(t.id.CommitLogOffset) {

@@ -145,8 +145,8 @@ func (s *Service) countFar() {
 	}
 }
 
-// countDeliveredFar counts the delivered messages that rebuilt far files still hold. The replay skips them, but their
-// entries are counted out when they are loaded.
+// countDeliveredFar counts the delivered messages that rebuilt far files still hold. The replay skips these messages, but
+// loading the files will subtract their entries.
 func (s *Service) countDeliveredFar() {
 	begin := s.store.MinCommitLogOffset()
 	s.eachFar(func(_ int64, item *wheel.Item) error {

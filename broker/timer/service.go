@@ -108,8 +108,8 @@ type env struct {
 
 // state is the mutable state of a Service.
 //
-// mu is "the lock" in this package. It also guards the parts: their unexported methods need it unless they take it or
-// say otherwise. It is released between batches and during long file reads.
+// mu is "the lock" in this package, and also guards the parts. An unexported method of a part needs the lock, unless the
+// method takes the lock or says otherwise. The lock is released between batches and during long file reads.
 type state struct {
 	mu        sync.Mutex
 	closed    bool // no more file scans may start

@@ -67,7 +67,8 @@ func (r *request) spreadOut(rec *message.Record, due *message.Due, over span) {
 	r.props, r.moved = message.TimerPropertiesOf(rec.Properties), true
 }
 
-// spreadOut returns the due time of a new named timer, whose ID is its key. A series keeps the times of its rule in its plan.
+// spreadOut returns the due time of a new named timer; the key chooses the timer's place in the span. The plan of a series
+// keeps the rule's own times.
 func (p *plan) spreadOut(rec *message.Record, key string, over span) (dueMs int64) {
 	if p.cancel || !spread.Mentioned(rec.Properties) {
 		return p.at

@@ -56,8 +56,8 @@ func (ts *timelines) of(wall bool) *timeline {
 	return ts[delayTimeline]
 }
 
-// open opens both timelines below opts.Dir from their saved states, which may be nil. If the files lack entries that
-// the states list, it returns their number and an error that wraps wheel.ErrDamaged.
+// open opens both timelines below opts.Dir from the saved states, which may be nil. If the files lack entries that the states
+// list, open returns the number of missing entries and an error that wraps wheel.ErrDamaged.
 func (ts *timelines) open(opts wheel.Options, saved [2]*wheel.State, logEnd int64, c clock.Clock) (lost int64, err error) {
 	under := opts.Dir
 	for i, name := range timelineNames {

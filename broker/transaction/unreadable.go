@@ -7,8 +7,8 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// postpone keeps an unreadable half message open until it expires, because a replica may still repair it. If it were
-// ended, its commit would pass for a repeated one.
+// postpone keeps an unreadable half message open until its expiry, because a replica may still repair the record. If the
+// transaction were ended now, the producer's commit would pass for a repeated commit.
 func (w *worker) postpone(q *store.ConsumeQueue, offset, now int64, err error) {
 	s := w.s
 	since, known := w.unread[offset]

@@ -23,8 +23,8 @@ type Peer interface {
 	Ask(ctx context.Context, request *remoting.Command) ([]byte, error)
 }
 
-// Client is a gRPC client as brokers see it. Brokers identify clients by connection, so each Client has
-// its own to every broker that it registers with.
+// Client is a gRPC client from the brokers' view. Brokers identify clients by connection, so each Client has a separate
+// connection to every broker where the Client registers.
 type Client struct {
 	id       string
 	language remoting.Language

@@ -12,8 +12,8 @@ import (
 
 var errStopped = errors.New("timer: the job was stopped")
 
-// sortJob builds the run of a closed period from its segments, its previous run and its part of the day run. It
-// shares no mutable state with the Timeline.
+// sortJob builds the run of a closed period from the period's segments, previous run and part of the day run. A sortJob shares
+// no mutable state with the Timeline.
 type sortJob struct {
 	period       period
 	id           uint64 // of the run
@@ -207,8 +207,9 @@ type layout struct {
 	period period
 	parts  []runPart // including empty ones
 	next   []int64   // position of the next record, by part
-	// byMs has one element per millisecond of the hour, in units of 8 bytes: first the size of its records, after
-	// place the offset of its next record in the part. If it is nil, records keep their arrival order.
+	// byMs has one element per millisecond of the hour, in units of 8 bytes. An element first holds the size of that
+	// millisecond's records, and after place the offset of the next record in the part. If byMs is nil, records keep their
+	// arrival order.
 	byMs  []uint32
 	total int64 // bytes
 }

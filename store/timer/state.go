@@ -15,7 +15,7 @@ type State struct {
 	LowWatermark int64 // first second that is not done
 	NearEnd      int64 // first second that is far
 	LogMax       int64 // end of the last commit log record that a near entry references
-	// The timer log: its file size, its end, and the start positions of its files.
+	// The next fields describe the timer log: the file size, the end, and the start position of each file.
 	ChunkSize int32
 	LogEnd    int64
 	Chunks    []int64

@@ -128,8 +128,8 @@ func (f *file) read(at int) (kind byte, payload []byte, next int, ok bool) {
 // maxCorrected is the largest payload that correct tries, because the effort grows with its square.
 const maxCorrected = 4096
 
-// correct repairs the record at an offset if one bit is wrong, and reports whether it did. Later records may depend on
-// it: only one declares their subject.
+// correct repairs the record at an offset if one bit is wrong, and reports success. The repair also saves later records,
+// because only one record declares each subject.
 func (f *file) correct(at, limit int) bool {
 	if at+recordHead > limit || binary.BigEndian.Uint32(f.b[at:]) == 0 {
 		return false

@@ -169,8 +169,8 @@ func hasCrontabDays(l line, fields []string) bool {
 	return !strings.ContainsAny(fields[5], "1234567") || crontab.parseDays(&other, fields[3], fields[5]) != nil || other.days == l.days
 }
 
-// quartzWithoutSeconds reads five fields as a line of Quartz that lacks its seconds. ok is false unless they have
-// Quartz's ? or its forms of the day of week.
+// quartzWithoutSeconds reads five fields as a line of Quartz without the seconds. ok is false unless the fields have Quartz's
+// ? or one of Quartz's forms of the day of week.
 func quartzWithoutSeconds(fields []string) (l line, ok bool) {
 	if len(fields) != 5 || (fields[2] != "?" && !strings.ContainsAny(fields[4], "l#")) {
 		return l, false

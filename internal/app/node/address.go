@@ -144,8 +144,8 @@ type ports struct {
 	releases        []func() error
 }
 
-// choose replaces each port 0 with a free port and reserves it until release. The broker needs its port for message
-// ids before it listens.
+// choose replaces each port 0 with a free port, which stays reserved until release. Message IDs contain the broker's port, so
+// the broker needs the number before listening.
 func (p *ports) choose(cfg *Config) (err error) {
 	if port, _ := cfg.grpcPort(); port != 0 {
 		if p.grpc, err = p.reserve(cfg.BindAddress, max(port, 0)); err != nil {

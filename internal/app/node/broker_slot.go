@@ -14,8 +14,8 @@ import (
 	"github.com/wheelmq/wheelmq/server"
 )
 
-// A brokerRun is the broker from one opening of its store to the close, with its ports and registrations. A replica
-// starts a new run when it is demoted or its log is cut.
+// A brokerRun is the broker from one opening of the store to the close, with ports and registrations. A replica starts a new
+// run after a demotion or a cut of its log.
 type brokerRun struct {
 	scope
 	broker *broker.Broker

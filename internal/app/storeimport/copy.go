@@ -103,7 +103,8 @@ func (j *job) eachFile(dir string, visit func(name string, info fs.FileInfo) err
 func (j *job) checkSpace() error {
 	need := int64(len(j.ends)) * pageSize
 	if j.hasState {
-		// An open store allocates the rest of its log file, a spare one, its reserve, and the first files of its services.
+		// An open store allocates the rest of the current log file, a spare log file, the disk reserve, and the services'
+		// first files.
 		const serviceFiles = 8 << 20
 		need += 2*j.logFileSize + j.logFileSize/8 + serviceFiles
 	}

@@ -32,8 +32,9 @@ const popBatch = 32
 
 // pops converts the messages in flight of popConsumerKVServiceEnable.
 //
-// RocketMQ then commits the offset at which the last pop began, and keeps the one after it in memory. So a message in
-// flight may still lie ahead of its group. Either the group's offset passes it, or it is not held: it must not come twice.
+// With that key, RocketMQ commits the offset at which the last pop began, and keeps the pop's end only in memory. So a message
+// in flight may still lie ahead of the group's offset. That message must not come twice: the import either moves the offset
+// past the message, or does not hold the message in flight.
 type pops struct {
 	*job
 	last      map[pop.Key]int64 // the highest offset in flight

@@ -9,8 +9,8 @@ import (
 
 var errFull = errors.New("the disk is full")
 
-// Record adds a sample to the steps that it spans, and forgets the series that it does not name. A series takes a slot
-// only once it has a figure other than 0.
+// Record adds a sample to the steps in the sample's span, and forgets the series that the sample does not name. A series takes
+// a slot only with the first figure other than 0.
 func (r *Recorder) Record(s Sample) {
 	full := r.opts.Full != nil && r.opts.Full()
 	r.mu.Lock()

@@ -16,7 +16,7 @@ type Reading struct {
 	Lag      int64
 	OldestMs int64 // when its oldest unconsumed message was stored, or 0
 	Done     int64 // changes when it commits or acknowledges
-	// Owes says that it has messages besides those that it has popped, which wait for a time of their own.
+	// Owes says that the consumer group has messages besides the popped ones, which wait for their invisible time.
 	Owes      bool
 	Connected bool
 	Paused    bool // or its consumption is disabled

@@ -164,8 +164,8 @@ func (t *Table) discard(v *version) {
 	}
 }
 
-// collect unmaps the runs that no version holds, and removes their files. A closed table removes nothing, because its
-// owner's checkpoint still names them.
+// collect unmaps the runs that no version holds, and removes the runs' files. A closed table removes nothing, because the
+// owner's checkpoint still names these files.
 func (t *Table) collect() (err error) {
 	t.collecting.Lock()
 	defer t.collecting.Unlock()

@@ -98,8 +98,8 @@ func (s *Set) Pause() bool {
 	return len(s.names) > 0
 }
 
-// Inherit gives a new set the names of a paused one, and closes that. The client may have changed them through another
-// proxy, so they do not count as its whole set.
+// Inherit gives a new set the names of a paused set, and closes the paused set. The client may have changed subscriptions
+// through another proxy, so the inherited names do not count as complete.
 func (s *Set) Inherit(paused *Set) error {
 	paused.Close()
 	if !paused.Is(s.opts.Group, s.opts.Topic) {
