@@ -17,7 +17,8 @@ type task struct {
 	n      uint32
 }
 
-// taskHeap orders tasks by due time. Acknowledgements leave the heap alone, so each due task is checked against its window.
+// taskHeap orders tasks by due time. An acknowledgement removes no task. So when a task is due, its [Window] (one
+// consumer group's state of one queue) says which of its messages are still in flight.
 type taskHeap struct {
 	mu    sync.Mutex
 	tasks []task

@@ -18,7 +18,8 @@ type removals struct {
 	size     int
 }
 
-// note leaves out the names for which there is no room. The client's next complete set removes those.
+// note remembers that the broker must still unsubscribe the client from these lite topics. It skips a name for which
+// there is no room. That subscription ends when the client next sends its complete set.
 func (r *removals) note(names []string, version int64) {
 	for _, name := range names {
 		if r.has(name) || r.reserve(len(name)+nameCost) {
