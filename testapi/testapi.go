@@ -40,10 +40,10 @@ type Options struct {
 }
 
 // New returns the test API of one server.
-func New(opts Options) *API { return httpapi.New(opts.complete()) }
+func New(opts Options) *API { return httpapi.New(httpapi.Options(opts)) }
 
 // Operations returns the operators' API of one server.
-func Operations(opts Options) *API { return httpapi.Operations(opts.complete(), nil) }
+func Operations(opts Options) *API { return httpapi.Operations(httpapi.Options(opts), nil) }
 
 // Off returns the handler for Prefix while the test API is disabled.
 func Off() http.Handler { return httpapi.Off() }

@@ -17,11 +17,9 @@ import (
 
 // stoppedStore stands for the server of a store in the two actions that --store allows.
 type stoppedStore struct {
-	operations.Control // nil
+	operations.Control // nil, because those actions call only the methods below
 	store              *broker.Stopped
 }
-
-func (stoppedStore) Broker() *broker.Broker { return nil }
 
 func (s stoppedStore) ListPending(ctx context.Context, f control.PendingFilter) (control.PendingPage, error) {
 	return control.ListPending(ctx, s.store, f)

@@ -22,11 +22,11 @@ const Prefix = "/test/"
 const OperationsPrefix = "/admin/"
 
 // Control is what package testapi demands of a server.
-type Control interface{ operations.ReleasedControl }
+type Control interface{ operations.Control }
 
 // Options configures an API.
 type Options struct {
-	Control operations.Control
+	Control Control
 	// Token is the required bearer token. If empty, only local programs other than browsers are admitted.
 	Token     string
 	WireClock clock.Clock // real time, for waiting
@@ -38,7 +38,7 @@ type Options struct {
 // API serves every path below Prefix.
 type API struct {
 	prefix    string // Prefix, or OperationsPrefix
-	control   operations.Control
+	control   Control
 	cluster   *operations.Cluster // nil: only control
 	guard     guard
 	wireClock clock.Clock

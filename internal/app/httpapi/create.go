@@ -1,6 +1,17 @@
 package httpapi
 
-import "cmp"
+import (
+	"cmp"
+	"context"
+
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+)
+
+type putControl interface {
+	PutTopic(ctx context.Context, name string, queues int, messageType string) (control.ChangedTopic, error)
+	PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error)
+}
 
 var createRoutes = []route{
 	handle(createTopic, row{Route: "PUT topics/{topic}", About: "create a topic", Example: "orders?queues=4", OrBody: true}),
@@ -19,7 +30,11 @@ func createTopic(r *routed, in topicInput) (any, error) {
 	if in.Queues != nil && queues < 1 {
 		return nil, invalid("queues: %d, want 1 or more", queues)
 	}
-	return r.control.PutTopic(r.Context(), r.PathValue("topic"), int(queues), in.Type)
+	c, err := operations.Optional[putControl](r.control)
+	if err != nil {
+		return nil, err
+	}
+	return c.PutTopic(r.Context(), r.PathValue("topic"), int(queues), in.Type)
 }
 
 type groupInput struct {
@@ -31,6 +46,10 @@ func createGroup(r *routed, in groupInput) (any, error) {
 	if in.MaxRetry != nil && *in.MaxRetry < 0 {
 		return nil, invalid("maxRetry: %d, want 0 or more", *in.MaxRetry)
 	}
-	retries, err := r.control.PutGroup(r.Context(), r.PathValue("group"), in.MaxRetry, in.Ordered)
+	c, err := operations.Optional[putControl](r.control)
+	if err != nil {
+		return nil, err
+	}
+	retries, err := c.PutGroup(r.Context(), r.PathValue("group"), in.MaxRetry, in.Ordered)
 	return object{"group": r.PathValue("group"), "maxRetry": retries}, err
 }

@@ -7,7 +7,6 @@ import (
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/fault"
-	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
@@ -59,7 +58,7 @@ func addFault(r *routed, in struct{ json.RawMessage }) (any, error) {
 	return stateOf(f), nil
 }
 
-func faultStates(c operations.Control) (list []faultState) {
+func faultStates(c Control) (list []faultState) {
 	for _, f := range c.Faults() {
 		list = append(list, stateOf(f))
 	}

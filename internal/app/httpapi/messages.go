@@ -18,8 +18,8 @@ var messageRoutes = []route{
 		Route: "POST messages", About: "store a message as if a client had sent it",
 		Body: `{"topic":"orders","text":"hello","delayLevel":5}`, Status: http.StatusCreated,
 	}),
-	listing("topics", "the topics", operations.Control.Topics),
-	listing("groups", "the consumer groups", operations.Control.Groups),
+	listing("topics", "the topics", Control.Topics),
+	listing("groups", "the consumer groups", Control.Groups),
 	handle(showLag, row{Route: "GET groups/{group}/lag", About: "how far a group is behind", Example: "billing?topic=orders"}),
 	handle(awaitConsumed, row{
 		Route: "GET groups/{group}/consumed", About: "wait until a group has consumed a number of messages", Example: "billing?atLeast=1&timeout=10s",

@@ -6,14 +6,13 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 var restartRoutes = []route{
 	handle(uncancelled(Control.Restart), row{Route: "POST restart", About: "stop cleanly and start again, on the same store and ports"}),
 	handle(uncancelled(Control.Kill), row{Route: "POST kill", About: "simulate a power cut and start again"}),
 	handle(uncancelled(Control.Reset), row{Route: "POST reset", About: "forget everything, as if just started"}),
-	listing("snapshots", "the snapshots", operations.Control.Snapshots),
+	listing("snapshots", "the snapshots", Control.Snapshots),
 	handle(takeSnapshot, row{Route: "PUT snapshots/{name}", About: "save a snapshot", Example: "ready"}),
 	handle(showSnapshot, row{Route: "GET snapshots/{name}", About: "check that a snapshot exists", Example: "ready"}),
 	handle(restore, row{Route: "POST snapshots/{name}/restore", About: "restore a snapshot", Example: "ready"}),

@@ -44,7 +44,7 @@ func handle[In any](serve func(*routed, In) (any, error), described row) route {
 }
 
 // listing returns the route of a list. name is the path, and the only member of the answer.
-func listing[T any](name, about string, list func(operations.Control) []T) route {
+func listing[T any](name, about string, list func(Control) []T) route {
 	serve := func(r *routed, _ none) (any, error) { return object{name: operations.NonNil(list(r.control))}, nil }
 	return handle(serve, row{Route: "GET " + name, About: about})
 }

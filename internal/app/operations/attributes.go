@@ -48,16 +48,21 @@ func (in *AttributeInput) UnmarshalJSON(body []byte) (err error) {
 	return err
 }
 
+type attributeControl interface {
+	Attributes(ctx context.Context, of control.Owner) ([]attribute.Setting, error)
+	SetAttributes(ctx context.Context, of control.Owner, values attribute.Values) error
+}
+
 type attributeChange struct {
 	Of     control.Owner
 	Values attribute.Values
 }
 
 var (
-	readAttributes = Define("attributes", onControl(Control.Attributes))
-	setAttributes  = Define("attributes-set", func(ctx context.Context, t Target, c attributeChange) (None, error) {
-		return None{}, t.Control.SetAttributes(ctx, c.Of, c.Values)
-	})
+	readAttributes = Define("attributes", onControl(attributeControl.Attributes))
+	setAttributes  = Define("attributes-set", onControl(func(c attributeControl, ctx context.Context, change attributeChange) (None, error) {
+		return None{}, c.SetAttributes(ctx, change.Of, change.Values)
+	}))
 )
 
 // Attributes lists the attributes of a topic or a group, and says where the members differ.

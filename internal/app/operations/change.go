@@ -53,10 +53,13 @@ type jobStart struct {
 var (
 	preview   = Define("preview", onControl(Control.Preview))
 	holdMoves = Define("hold-moves", func(ctx context.Context, t Target, c control.Change) (None, error) {
-		return None{}, t.Control.HoldMoves(ctx, c)
+		return None{}, t.ours.HoldMoves(ctx, c)
 	})
 	startJob = Define("job-start", func(ctx context.Context, t Target, s jobStart) (control.Job, error) {
-		return t.Control.StartJobAs(ctx, s.ID, s.Change, t.author(s.User))
+		if s.ID == 0 {
+			return t.Control.StartJob(ctx, s.Change, t.author(s.User))
+		}
+		return t.ours.StartJobAs(ctx, s.ID, s.Change, t.author(s.User))
 	})
 )
 

@@ -2,37 +2,26 @@ package operations
 
 import (
 	"context"
+	"fmt"
 	"time"
 
-	"github.com/wheelmq/wheelmq/broker"
-	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 )
 
-// Control is one server as operations and the test API use it. Package control describes the methods. Control is an
-// interface because package testapi takes another program's implementation. A new operation uses Target.Broker instead.
-type Control interface {
-	ReleasedControl
-	Broker() *broker.Broker
-	PutTopic(ctx context.Context, name string, queues int, messageType string) (control.ChangedTopic, error)
-	PutGroup(ctx context.Context, name string, maxRetry *int32, ordered *bool) (retries int32, err error)
-	Attributes(ctx context.Context, of control.Owner) ([]attribute.Setting, error)
-	SetAttributes(ctx context.Context, of control.Owner, values attribute.Values) error
-	Purge(ctx context.Context, p control.Purge) (control.Purged, error)
-	ListParked(ctx context.Context, after string, limit int) (control.ParkedPage, error)
-	SweepPending(ctx context.Context, topic string, visit func(control.Pending) error) (unread int64, err error)
-	ResendFrom(ctx context.Context, id, topic, group, user string) (control.Resent, error)
-	HoldMoves(ctx context.Context, change control.Change) error
-	StartJobAs(ctx context.Context, id int64, change control.Change, user string) (control.Job, error)
-	UndoJobAs(ctx context.Context, undoID, id int64, user string) (control.Job, error)
-	Scrub() (broker.ScrubStatus, error)
-	StartScrub() (broker.ScrubStatus, error)
+// Optional returns a Control as Methods, an interface with methods that another program's Control may lack.
+func Optional[Methods any](c Control) (Methods, error) {
+	methods, has := c.(Methods)
+	if !has {
+		return methods, fmt.Errorf("a method of this Control: %w", control.ErrNotFound)
+	}
+	return methods, nil
 }
 
-// ReleasedControl has the methods of testapi.Control, and must get no others.
-type ReleasedControl interface {
+// Control is one server as operations and the test API use it. Package control describes the methods. Other programs
+// implement Control for package testapi, so it must get no more methods. A new operation uses Target.Broker.
+type Control interface {
 	Replication() (replica.Status, error)
 	Promote(ctx context.Context, change replica.Change) (replica.Status, error)
 	Demote(ctx context.Context, change replica.Change) (replica.Status, error)

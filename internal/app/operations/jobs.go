@@ -77,7 +77,10 @@ var (
 		return t.Control.ResumeJob(ctx, c.ID, c.Rate, t.author(c.User))
 	})
 	undoJob = Define("job-undo", func(ctx context.Context, t Target, c jobCommand) (control.Job, error) {
-		return t.Control.UndoJobAs(ctx, c.UndoID, c.ID, t.author(c.User))
+		if c.UndoID == 0 {
+			return t.Control.UndoJob(ctx, c.ID, t.author(c.User))
+		}
+		return t.ours.UndoJobAs(ctx, c.UndoID, c.ID, t.author(c.User))
 	})
 )
 

@@ -29,14 +29,19 @@ type Local struct {
 // A Target is where an operation runs.
 type Target struct {
 	*Local
+	// Broker and ours are nil for another program's Control, which only a view from Alone can have.
 	Broker *broker.Broker
+	ours   *control.Control
 	caller string // who sent the request; empty within the process
 	abort  func() // ends the request's task, also while that waits for its reader; nil within the process
 }
 
 func (l *Local) target(caller string) (Target, error) {
-	t := Target{Local: l, Broker: l.Control.Broker(), caller: caller}
-	if _, ours := l.Control.(*control.Control); ours && t.Broker == nil { // another Control may have no broker at all
+	t := Target{Local: l, caller: caller}
+	if t.ours, _ = l.Control.(*control.Control); t.ours == nil {
+		return t, nil
+	}
+	if t.Broker = t.ours.Broker(); t.Broker == nil {
 		return t, control.ErrDown
 	}
 	return t, nil
@@ -82,9 +87,15 @@ func Define[In, Out any](name string, run func(context.Context, Target, In) (Out
 	return Operation[In, Out]{name, run}
 }
 
-// onControl returns the work of an operation that is one method of Control.
-func onControl[In, Out any](method func(Control, context.Context, In) (Out, error)) func(context.Context, Target, In) (Out, error) {
-	return func(ctx context.Context, t Target, in In) (Out, error) { return method(t.Control, ctx, in) }
+// onControl returns the work of an operation that is one method of a Control. The method may be Optional.
+func onControl[Methods, In, Out any](method func(Methods, context.Context, In) (Out, error)) func(context.Context, Target, In) (Out, error) {
+	return func(ctx context.Context, t Target, in In) (out Out, err error) {
+		c, err := Optional[Methods](t.Control)
+		if err != nil {
+			return out, err
+		}
+		return method(c, ctx, in)
+	}
 }
 
 // None is the input or output of an operation that has none.

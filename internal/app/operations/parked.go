@@ -34,12 +34,21 @@ func readParked(ctx context.Context, t Target, q PageQuery[None]) (parkedPart, e
 	if q.After == ended {
 		q = PageQuery[None]{} // only the total
 	}
-	page, err := t.Control.ListParked(ctx, q.After, q.Limit)
+	page, err := t.ours.ListParked(ctx, q.After, q.Limit)
 	return parkedPart{page.Parked, page.Total, page.Next}, err
 }
 
 func (v *View) listParked(ctx context.Context, in Paging) (control.ParkedPage, error) {
 	after, limit := in.After, in.Rows()
+	if v.alone() {
+		if _, ours := v.server().(*control.Control); !ours { // another program's Control has no pages
+			list, total, err := v.server().Parked(ctx, limit)
+			for i := range list {
+				list[i].Body = NonNil(list[i].Body)
+			}
+			return control.ParkedPage{Total: total, Parked: NonNil(list)}, err
+		}
+	}
 	v.NameOutsiders("")
 	cursors, err := v.readCursors(after)
 	if err != nil {

@@ -46,7 +46,7 @@ func sendAllPending(ctx context.Context, t Target, input []byte, output io.Write
 	// A broker that closes waits for its sweeps, and must not wait for their readers.
 	defer t.Broker.BeforeClose(t.abort)()
 	lines := json.NewEncoder(output)
-	unread, err := t.Control.SweepPending(ctx, topic, func(p control.Pending) error { return lines.Encode(p) })
+	unread, err := t.ours.SweepPending(ctx, topic, func(p control.Pending) error { return lines.Encode(p) })
 	if err != nil {
 		return err
 	}

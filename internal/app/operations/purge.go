@@ -22,7 +22,11 @@ type purgeInput struct {
 	dryRun bool
 }
 
-var purge = Define("purge", onControl(Control.Purge))
+type purgeControl interface {
+	Purge(ctx context.Context, p control.Purge) (control.Purged, error)
+}
+
+var purge = Define("purge", onControl(purgeControl.Purge))
 
 func (v *View) countPurge(ctx context.Context, in purgeInput) (control.Purged, error) {
 	in.dryRun = true

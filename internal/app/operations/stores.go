@@ -15,10 +15,10 @@ import (
 
 // The actions on the server that is asked.
 var (
-	ShowScrub = add(onServer(Control.Scrub), Action{
+	ShowScrub = add(onServer(scrubControl.Scrub), Action{
 		Route: "GET scrub", About: "damaged records, and the progress of the search for them", Covers: OneServer,
 	})
-	StartScrub = add(onServer(Control.StartScrub), Action{
+	StartScrub = add(onServer(scrubControl.StartScrub), Action{
 		Route: "POST scrub", About: "check the whole store now", Covers: OneServer, Status: http.StatusAccepted,
 	})
 	ShowReplication = add(onServer(Control.Replication), Action{
@@ -28,8 +28,20 @@ var (
 	Demote  = add(changeRole(Control.Demote), Action{Route: "POST demote", About: "make this master a slave", Covers: OneServer, OrBody: true})
 )
 
-func onServer[Out any](do func(Control) (Out, error)) func(*View, context.Context, None) (Out, error) {
-	return func(v *View, _ context.Context, _ None) (Out, error) { return do(v.server()) }
+type scrubControl interface {
+	Scrub() (broker.ScrubStatus, error)
+	StartScrub() (broker.ScrubStatus, error)
+}
+
+// onServer returns the work of an action that is one method of a Control. The method may be Optional.
+func onServer[Methods, Out any](method func(Methods) (Out, error)) func(*View, context.Context, None) (any, error) {
+	return func(v *View, _ context.Context, _ None) (any, error) {
+		c, err := Optional[Methods](v.server())
+		if err != nil {
+			return nil, err
+		}
+		return method(c)
+	}
 }
 
 type roleInput struct {
@@ -74,9 +86,9 @@ func (m *Member) Backup(ctx context.Context, known []string) (io.ReadCloser, err
 
 var scrub = Define("scrub", func(_ context.Context, t Target, start bool) (broker.ScrubStatus, error) {
 	if start {
-		return t.Control.StartScrub()
+		return t.ours.StartScrub()
 	}
-	return t.Control.Scrub()
+	return t.ours.Scrub()
 })
 
 // Scrub returns the state of the scrub on every broker of all groups or of the named one, slaves included: each has a

@@ -28,6 +28,10 @@ type deadLetterFilter struct {
 	Selection control.Selection
 }
 
+type resendControl interface {
+	ResendFrom(ctx context.Context, id, topic, group, user string) (control.Resent, error)
+}
+
 type resending struct {
 	ID, Group, User string
 	Topic           string `json:",omitempty"`
@@ -43,7 +47,11 @@ var (
 	})
 	// resendFrom has a name of its own, so that an older broker refuses it instead of ignoring the topic.
 	resendFrom = Define("resend-from", func(ctx context.Context, t Target, r resending) (control.Resent, error) {
-		return t.Control.ResendFrom(ctx, r.ID, r.Topic, r.Group, t.author(r.User))
+		c, able := t.Control.(resendControl)
+		if !able {
+			return control.Resent{}, Invalid("this server cannot choose by topic; give the offset message ID")
+		}
+		return c.ResendFrom(ctx, r.ID, r.Topic, r.Group, t.author(r.User))
 	})
 	resendOrigins = Define("resend-origins", func(_ context.Context, t Target, r resending) ([]string, error) {
 		return t.Broker.Jobs().Origins(r.ID, r.Group), nil

@@ -85,22 +85,22 @@ func (v *View) adminOf(members []*Member) *admin.Client {
 	for _, m := range members {
 		b := admin.Broker{Name: m.Name, Addr: m.Addr}
 		if m.local != nil {
-			running := m.local.Control.Broker()
-			if running == nil {
-				v.leaveOut(m.Name, control.ErrDown)
+			t, err := m.local.target("")
+			if err != nil {
+				v.leaveOut(m.Name, err)
 				continue
 			}
-			own = &admin.Local{Broker: b, Call: running.Call, Topic: running.TopicConfig, Group: running.GroupConfig}
+			own = &admin.Local{Broker: b, Call: t.Broker.Call, Topic: t.Broker.TopicConfig, Group: t.Broker.GroupConfig}
 		}
 		brokers = append(brokers, b)
 	}
 	return v.cluster.Client.Among(brokers, own)
 }
 
-// Clock returns the time at which Cluster.View found the Home member. It counts no messages.
+// Clock returns the clock of the Home member as Cluster.View has read it. Only Virtual and NowMs are set.
 func (v *View) Clock() control.ClockState { return v.Home().state.Clock }
 
-// nowMs is the time of Clock, also for a view from Alone.
+// nowMs returns the brokers' time. Unlike Clock, nowMs works for a view from Alone, which has read no clock.
 func (v *View) nowMs() (int64, error) {
 	if !v.alone() {
 		return v.Clock().NowMs, nil
