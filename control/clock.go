@@ -116,7 +116,7 @@ const askLimit = 10 * time.Second
 func (c *Control) Holds(until Until) (bool, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), askLimit)
 	defer cancel()
-	if until.Topic != "" && c.Stored(until.Topic) < max(1, until.Messages) {
+	if until.Topic != "" && !c.hasStored(until.Topic, max(1, until.Messages)) {
 		return false, nil
 	}
 	if until.Group != "" {

@@ -95,7 +95,7 @@ func (c *Control) putGroup(ctx context.Context, name string, maxRetry *int32, or
 	})
 }
 
-// adminOf returns a client for the changes that RocketMQ has too. The client opens no connection.
+// adminOf returns a client that hands RocketMQ's requests to a broker in this process, without a connection.
 func adminOf(b *broker.Broker) *admin.Client {
 	own := admin.Local{Broker: admin.Broker{Name: b.Config().BrokerName}, Call: b.Call, Topic: b.TopicConfig, Group: b.GroupConfig}
 	return admin.New(admin.Options{Local: &own})

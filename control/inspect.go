@@ -59,13 +59,27 @@ func (c *Control) Messages(topic string) ([]Message, error) {
 	return list, err
 }
 
-// Stored counts the records of a topic, including the copies of a lane's hand-over. A missing topic has 0.
+// Stored counts the messages of a topic, a handed-over one once. A missing topic has 0.
 func (c *Control) Stored(topic string) int64 {
 	b, err := c.live()
 	if err != nil {
 		return 0
 	}
-	return b.Stored(topic)
+	var n int64
+	for _, q := range b.Store().Queues(topic) {
+		for at, end := q.Min(), q.Max(); at < end; at++ {
+			if unit, ok := q.Unit(at); ok && !message.IsAddressed(unit.TagsCode) {
+				n++
+			}
+		}
+	}
+	return n
+}
+
+// hasStored reports whether Stored is at least n. The queues are read only once they are long enough.
+func (c *Control) hasStored(topic string, n int64) bool {
+	b := c.Broker()
+	return b != nil && b.Stored(topic) >= n && c.Stored(topic) >= n
 }
 
 // decompress replaces a compressed body with its content if the budget of its list allows that.

@@ -91,9 +91,6 @@ func (mq *Broker) WaitMessages(topic string, n int, timeout time.Duration) []Mes
 	mq.t.Helper()
 	mq.await(timeout, func() (bool, string) {
 		have := mq.Control().Stored(topic)
-		if have >= int64(n) { // Stored is cheap, but also counts the copies of a lane's hand-over
-			have = int64(len(mq.Messages(topic)))
-		}
 		return have >= int64(n), fmt.Sprintf("topic %s has %s, want %d", topic, plural.Count(have, "message"), n)
 	})
 	return mq.Messages(topic)

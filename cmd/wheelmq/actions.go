@@ -22,7 +22,8 @@ func performing[Out any](t *adminClient, action *operations.Action, print func(*
 	}
 }
 
-// saying is performing for an action without a result. The command prints its last argument and done.
+// saying returns the work of a command whose action has no result. It prints the last argument and the text done, as in
+// "17 is forgotten".
 func (t *adminClient) saying(action *operations.Action, done string) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		body, err := t.perform(cmd, action, args, new(operations.None))
@@ -30,7 +31,7 @@ func (t *adminClient) saying(action *operations.Action, done string) func(*cobra
 	}
 }
 
-// perform is call with the parameters of the command line.
+// perform calls an action with the command's arguments and flags.
 func (t *adminClient) perform(cmd *cobra.Command, action *operations.Action, args []string, got any) ([]byte, error) {
 	values, err := t.parameters(cmd, action, args)
 	if err != nil {
@@ -66,7 +67,7 @@ func (t *adminClient) parameters(cmd *cobra.Command, action *operations.Action, 
 	return values, nil
 }
 
-// passes reports whether an action gets the value of a flag, which may be nil.
+// passes reports whether an action gets a flag's value. flag is nil if the command has no such flag.
 func (t *adminClient) passes(flag *pflag.Flag, action *operations.Action) bool {
 	if flag == nil {
 		return false
@@ -74,14 +75,14 @@ func (t *adminClient) passes(flag *pflag.Flag, action *operations.Action) bool {
 	_, once := flag.Value.(*onceFlag)
 	switch text := flag.Value.String(); {
 	case text == "":
-		return flag.Changed && action.Changes() && !once // an empty filter selects all
+		return flag.Changed && action.Changes() && !once // as --until "", which removes a limit
 	case text == "0" && flag.Name == "limit" && (action == operations.ListPending || action == operations.ListDeadLetters):
-		return t.store != "" // a server then takes its default
+		return t.store != "" // for --limit 0, a server lists its default number, and a store only counts
 	}
 	return flag.Changed || (flag.Name == "limit" && flag.DefValue != "0")
 }
 
-// absoluteInput returns the input for the result of parameters, where no server judges the times.
+// absoluteInput returns an input that needs no server's clock, because adminClient.parameters has made the times absolute.
 func absoluteInput(values url.Values) operations.Input {
 	return operations.Input{Values: values, Time: func(_, text string) (instant.Reading, error) { return instant.Parse(text, localNow()) }}
 }

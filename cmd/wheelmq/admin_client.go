@@ -51,7 +51,7 @@ func newAdminClient(cmd *cobra.Command) *adminClient {
 	return t
 }
 
-// adminClient is newAdminClient for a subcommand of a command that has these flags, such as topics. It asks the name servers.
+// adminClient adds --token and --broker to a command that has the askFlags. Without a flag --http, the client asks the name servers.
 func (f *askFlags) adminClient(cmd *cobra.Command) *adminClient {
 	t := &adminClient{askFlags: f}
 	addTokenFlag(cmd, &t.token)

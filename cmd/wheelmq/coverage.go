@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-// The table below uses these often.
+// Short names for the table below.
 const noBroker, oneServer, allGroups = operations.NoBroker, operations.OneServer, operations.AllGroups
 
 // coverages has a row for every command that its parent's row does not describe. A test refuses a command without one.

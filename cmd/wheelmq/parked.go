@@ -14,7 +14,7 @@ func parkedCommand() *cobra.Command {
 	return newAdminClient(cmd).parked(cmd)
 }
 
-// bareParked is what wheelmq parked and wheelmq timers parked begin with.
+// bareParked returns the name and the help that wheelmq parked and wheelmq timers parked share.
 func bareParked() *cobra.Command {
 	return &cobra.Command{
 		Use: "parked", Short: "List, redrive or drop due messages that their topics refused", Args: noArgs,

@@ -72,7 +72,7 @@ func (t *adminClient) find() *cobra.Command {
 			if err == nil && len(page.Pending) == 0 && page.InTransit > 0 {
 				return &exitError{exitRefused, errors.New("the search cannot show the key " + strconv.Quote(key) + " yet")}
 			}
-			if err == nil && len(page.Pending) == 0 {
+			if err == nil && len(page.Pending) == 0 && page.Total == 0 {
 				return t.leftOut.doubt(&exitError{exitNotFound, errors.New("no message waits with the key " + strconv.Quote(key))})
 			}
 			return t.show(cmd, body, err, func(out *table) { out.pending(&page) })
@@ -196,9 +196,9 @@ func (t *table) pending(page *control.PendingPage) {
 	}
 	switch {
 	case page.AtLeast:
-		t.row("over "+strconv.FormatInt(page.Total, 10), "in all, wheelmq timers count counts them")
+		t.row("over "+number(page.Total), "in all, wheelmq timers count counts them")
 	case page.Total > 0 || (page.Next == "" && len(page.Pending) == 0):
-		t.row(strconv.FormatInt(page.Total, 10), "in all")
+		t.row(number(page.Total), "in all")
 	}
 	t.pageEnd(page.Unread, page.Next)
 }

@@ -49,6 +49,7 @@ func TestTimers_Store(t *testing.T) {
 	timers(t, 0, "count", "--store", dir, "--step", "24h")
 	timers(t, 1, "count", "--store", dir, "--step", "0")
 	assert.Contains(t, succeeds(t, "timers", "find", "k2", "--store", dir), "bills")
+	timers(t, 0, "find", "k2", "--limit", "0", "--store", dir)
 	timers(t, exitNotFound, "find", "k4", "--store", dir)
 	for what, want := range map[string]string{"json": `"timers": 3,`, "text": "3 any-time delayed messages, the first until "} {
 		assert.Contains(t, succeeds(t, "store", "inspect", "-o", what, dir), want)

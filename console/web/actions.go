@@ -8,7 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
-// complete adds what follows from an act's action.
+// complete takes the coverage, the right and the default work of an act from its action.
 func (a act) complete() act {
 	if a.action != nil {
 		a.covers, a.needs = a.action.Covers, a.action.Needs
@@ -36,7 +36,7 @@ func (a act) performAction(r *request) (string, error) {
 	case operations.UserList:
 		r.Generated = result.Password
 	}
-	// The screen of a topic, a group or a user has the name of its field. A list keeps its page.
+	// Screen and field share a name, as in topic?topic=orders. q and after keep a list on its page.
 	return link(a.next, a.next, r.Get(a.next), "q", r.Get("q"), "after", r.Get("after")), err
 }
 

@@ -2,7 +2,7 @@ package web
 
 import "github.com/wheelmq/wheelmq/internal/app/operations"
 
-// The tables below use these often.
+// Short names for the tables below.
 const allGroups, toChange = operations.AllGroups, operations.ToChange
 
 type screen struct {
@@ -30,16 +30,16 @@ func inTurn(load func(*request) (any, error)) func(*request) (any, error) {
 // A redirect is the data of a screen that leads to another.
 type redirect string
 
-// An act performs an action of the table, or else does something that has no route.
+// An act is what a form posts to: an action of package operations, or work that only the console does.
 type act struct {
 	action *operations.Action // the fields of the form are its parameters
 	body   func(*request) any // fills in the input of an action that has a body
 	next   string             // the screen that follows the action
-	button string             // offers the action on the screen next, which is "topic" or "group"
+	button string             // the label of a button for the action; only if next is "topic" or "group"
 
-	do     func(*request) (next string, err error) // replaces the performance of action
-	covers operations.Coverage                     // without an action
-	needs  operations.Right                        // without an action
+	do     func(*request) (next string, err error) // if set, runs in place of action
+	covers operations.Coverage                     // set only if action is nil
+	needs  operations.Right                        // set only if action is nil
 
 	question string // asked first, for an irreversible act without a preview screen
 	done     string // shown afterwards

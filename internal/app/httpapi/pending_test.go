@@ -19,6 +19,7 @@ func TestPending_IsFoundAndCounted(t *testing.T) {
 	next := s.lists("pending?limit=2", "1h", "level").all("next")[0]
 	s.lists("pending?after="+next, "2h", "3h", "30h", "50h")
 	s.want("GET pending?after=x", "400")
+	s.want("GET parked?after=end", "400")
 	s.want("GET pending/counts", "200 {total:6,counts:[{topic:T,messages:4},{topic:U,messages:2}]}")
 	s.want("GET pending/counts?step=24h&topic=T", "200 {total:4,*messages:3},{fromMs:1800144000000,messages:1}]}")
 	s.want("GET pending/histogram?topic=T&from=+1h&to=+4h&step=1h", "200 *total:3,counts:[0,2,1]")

@@ -14,7 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
-// A route serves an action of the table, or something that only HTTP offers and that a row describes in the same way.
+// A route serves an action of package operations, or work that only HTTP offers. A row describes either kind.
 type route struct {
 	*row
 	serve func(*routed) (any, error)
@@ -124,7 +124,7 @@ func (r *routed) input() operations.Input {
 	return operations.Input{Values: values, Body: r.decode, Time: r.readTime}
 }
 
-// decode reads the body, if the route takes one. A body that replaces the query admits only timeout and broker there.
+// decode reads the body, if the route takes one. If the body replaces the query, the query may hold only timeout and broker.
 func (r *routed) decode(into any) error {
 	if r.to.Body == "" && !r.to.OrBody {
 		return nil

@@ -273,3 +273,18 @@ func TestUsers_AreChangedOnlyByASuperUser(t *testing.T) {
 	s.want("DELETE /admin/users/root", "409 *lock itself out")
 	s.want("DELETE /admin/users/shop", "200 {users:[]}")
 }
+
+func TestAdvanceUntil_CountsAHandedOverMessageOnce(t *testing.T) {
+	s := start(t)
+	s.want("PUT topics/T?queues=1", "200")
+	s.want("PUT groups/B", "200")
+	s.want("PUT groups/L", "200")
+	s.want(`POST attributes?group=L {"lane.of":"B","lane.name":"gray"}`, "200")
+	s.want(`POST messages {"topic":"T","text":"x","properties":{"WMQ_LANE":"gray"}}`, "201")
+	s.want("POST /api/v1/topics/T/groups/B/receive?wait=100ms", "20")
+	s.want(`POST attributes?group=L {"lane.state":"closed"}`, "200")
+	await.Until(t, "the hand-over", func() bool { return s.Control().Broker().Stored("T") == 2 })
+	assert.Equal(t, s.Control().Stored("T"), 1)
+	s.want("POST clock/advance-until?topic=T&messages=1", "200")
+	s.want("POST clock/advance-until?topic=T&messages=2", "409")
+}

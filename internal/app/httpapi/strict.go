@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"reflect"
+	"slices"
 	"strings"
 )
 
@@ -103,6 +104,7 @@ func memberNames(t reflect.Type, fields map[string]reflect.Type, names []string)
 		case f.Anonymous && name == "":
 			names = memberNames(f.Type, fields, names)
 		case f.IsExported() && name != "" && name != "-":
+			names = slices.DeleteFunc(names, func(hidden string) bool { return hidden == name })
 			fields[name], names = f.Type, append(names, name)
 		}
 	}

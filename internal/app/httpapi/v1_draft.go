@@ -53,8 +53,12 @@ func (c *messageCall) draftOfQuery() (d draft, err error) {
 	if c.has("at") {
 		d.At = new(timeMember(c.timeParameter("at")))
 	}
-	if d.Delay, err = c.optionalDuration("delay"); err != nil {
-		return d, err
+	if c.has("delay") {
+		delay, err := c.duration("delay")
+		if err != nil {
+			return d, err
+		}
+		d.Delay = new(operations.Duration(delay))
 	}
 	if c.has("ttl") {
 		if d.TTL, err = parseLifetime(q.Get("ttl")); err != nil {
@@ -71,14 +75,6 @@ func (c *messageCall) draftOfQuery() (d draft, err error) {
 		}
 	}
 	return d, nil
-}
-
-func (c *messageCall) optionalDuration(name string) (*operations.Duration, error) {
-	if !c.has(name) {
-		return nil, nil
-	}
-	d, err := c.duration(name)
-	return (*operations.Duration)(&d), err
 }
 
 // set adds a property, unless the value is empty.

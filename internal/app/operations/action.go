@@ -73,7 +73,7 @@ func add[In, Out any](run func(*View, context.Context, In) (Out, error), a Actio
 	})
 }
 
-// addUnbound is add for work that calls Bind itself.
+// addUnbound puts an action into the table whose work calls Bind itself, after checking the caller's right.
 func addUnbound[In any](a Action, do func(context.Context, *View, Input) (any, error)) *Action {
 	if a.Method() == http.MethodGet {
 		a.Needs = cmp.Or(a.Needs, ToRead)

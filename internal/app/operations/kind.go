@@ -26,7 +26,7 @@ const (
 type Kind struct {
 	Err error // what the errors of the kind wrap
 	// Name and Cause are the members kind and cause of a route's answer. Clients know the names as a closed set, each with
-	// one Status, so a later kind is a cause of an earlier name.
+	// one Status. So a new kind takes an existing Name and adds a Cause, as "refused" with "left-out".
 	Name, Cause string
 	// Status is that of a route. 408 means that real time ran out, and 409 that the server's state forbids the request.
 	Status int
@@ -35,7 +35,7 @@ type Kind struct {
 	wire   string // the kind's name in the answer to an Operation, if the kind can travel
 }
 
-// These errors stand in kinds for the types *admin.UnreachableError and *remoting.Error.
+// In the table kinds, these errors stand for the types *admin.UnreachableError and *remoting.Error.
 var errUnreachable, errOfBroker = errors.New("unreachable"), errors.New("a broker's refusal")
 
 // kinds is in the order of precedence, since an error may wrap several others.

@@ -125,6 +125,9 @@ func (v *View) writeCursors(cursors url.Values) string {
 }
 
 func (v *View) readCursors(after string) (url.Values, error) {
+	if after == ended {
+		return nil, badCursor(after)
+	}
 	if !v.Several() {
 		return url.Values{v.members[0].Name: {after}}, nil
 	}

@@ -82,7 +82,7 @@ func asRefusal(err error) error {
 	return err
 }
 
-// UserList is the result of an action on users. A user on which the broker groups disagree is listed in each form.
+// UserList is the result of an action on users. A user on which the broker groups disagree is listed once for each version.
 type UserList struct {
 	Users    []admin.User `json:"users"`
 	Password string       `json:"password,omitempty"` // only a generated one
@@ -121,7 +121,7 @@ func checkUser(_ context.Context, users *admin.Users, in checkInput) (any, error
 	return map[string]any{"verdicts": verdicts}, err
 }
 
-// orGenerated returns the given password, or else a new one twice.
+// orGenerated returns the given password, or else a new one. Only a new password is also returned as generated.
 func orGenerated(given *string) (password, generated string) {
 	if given != nil {
 		return *given, ""
