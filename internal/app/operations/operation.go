@@ -38,10 +38,12 @@ type Target struct {
 
 func (l *Local) target(caller string) (Target, error) {
 	t := Target{Local: l, caller: caller}
-	if t.ours, _ = l.Control.(*control.Control); t.ours == nil {
+	t.ours, _ = l.Control.(*control.Control)
+	if t.ours == nil {
 		return t, nil
 	}
-	if t.Broker = t.ours.Broker(); t.Broker == nil {
+	t.Broker = t.ours.Broker()
+	if t.Broker == nil {
 		return t, control.ErrDown
 	}
 	return t, nil
