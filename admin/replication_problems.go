@@ -76,6 +76,14 @@ func (t *Topology) controllerFlag() string {
 	return " -a CONTROLLERS"
 }
 
+func (t *Topology) forgetCommand(group string, brokers ...*Replica) string {
+	words := []string{"wheelmq controller forget", plaintext.ShellWord(group)}
+	for _, r := range brokers {
+		words = append(words, fmt.Sprint(r.BrokerID))
+	}
+	return strings.Join(words, " ") + t.controllerFlag()
+}
+
 func (g *ReplicaGroup) where(match func(*Replica) bool) []*Replica {
 	return slices.DeleteFunc(slices.Clone(g.Replicas), func(r *Replica) bool { return !match(r) })
 }
@@ -114,7 +122,11 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 			"check that broker's namesrvAddr")
 	case len(masters) == 1:
 	case len(electable) > 0:
-		t.problem(health.Down, none, "start "+addresses(electable, " or ")+": no other broker is known to have every message")
+		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
+		if len(answering) == 0 {
+			remedy += "; if you have drained and retired the group, run " + t.forgetCommand(g.Name, g.Replicas...)
+		}
+		t.problem(health.Down, none, remedy)
 	case len(copying) > 0: // a forced promotion could make a second master
 		t.problem(health.Down, fmt.Sprintf("%s, but %s is connected to %s", none, copying[0].Address, copying[0].MasterAddress),
 			"add this name server to that master's namesrvAddr, and check its brokerIP1")
@@ -131,9 +143,7 @@ func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
 	who := r.BrokerName + " at " + r.Address
 	switch {
 	case r.Error != "" && r.controlled:
-		t.problem(health.Degraded, r.BrokerName+": "+r.Error,
-			fmt.Sprintf("start it; if it is gone for good, run wheelmq controller forget %s %d%s",
-				plaintext.ShellWord(r.BrokerName), r.BrokerID, t.controllerFlag()))
+		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it; if it is gone for good, run "+t.forgetCommand(r.BrokerName, r))
 	case r.Error != "":
 		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
 	case hasMaster && !r.InSync && !r.learner && len(r.Problems) == 0:

@@ -15,12 +15,18 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 	}
 	a, b, c := status("a:1", replica.Master, 9), status("b:1", replica.Slave, 2), status("c:1", replica.Slave, 5)
 	dead := Replica{Status: status("d:1", replica.Unknown, 0), Error: "refused", controlled: true, InSync: true}
+	stopped := func(id int64) *Replica {
+		r := dead
+		r.BrokerID = id
+		return &r
+	}
 	copying := b
 	copying.MasterAddress, copying.Upstream = "a:1", &replica.Link{Connected: true}
 	for want, replicas := range map[string][]*Replica{
 		"b:1 is connected to a:1":        {{Status: copying}, {Status: c}},
 		"promote --force c:1":            {{Status: b}, {Status: c}},
 		"start d:1":                      {{Status: b, controlled: true}, &dead},
+		"controller forget g 1 2 -a":     {stopped(2), stopped(1)},
 		"several masters: a:1 and e:1":   {{Status: a}, {Status: status("e:1", replica.Master, 0)}},
 		"the controller has replaced it": {{Status: a, routed: true, controlled: true}},
 		"namesrvAddr":                    {{Status: a}},

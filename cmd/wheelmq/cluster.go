@@ -33,6 +33,7 @@ func clusterCommand() *cobra.Command {
 		if err := addAbsent(ctx, c, t); err != nil {
 			return err
 		}
+		addContextToRemedies(cmd, t.Problems)
 		if err := f.print(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
 			return err
 		}
@@ -131,6 +132,7 @@ func roleCommand(name, short string, code int32, change *replica.Change) *cobra.
 		if err != nil {
 			return err
 		}
+		addContextToRemedies(cmd, s.Problems)
 		return f.print(cmd, s, func(out *table) {
 			out.row(fmt.Sprintf("%s at %s: %s, id %d, epoch %d", s.BrokerName, s.Address, s.Role, s.BrokerID, s.Epoch))
 			out.problems(s.Problems)

@@ -21,7 +21,8 @@ func (f *askFlags) forgetGroup() *cobra.Command {
 		Use: "forget BROKER", Short: "Stop missing a broker group that is gone for good", Args: cobra.ExactArgs(1),
 		Long: "A name server remembers a broker group whose last broker has gone, so that commands can say that they leave it out.\n" +
 			"The other broker groups remember it too, and refuse the keys that it may hold. This makes all of them forget it.\n" +
-			"The broker group counts again when one of its brokers registers.\n\n" +
+			"The broker group counts again when one of its brokers registers.\n" +
+			"With controllers, also run wheelmq controller forget for its brokers, as wheelmq cluster prints it.\n\n" +
 			"Exit codes: 0 done, 3 no such broker group is missed, 5 the broker group is registered, 6 a master or every name server\n" +
 			"does not answer, 9 done except at a name server that is silent, 1 anything else.",
 	}

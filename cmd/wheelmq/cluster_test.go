@@ -6,6 +6,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -127,4 +129,23 @@ func TestComposeCluster(t *testing.T) {
 	c.roles()
 	c.expect(0, "", "controller", "remove", "n3")
 	c.expect(exitDegraded, "take it out of controllerAddr", "cluster")
+}
+
+func TestCluster_GivesAHintThatWorksUnderAContext(t *testing.T) {
+	t.Setenv(contextsFileEnv, filepath.Join(t.TempDir(), "contexts.json"))
+	c := startTrio(t)
+	_, slave := c.roles()
+	expect(t, 0, "saved", "context add three "+c.nameServers+" --access-key inner --secret-key inner-secret --tls-insecure")
+	expect(t, 0, "now go to", "context use three")
+	expect(t, exitUnreachable, "need TLS, pass --context", "controller export --timeout 100ms -a "+c.controllers)
+
+	require.NoError(t, c.servers[slave.Address].cmd.Process.Kill())
+	hint := regexp.MustCompile(`controller forget .* --context three`)
+	await.Until(t, "a hint that works", func() bool {
+		_, output := execute("cluster")
+		if command := hint.FindString(output); command != "" {
+			_, output = execute(strings.Fields(command)...)
+		}
+		return strings.HasPrefix(output, "forgot ")
+	})
 }

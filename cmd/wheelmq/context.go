@@ -9,15 +9,20 @@ import (
 	"os/signal"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 const contextEnv = "WHEELMQ_CONTEXT"
+
+// appliedContext is the annotation of --context that names the context whose flags the command has taken.
+const appliedContext = "applied"
 
 // userFlagNames are given together, so a context adds neither if the command line has one.
 var userFlagNames = []string{"access-key", "secret-key"}
@@ -59,7 +64,17 @@ func applyContext(cmd *cobra.Command) error {
 			return fmt.Errorf("%s: %w", file.path, err)
 		}
 	}
-	return nil
+	return cmd.Flags().SetAnnotation("context", appliedContext, []string{cmp.Or(name, file.Current)})
+}
+
+// addContextToRemedies completes the remedies that end with a wheelmq controller command, whose -a turns the context off.
+func addContextToRemedies(cmd *cobra.Command, problems []replica.Problem) {
+	applied := cmd.Flag("context").Annotations[appliedContext]
+	for i, p := range problems {
+		if len(applied) > 0 && strings.Contains(p.Remedy, "run wheelmq controller ") {
+			problems[i].Remedy += " --context " + plaintext.ShellWord(applied[0])
+		}
+	}
 }
 
 func contextCommand() *cobra.Command {

@@ -66,7 +66,11 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 		ctx, cancel := context.WithTimeout(cmd.Context(), *timeout)
 		defer cancel()
 		cmd.SetContext(ctx)
-		return withExitCode(do(cmd, controllerClient{c, dialer}, args))
+		err = do(cmd, controllerClient{c, dialer}, args)
+		if errors.Is(err, controllers.ErrNoLeader) && dialer.TLS == nil {
+			err = fmt.Errorf("%w; if the controllers need TLS, pass --context or --tls-ca: -a ignores the context in use", err)
+		}
+		return withExitCode(err)
 	}
 	return cmd
 }

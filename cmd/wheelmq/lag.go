@@ -233,7 +233,8 @@ func rates(now, before *admin.GroupLag, ms int64) (in, out string) {
 func behind(queues []admin.QueueLag, nowMs int64) string {
 	oldest := int64(0)
 	for _, q := range queues {
-		if q.End-q.Expired > q.Committed && q.ConsumedMs > 0 && (oldest == 0 || q.ConsumedMs < oldest) {
+		lags := q.Lag > 0 && q.End-q.Expired > q.Committed
+		if lags && q.ConsumedMs > 0 && (oldest == 0 || q.ConsumedMs < oldest) {
 			oldest = q.ConsumedMs
 		}
 	}

@@ -25,3 +25,11 @@ func TestStandingText(t *testing.T) {
 		assert.Equal(t, standingText(&admin.GroupLag{Lag: 1200, Standing: s}), "", s)
 	}
 }
+
+// A lane's offset stays before the end of a queue whose other messages belong to its base.
+func TestBehind_LeavesOutQueuesWithoutLag(t *testing.T) {
+	for lag, want := range []string{"-", "< 1m0s"} {
+		queues := []admin.QueueLag{{Committed: 3, End: 9, Lag: int64(lag), ConsumedMs: 1000}}
+		assert.Equal(t, behind(queues, 61_000), want)
+	}
+}

@@ -72,11 +72,17 @@ func TestHelp_ShowsEveryRoute(t *testing.T) {
 	status, body := call(a, "GET", Prefix, "")
 	require.Equal(t, status, 200, "%s", body)
 	for _, r := range a.routes {
-		if line := r.curl("127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.About) {
+		if line := r.curl("http://127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.About) {
 			t.Errorf("%s %s is not in the help", r.Method(), r.path)
 		}
 	}
 	if status, body := call(a, "GET", Prefix+"openapi.yaml", ""); status != 200 || body != string(OpenAPI) {
 		t.Errorf("status %d, %d bytes of the document", status, len(body))
 	}
+}
+
+func TestHelp_KeepsTheSchemeOfTheRequest(t *testing.T) {
+	t.Parallel()
+	_, body := call(New(Options{}), "GET", "https://127.0.0.1:9878"+Prefix, "")
+	assert.True(t, strings.Contains(body, "'https://127.0.0.1:9878"+Prefix), "no example uses HTTPS")
 }

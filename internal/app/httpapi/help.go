@@ -17,10 +17,14 @@ var helpRoutes = []route{
 
 // help lists each route with a curl example.
 func help(r *routed, _ none) (any, error) {
+	origin := "http://" + r.Host
+	if r.TLS != nil {
+		origin = "https://" + r.Host
+	}
 	var s strings.Builder
 	fmt.Fprintf(&s, "What %s can do. Durations: 2h, 1m30s, or milliseconds. A %% in a name is %%25 in a URL.\n", r.guard.name)
 	for _, to := range r.routes {
-		fmt.Fprintf(&s, "\n%s\n  %s\n", to.About, to.curl(r.Host, &r.guard))
+		fmt.Fprintf(&s, "\n%s\n  %s\n", to.About, to.curl(origin, &r.guard))
 	}
 	return document(http.StatusOK, textType, s.String()), nil
 }
@@ -28,7 +32,7 @@ func help(r *routed, _ none) (any, error) {
 var pathParameter = regexp.MustCompile(`\{\w+\}`)
 
 // curl returns the route's example as a shell command.
-func (to *route) curl(host string, g *guard) string {
+func (to *route) curl(origin string, g *guard) string {
 	words := []string{"curl"}
 	if to.Method() != http.MethodGet {
 		words = append(words, "-X", to.Method())
@@ -38,7 +42,7 @@ func (to *route) curl(host string, g *guard) string {
 	}
 	value, _, _ := strings.Cut(to.Example, "?")
 	path := pathParameter.ReplaceAllLiteralString(to.path, value) + to.Example[len(value):]
-	words = append(words, "'http://"+strings.ReplaceAll(host, "'", "")+path+"'")
+	words = append(words, "'"+strings.ReplaceAll(origin, "'", "")+path+"'")
 	if to.Body != "" {
 		words = append(words, "-d '"+to.Body+"'")
 	}

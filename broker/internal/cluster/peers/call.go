@@ -38,7 +38,8 @@ func (e *CallError) Unwrap() error { return e.Err }
 func Explain(err error) error {
 	var failed *CallError
 	if errors.As(err, &failed) && errors.Is(err, ErrNoMaster) {
-		return fmt.Errorf("%w; start that group or, if it is gone for good, run wheelmq cluster forget %s", err, failed.Group)
+		return fmt.Errorf("%w; try again, because a failover takes a few seconds; "+
+			"if this lasts, start that group or, if it is gone for good, run wheelmq cluster forget %s", err, failed.Group)
 	}
 	return err
 }

@@ -18,7 +18,7 @@ func TestCall_NamesTheGroupAndTheCause(t *testing.T) {
 	g := clusterrig.New(rig.New(t))
 	call := func(group string) error { return peers.Explain(g.Peers.Call(t.Context(), group, 1, 7, nil, new(int))) }
 	g.Is(errors.Is(call("b"), peers.ErrUnsupported), true)
-	g.Says(call("c"), "no name server lists the group.*forget c")
+	g.Says(call("c"), "no name server lists the group.*try again.*start that group.*forget c")
 	for want, answer := range map[string]any{
 		"b: " + rig.Failed + "$":      rig.ErrFailed,
 		"no master answers.*forget b": clusterrig.ErrDown,
