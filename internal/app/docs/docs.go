@@ -190,7 +190,7 @@ func Configuration(keys []config.Key) string {
 		if k.Group {
 			k.Doc += " (of the broker group)"
 		}
-		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s |\n", k.Name, k.Default, limitsOf(k.Name), change, k.Doc)
+		fmt.Fprintf(&s, "| %s | %s | %s | %s | %s |\n", k.Name, k.Default, change, limitsOf(k.Name), k.Doc)
 	}
 	return s.String()
 }

@@ -34,7 +34,7 @@ func texts(t *testing.T, extensions ...string) map[string]string {
 		if d.IsDir() && slices.Contains([]string{".git", "bin", "dist", "target", "testdata", "venv", "node_modules"}, d.Name()) {
 			return filepath.SkipDir
 		}
-		if d.IsDir() || !slices.Contains(extensions, filepath.Ext(path)) {
+		if !d.Type().IsRegular() || !slices.Contains(extensions, filepath.Ext(path)) {
 			return nil
 		}
 		text, err := os.ReadFile(path)
