@@ -257,6 +257,17 @@ func TestShrink_StrandsAndRepeatsNothingThatWasUnderWay(t *testing.T) {
 	l.same(l.popAll("G", "T", false), "delayed failed")
 }
 
+func TestShrink_OutlastsAPromotionRightAfterAStart(t *testing.T) {
+	p := newGroup(t)
+	p.master.setQueues("T", 4, 4)
+	p.master.send("T", 3, "plain", 0)
+	p.master.send("T", 2, "delayed", 1)
+	p.master.setQueues("T", 2, 2)
+	p.sync()
+	p.slave.restart()
+	assert.Equal(t, p.failover().broker.Topics().GetString("T").ReadQueueNums, 2)
+}
+
 // After a cut of the log, the offsets in a late request are those of another message.
 func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
 	l := openedLab(t)

@@ -61,12 +61,17 @@ func (c *Client) youngQueues() map[string]int32 {
 			young = young || (known == nil && c.topicsAsOf.Load() < 0 && q.Max() > q.Min())
 			if young && waiting {
 				c.addTargets(need, q, from)
-			} else if young {
+			} else if last, ok := q.Unit(q.Max() - 1); young && !(ok && c.covers(name, last.CommitLogOffset)) {
 				need[name] = max(need[name], q.QueueID()+1)
 			}
 		}
 	}
 	return need
+}
+
+// covers reports whether the table's row of a topic is newer than a record. The record's queue was then taken away on purpose.
+func (c *Client) covers(name string, commitLogOffset int64) bool {
+	return c.opts.Changes != nil && commitLogOffset < c.opts.Changes.LastEnd() && c.opts.Topics.GetString(name) != nil
 }
 
 // firstYoung returns the log offset of a queue's first record that the topic table may not cover.
@@ -89,7 +94,7 @@ func (c *Client) addTargets(need map[string]int32, q *store.ConsumeQueue, from i
 	// The visit cannot fail, and the services report unreadable records.
 	_, _ = s.Walk(q, from, s.Published(), func(v *message.View) error {
 		target, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic)
-		if c.opts.Topics.DeletedSince(target, v.CommitLogOffset) {
+		if c.opts.Topics.DeletedSince(target, v.CommitLogOffset) || c.covers(string(target), v.CommitLogOffset) {
 			return nil
 		}
 		text, _ := message.PropertyGet(v.Properties, message.PropertyRealQueueID)
