@@ -6,12 +6,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
-
-// propertyOriginGroup names the group of a pop retry.
-const propertyOriginGroup = "ORIGIN_GROUP"
 
 // history classifies the records of one message. The latest of each kind counts.
 type history struct {
@@ -133,9 +131,9 @@ func (h *history) setTopic(topic string) {
 	}
 }
 
-// groupOf returns the group of a retry or dead letter. A pop's retry topic ends in the original topic.
+// groupOf returns the group of a retry or dead letter. A pop's retry topic ends in the topic or the light queue.
 func (h *history) groupOf(m *admin.Message, prefix string) string {
-	if group := m.Properties[propertyOriginGroup]; group != "" && prefix == message.PrefixRetry {
+	if group := m.Properties[message.PropertyOriginGroup]; group != "" && prefix == message.PrefixRetry {
 		return group
 	}
 	return h.groupIn(strings.TrimPrefix(m.Topic, prefix))
@@ -144,6 +142,9 @@ func (h *history) groupOf(m *admin.Message, prefix string) string {
 func (h *history) groupIn(name string) string {
 	for _, between := range []string{"_", "+"} {
 		if group, ok := strings.CutSuffix(name, between+h.topic); ok && h.topic != "" {
+			return group
+		}
+		if group, _, ok := strings.Cut(name, between+lightname.Prefix); ok {
 			return group
 		}
 	}

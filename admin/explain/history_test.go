@@ -46,11 +46,11 @@ func TestHistory_Retries(t *testing.T) {
 // A pop's retry topic has the topic behind the group, with one of two signs between.
 func TestHistory_RetriesOfPops(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"my_group_orders", "my_group+orders"} {
+	for _, name := range []string{"my_group_orders", "my_group+orders", "my_group_%LMQ%news"} {
 		h := historyOf([]admin.Message{record("orders", 0), record(message.PrefixRetry+name, 1)})
 		assert.True(t, h.retries["my_group"] != nil, "%s: got %+v", name, h.retries)
 	}
-	h := historyOf([]admin.Message{record(message.PrefixRetry+"g+t+u", 1, propertyOriginGroup, "g+t")})
+	h := historyOf([]admin.Message{record(message.PrefixRetry+"g+t+u", 1, message.PropertyOriginGroup, "g+t")})
 	assert.True(t, h.retries["g+t"] != nil, "got %+v", h.retries)
 }
 
