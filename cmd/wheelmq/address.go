@@ -138,7 +138,7 @@ func (a address) fillFlags(cmd *cobra.Command) error {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*admin.DefaultTimeout)
 	defer cancel()
 	credentials := credentialsOf(cmd)
-	if a.scheme == "" && !a.isHTTP(ctx, credentials) {
+	if a.scheme == "" && !a.isHTTP(ctx, credentials, hasFlag(cmd, "namesrv")) {
 		if !hasFlag(cmd, "namesrv") {
 			return fmt.Errorf("no HTTP port answers at %s: wheelmq %s needs that of one server", a.hostPorts, cmd.Name())
 		}
@@ -154,8 +154,9 @@ func (a address) fillFlags(cmd *cobra.Command) error {
 	return flags.Set("namesrv", nameServers)
 }
 
-// isHTTP reports whether an HTTP server answers. What else is wrong with the address, the command finds out.
-func (a address) isHTTP(ctx context.Context, credentials *credentialFlags) bool {
+// isHTTP reports whether an HTTP server answers. With preferRemoting, a port that also serves a name server does not count.
+// What else is wrong with the address, the command finds out.
+func (a address) isHTTP(ctx context.Context, credentials *credentialFlags, preferRemoting bool) bool {
 	dialer, err := credentials.dialer()
 	if err != nil || strings.Contains(a.hostPorts, ";") {
 		return false
@@ -169,7 +170,7 @@ func (a address) isHTTP(ctx context.Context, credentials *credentialFlags) bool 
 	defer conn.Close()
 	// An HTTP server waits for the end of a line before it refuses a frame.
 	answer, err := conn.Exchange(probing, remoting.GetBrokerClusterInfo, new(remoting.ExtWriter), []byte("\r\n"))
-	if err == nil && answer.Code == remoting.Success {
+	if preferRemoting && err == nil && answer.Code == remoting.Success {
 		return false
 	}
 	reply, err := a.get(ctx, credentials, "")

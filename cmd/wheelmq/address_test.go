@@ -28,7 +28,7 @@ func TestAddress_AnyOneIsEnoughForEveryCommand(t *testing.T) {
 		expect(t, 0, "billing", "__complete dlq list "+at+root+" b")
 	}
 	expect(t, 0, "up", "healthcheck --path /ready -s "+port)
-	expect(t, 1, "needs that of one server", "healthcheck -s "+nameServer)
+	expect(t, 1, "needs that of one server", "healthcheck -s "+nameServer+";"+nameServer)
 	expect(t, 1, "pass --access-key", "topics -s "+port)
 	expect(t, 1, "both --server and --namesrv", "topics -s "+port+l.at)
 	expect(t, exitUnreachable, "does not answer", "topics -s 127.0.0.1:"+freePort(t))
@@ -36,6 +36,11 @@ func TestAddress_AnyOneIsEnoughForEveryCommand(t *testing.T) {
 	expect(t, 1, "must not name a user", "topics -s http://root:hush@"+port)
 	expect(t, 1, `below the path "/mq/"`, "topics -s http://"+port+"/mq/")
 	expect(t, 1, "want host:port, or a URL", "topics -s tcp://"+port)
+}
+
+func TestAddress_AnHTTPPortMayServeANameServerToo(t *testing.T) {
+	s, _ := serveInParallel(t, "--memory")
+	expect(t, 0, "up", "healthcheck --path /ready -s "+s.ready.HTTP)
 }
 
 func TestContext_KeepsItsCredentialsToItsAddress(t *testing.T) {
