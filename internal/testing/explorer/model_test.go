@@ -264,6 +264,6 @@ func (d *model) deleteTopic() {
 	d.debts = where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
 	clear(d.taken)
 	for _, m := range d.messages {
-		m.orphaned, m.changedBy = true, nil
+		m.orphaned = true
 	}
 }

@@ -50,7 +50,8 @@ func (w *world) turnClocks() {
 // transaction that would cancel the key. The probe is ordered, or dedup.retries would pass it on.
 func (w *world) bringKeysHome() {
 	for _, m := range where(w.with(pending), func(m *message) bool { return m.key != "" && len(w.masters) > 1 }) {
-		probe := &message{traits: traits{"transaction", "key", "cancel", "ordered"}, body: "probe", key: m.key, broker: m.waitsAt, fate: rolledBack}
+		probe := &message{traits: traits{"transaction", "key", "cancel", "ordered"}, body: "probe", key: m.key, fate: rolledBack}
+		probe.broker = w.masters[len(w.masters)-1].name // the first group may not have noticed a new one yet
 		probe.id = fmt.Sprint("PROBE", len(w.messages))
 		w.offer(probe, topic, probe.properties())
 		w.endTransaction(probe, rollbackCode)
@@ -193,7 +194,7 @@ func undoJob(w *world) {
 	w.jobs = where(w.jobs, func(other *job) bool { return other != j })
 	w.runJob(fmt.Sprint("/admin/jobs/", j.id, "/undo"), "")
 	for m, due := range j.former {
-		if m.changedBy == j && !m.orphaned {
+		if m.changedBy == j && (!m.orphaned || m.fate == pending) {
 			m.fate, m.due = pending, due
 		}
 	}
