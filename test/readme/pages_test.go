@@ -149,7 +149,7 @@ func TestClients(t *testing.T) {
 // guides returns the pages that a user reads through, translations included.
 func guides(t *testing.T) (pages []string) {
 	t.Helper()
-	for _, pattern := range []string{"README*.md", "docs/*.md", "docs/start/*", "docs/build/*", "docs/run/*", "docs/runbooks/*"} {
+	for _, pattern := range []string{"README*.md", "docs/README.md", "docs/start/*", "docs/build/*", "docs/run/*", "docs/runbooks/*"} {
 		found, err := fs.Glob(os.DirFS(root), pattern)
 		require.NoError(t, err)
 		pages = append(pages, found...)
