@@ -71,7 +71,12 @@ func (c *Client) youngQueues() map[string]int32 {
 
 // covers reports whether the table's row of a topic is newer than a record. The record's queue was then taken away on purpose.
 func (c *Client) covers(name string, commitLogOffset int64) bool {
-	return c.opts.Changes != nil && commitLogOffset < c.opts.Changes.LastEnd() && c.opts.Topics.GetString(name) != nil
+	logged := c.opts.Store.Queue([]byte(message.TopicChanges), 0)
+	if logged == nil || c.opts.Topics.GetString(name) == nil {
+		return false
+	}
+	last, ok := logged.Unit(logged.Max() - 1)
+	return ok && commitLogOffset < last.CommitLogOffset
 }
 
 // firstYoung returns the log offset of a queue's first record that the topic table may not cover.
