@@ -123,9 +123,9 @@ func TestOrigin_ALanesUserHasNoRightOnTheBase(t *testing.T) {
 	edit(0, "tester", `"+lane.state":"closed"`)
 	await.Until(t, "the hand-over", func() bool {
 		g.advance(time.Minute)
-		return g.Control().Stored("T")+g.Control().Stored(message.TopicParked) == 3
+		return g.Control().Broker().Stored("T")+g.Control().Stored(message.TopicParked) == 3
 	})
-	g.wantBodies("T", "real", "real")
+	g.wantBodies(message.TopicParked, "made up"+"forged") // with its tag
 	edit(16, "tester", `"+lane.state":" OPEN"`)
 	edit(16, "tester", `"-lane.state":""`)
 	g.want(16, "tester", remoting.UpdateAndCreateSubscriptionGroupList, "",

@@ -75,8 +75,8 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 			t.Errorf("add %s (%d) to one of the lists of codes in this file", route.Name, route.Code)
 		}
 	}
-	constant := regexp.MustCompile(`(?m)^(?:const |\t)[Tt]opic[A-Z]\w* += "(.+?)"`)
-	for _, pattern := range []string{"../../../message/*.go", "../../../broker/topic/*.go"} {
+	constant := regexp.MustCompile(`(?m)^(?:const |\t)(?:[Tt]opic[A-Z]|Rocks|Checkpoint)\w* += "(.+?)"`)
+	for _, pattern := range []string{"../../../message/*.go", "../../model/topicname/topicname.go"} {
 		files := must(filepath.Glob(pattern))(t)
 		found := 0
 		for _, file := range files {
