@@ -140,7 +140,7 @@ func (a address) fillFlags(cmd *cobra.Command) error {
 	credentials := credentialsOf(cmd)
 	if a.scheme == "" && !a.isHTTP(ctx, credentials, hasFlag(cmd, "namesrv")) {
 		if !hasFlag(cmd, "namesrv") {
-			return fmt.Errorf("no HTTP port answers at %s: wheelmq %s needs that of one server", a.hostPorts, cmd.Name())
+			return fmt.Errorf("%s is not one HTTP port that answers: wheelmq %s needs that of one server, as --http HOST:PORT", a.hostPorts, cmd.Name())
 		}
 		return flags.Set("namesrv", a.hostPorts)
 	}
