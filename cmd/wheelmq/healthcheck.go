@@ -46,11 +46,11 @@ Exit code 0: up or degraded; 1: down, or no answer. Made for the health check of
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the answer as it is")
 	f.credentials.add(cmd)
 	addServerFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout()) }
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr()) }
 	return cmd
 }
 
-func (f *healthcheckFlags) run(ctx context.Context, out io.Writer) error {
+func (f *healthcheckFlags) run(ctx context.Context, out, notes io.Writer) error {
 	ctx, cancel := context.WithTimeout(ctx, f.timeout)
 	defer cancel()
 	body, err := f.ask(ctx)
@@ -65,6 +65,9 @@ func (f *healthcheckFlags) run(ctx context.Context, out io.Writer) error {
 		fmt.Fprintln(out, strings.TrimSpace(string(body)))
 	} else {
 		describe(out, report)
+	}
+	if _, hasBroker := report.Parts["store"]; !hasBroker && f.path == "/health" && !f.json {
+		fmt.Fprintf(notes, "no broker runs at %s, so this answer covers none; wheelmq cluster lists the brokers\n", f.addr)
 	}
 	if report.State == health.Down {
 		return errors.New("the server is down")

@@ -20,6 +20,7 @@ func TestHealthcheck(t *testing.T) {
 		{"up", 200, 0, `{"state":"up","parts":{"store":{"state":"up"}}}`, "up\n"},
 		{"degraded", 200, 0, `{"state":"degraded","parts":{"index":{"state":"degraded","reason":"it is built"}}}`, "index is degraded: it is built"},
 		{"down", 503, 1, `{"state":"down","parts":{"schedule":{"state":"down","reason":"withheld"}}}`, "schedule is down: withheld"},
+		{"a name server", 200, 0, `{"state":"up","parts":{"namesrv":{"state":"up"}}}`, "no broker runs at"},
 		{"another server", 200, 1, `<html>`, "not a WheelMQ health report"},
 		{"another path", 404, 1, `404 page not found`, "404"},
 	} {
