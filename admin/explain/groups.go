@@ -112,7 +112,7 @@ func (x *explainer) conclude() {
 }
 
 func (x *explainer) gaveUp(group string, m *admin.Message) Group {
-	why := cmp.Or(expiredLetter(m), "after "+plural.Count(m.ReconsumeTimes, "failure"))
+	why := cmp.Or(expiredLetter(m), fmt.Sprintf("with reconsumeTimes at %d", m.ReconsumeTimes))
 	return Group{Group: group, State: Dead, AtMs: m.StoreMs,
 		Says: fmt.Sprintf("dead-lettered it at %s, %s: it is in %s, queue %d, offset %d",
 			instant(m.StoreMs), why, m.Topic, m.QueueID, m.QueueOffset)}
