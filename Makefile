@@ -45,7 +45,7 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
 HISTORIES := 400
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
