@@ -35,7 +35,7 @@ func Overstated(b []byte) bool {
 }
 
 // Resembles reports whether the damaged bytes b were recognizably the record good. b must have good's born timestamp and born
-// port, or else good's CRC and position.
+// host, or else good's CRC and position.
 func Resembles(good, b []byte) bool {
 	same := func(from, to int) bool { return string(good[from:to]) == string(b[from:to]) }
 	return same(offBornTimestamp, offBornHost+8) || same(offBodyCRC, offSysFlag)

@@ -30,7 +30,7 @@ type Options struct {
 	Router *remoting.Router
 	// Acceptor handles TLS and PROXY headers; nil accepts neither.
 	Acceptor *transport.Acceptor
-	// OnClose is called once for each closed connection. The call runs on the connection's event loop and must not block.
+	// OnClose is called once for each closed connection. The call may run on an event loop and must not block.
 	OnClose func(remoting.Conn)
 	// OnStall, if set, is called with true when an event loop has stood still for StallLimit, and with false when that ends.
 	OnStall    func(stalled bool)

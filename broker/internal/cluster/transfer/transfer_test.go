@@ -255,14 +255,14 @@ func TestRows_CostTheSameAmongManyAndGoWithTheirTopic(t *testing.T) {
 	for n := range many {
 		before := logged()
 		source.Must(source.Members.Update(t.Context(), fmt.Sprint("tenant-reminders", n), []string{"b"}, nil))
-		drain(letter, fmt.Sprint(topic, "@", n))
+		drain(letter, fmt.Sprintf("%s@%d", topic, n))
 		costs = append(costs, logged()-before)
 	}
 	t.Log(costs[many/10], costs[many-1])
 	source.Is(costs[many-1] <= 2*costs[many/10], true)
 
 	source, target = pair(source.Rig, target.Rig) // a kill
-	drain(letter, fmt.Sprint(topic, "@", many-1))
+	drain(letter, fmt.Sprintf("%s@%d", topic, many-1))
 	target.Is(target.Queue(topic).Max(), many)
 	for value, g := range map[logstate.Name]*clusterrig.Group{logstate.Outbox: source, logstate.Inbox: target} {
 		before := logged()
