@@ -77,6 +77,9 @@ func makeTopicAnew(w *world) {
 
 // resize takes the topic's second queue away, or gives it back.
 func resize(w *world) {
+	// The model does not know the queue of a retry that a lane has handed over.
+	unplaced := func(b *debt) bool { return b.handed && b.unfinished() && b.place.broker == "" }
+	need(w.queues == 1 || !slices.ContainsFunc(w.debts, unplaced))
 	w.queues = 3 - w.queues
 	w.routes++
 	w.tell("give the topic %d queues", w.queues)
