@@ -92,7 +92,7 @@ const calls = `
 | code | name | when | tested by |
 |---|---|---|---|
 | 39 | CHECK_TRANSACTION_STATE | a half message is asked about | broker/transaction_test.go |
-| 40 | NOTIFY_CONSUMER_IDS_CHANGED | a consumer group's members change | broker/sharing_test.go |
+| 40 | NOTIFY_CONSUMER_IDS_CHANGED | a group's members change | broker/sharing_test.go |
 | 220 | RESET_CONSUMER_CLIENT_OFFSET | an offset is reset and useServerSideResetOffset=false | broker/processor/offset_reset_test.go |
 | 221 | GET_CONSUMER_STATUS_FROM_CLIENT | 223 | broker/processor/relay_test.go |
 | 307 | GET_CONSUMER_RUNNING_INFO | 307 | broker/processor/relay_test.go |
