@@ -41,7 +41,7 @@ func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
 	const queues = 400
 	memory := region.NewMemory()
 	opts := memoryOptions(memory)
-	s := mustOpen(t, opts)
+	s := openIdle(t, opts) // nothing may write while Killed copies the files
 	put := func(n int) {
 		for i := range n {
 			rec := record(0)
