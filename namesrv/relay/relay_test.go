@@ -60,7 +60,10 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	assert.False(t, l.relay.Usable(), "usable before any master")
 	frozen := l.elect()
 	stuck := l.send("\x00first")
-	l.keep(frozen.Accept())
+	first, err := frozen.Accept()
+	l.keep(first, err)
+	_, err = first.Read(make([]byte, 1)) // a relay that is still dialling would go on to the next master
+	require.NoError(t, err)
 	next := l.elect()
 	_, _ = io.ReadAll(stuck) // until the relay closes it
 
