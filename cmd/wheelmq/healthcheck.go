@@ -46,7 +46,9 @@ Exit code 0: up or degraded; 1: down, or no answer. Made for the health check of
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the answer as it is")
 	f.credentials.add(cmd)
 	addServerFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr()) }
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
+	}
 	return cmd
 }
 
