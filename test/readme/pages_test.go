@@ -91,6 +91,11 @@ var examples = map[string]example{
 	"docs/run/monitoring.md":  {before: server, prints: "wheelmq_store_disk_ratio"},
 	"docs/run/replication.md": {needs: opensslOnLinux, after: stopsTheMaster, prints: `1 +in all`},
 	"docs/run/retention.md":   {before: server, prints: "reserve.time"},
+	"docs/run/kubernetes.md": {
+		needs:  helm,
+		after:  `helm install mq deploy/helm/wheelmq --set 'groups={a}' $(grep -oE -e '--set [A-Za-z.]+=[a-z]+' "$ROOT/docs/run/kubernetes.md")`,
+		prints: `example.com/wheelmq:.*use mq\..*mq-grpc.*mq-broker-b.*name servers:.*preferredDuring.*ServiceMonitor`,
+	},
 	"docs/run/security.md": {
 		needs:  openssl,
 		before: withOrders + "wheelmq topics create private\nwheelmq context add reader localhost:9876",
@@ -117,7 +122,6 @@ var withoutExample = map[string]string{
 	clientsPage:              "TestClients runs each section",
 	"docs/README.md":         "the index has no commands",
 	"docs/start/concepts.md": "the page has no commands",
-	"docs/run/kubernetes.md": "the commands need a cluster; test/kubernetes runs the chart's pods",
 }
 
 func TestPages(t *testing.T) {
@@ -144,6 +148,34 @@ func TestClients(t *testing.T) {
 		example.prints = `(received |"text":")hello from ` + client
 		t.Run(client, func(t *testing.T) { example.run(t, section(t, page, client)) })
 	}
+}
+
+const receivesOverTLS = `
+wheelmq acl grant shop --consumer orders --group billing --tls-ca server.pem
+GRPC_DEFAULT_SSL_ROOTS_FILE_PATH=server.pem venv/bin/python - <<'END'
+from rocketmq import ClientConfiguration, Credentials, FilterExpression, Producer, SimpleConsumer
+name, password = "shop", open("shop.txt").read().strip()
+SNIPPET
+producer.startup()
+producer.shutdown()
+consumer.startup()
+while not (messages := consumer.receive(1, 60)):
+    pass
+print("received", messages[0].body.decode())
+consumer.shutdown()
+END
+`
+
+func TestPythonWithTLS(t *testing.T) {
+	onlyOurs(t)
+	const page = "docs/run/security.md"
+	connects := strings.ReplaceAll(snippet(t, page, "Python with TLS"), "mq.example.com", "localhost")
+	example{
+		needs:  opensslAndPython,
+		before: "wheelmq context add reader localhost:9876",
+		after:  strings.Replace(receivesOverTLS, "SNIPPET", patient.Replace(connects), 1),
+		prints: "received hello",
+	}.run(t, section(t, readPage(t, page), "Set up"))
 }
 
 // guides returns the pages that a user reads through, translations included.

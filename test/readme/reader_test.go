@@ -35,6 +35,7 @@ const portRange = 7
 // patient raises the timeouts in a page's programs, which are too short for a loaded machine.
 var patient = strings.NewReplacer(
 	"Credentials())", fmt.Sprintf("Credentials(), request_timeout=%.0f)", await.Request.Seconds()),
+	"Credentials(name, password))", fmt.Sprintf("Credentials(name, password), request_timeout=%.0f)", await.Request.Seconds()),
 	"namespace: ''", fmt.Sprintf("namespace: '', requestTimeout: %d", await.Request.Milliseconds()),
 	"NewProducer(", fmt.Sprintf("NewProducer(producer.WithSendMsgTimeout(%d), ", await.Request),
 	"rocketmq.producer.", fmt.Sprintf("rocketmq.producer.send-message-timeout=%d\nrocketmq.producer.", await.Request.Milliseconds()),

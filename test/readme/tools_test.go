@@ -2,12 +2,14 @@ package readme_test
 
 import (
 	"fmt"
+	"os/exec"
 	"runtime"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // A tool prepares what an example needs, and returns the lines of shell that make it available.
@@ -45,6 +47,18 @@ func java(project string) tool {
 func openssl(t *testing.T) string {
 	peer.RequireTools(t, "openssl")
 	return ""
+}
+
+func opensslAndPython(t *testing.T) string { return openssl(t) + python(t) }
+
+// helm defines a command helm that only renders a release, and a kubectl that looks for the pod's set in that release.
+func helm(t *testing.T) string {
+	if _, err := exec.LookPath("micromamba"); err != nil {
+		suite.Nightly(t) // the script would compile Helm
+	}
+	return `PATH=$("$ROOT/tools/release/tool.sh" helm)
+helm() { (cd "$ROOT" && command helm "$@" --dry-run=client --kubeconfig /dev/null) | tee release.yaml; }
+kubectl() { grep -qx "  name: \"${2%-0}\"" release.yaml; }`
 }
 
 func opensslOnLinux(t *testing.T) string {

@@ -35,6 +35,11 @@ debian_tool() {
 }
 
 mkdir -p "$cache"
+# Two test suites may ask for one tool at the same time.
+if command -v flock >/dev/null; then
+  exec 9>"$cache/lock"
+  flock 9
+fi
 for tool; do
   case $tool in
     goreleaser) go_tool goreleaser 2.11.2 goreleaser github.com/goreleaser/goreleaser/v2 ;;

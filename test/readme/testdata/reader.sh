@@ -11,13 +11,14 @@ stop() {
 	fi
 }
 
+patient_replica=({slaveTimeout,haMaxTimeSlaveNotCatchup,controllerHeartBeatTimeoutMills}"=$TIMEOUT_MS")
+
 # A server that a page starts with & runs beside the others. Any other server replaces the last one.
 serve() {
 	local command=("$BIN" serve --bind 127.0.0.1 "$@"
 		--namesrv-port "$PORT_9876" --listen-port "$PORT_10911" --http-port "$PORT_9878" --grpc-port "$PORT_8081")
 	if [ $BASH_SUBSHELL -gt 0 ]; then
-		exec "${command[@]}" jRaftElectionTimeoutMs=2000 \
-			{slaveTimeout,haMaxTimeSlaveNotCatchup,controllerHeartBeatTimeoutMills}="$TIMEOUT_MS"
+		exec "${command[@]}" jRaftElectionTimeoutMs=2000 "${patient_replica[@]}"
 	fi
 	stop
 	"${command[@]}" --ready-file ready.json 2>>server.log &
