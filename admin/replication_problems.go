@@ -15,6 +15,11 @@ func (t *Topology) problem(state health.State, what, remedy string) {
 	t.Problems = append(t.Problems, replica.Problem{State: state, What: what, Remedy: remedy})
 }
 
+// problemWithCommand adds a problem whose remedy ends with a wheelmq controller command.
+func (t *Topology) problemWithCommand(state health.State, what, remedy, command string) {
+	t.Problems = append(t.Problems, replica.Problem{State: state, What: what, Remedy: remedy + command, Command: command})
+}
+
 // assess compares the servers' answers. It finds what no single server can see, and adds what each reports.
 func (t *Topology) assess(ofClusters ...replica.Problem) {
 	if len(t.Groups) == 0 {
@@ -46,8 +51,8 @@ func (t *Topology) assessControllers() {
 	}
 	for _, c := range t.Controllers {
 		if c.Error != "" {
-			t.problem(health.Degraded, "controller: "+c.Error,
-				"start it, or run wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
+			t.problemWithCommand(health.Degraded, "controller: "+c.Error,
+				"start it, or run ", "wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
 		} else if c.KnowsNoLeader && len(leaders) > 0 {
 			t.problem(health.Degraded, "the controller at "+c.Address+" knows no leader",
 				"check that it reaches the others and was added; if it was removed, take it out of controllerAddr")
@@ -124,7 +129,8 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	case len(electable) > 0:
 		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
 		if len(answering) == 0 {
-			remedy += "; if you have drained and retired the group, run " + t.forgetCommand(g.Name, g.Replicas...)
+			t.problemWithCommand(health.Down, none, remedy+"; if you have drained and retired the broker group, run ", t.forgetCommand(g.Name, g.Replicas...))
+			return
 		}
 		t.problem(health.Down, none, remedy)
 	case len(copying) > 0: // a forced promotion could make a second master
@@ -143,7 +149,7 @@ func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
 	who := r.BrokerName + " at " + r.Address
 	switch {
 	case r.Error != "" && r.controlled:
-		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it; if it is gone for good, run "+t.forgetCommand(r.BrokerName, r))
+		t.problemWithCommand(health.Degraded, r.BrokerName+": "+r.Error, "start it; if it is gone for good, run ", t.forgetCommand(r.BrokerName, r))
 	case r.Error != "":
 		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
 	case hasMaster && !r.InSync && !r.learner && len(r.Problems) == 0:
@@ -151,6 +157,7 @@ func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
 			"wait while that shrinks; otherwise read its log")
 	}
 	for _, p := range r.Problems {
-		t.problem(p.State, who+": "+p.What, p.Remedy)
+		p.What = who + ": " + p.What
+		t.Problems = append(t.Problems, p)
 	}
 }

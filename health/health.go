@@ -28,6 +28,8 @@ type Result struct {
 	Readable bool `json:"readable,omitempty"`
 	// CatchingUp means that the server is a slave which is not in sync, so that its group has a copy less.
 	CatchingUp bool `json:"catchingUp,omitempty"`
+	// Commands has the command lines within Reason that name a controller, one a line.
+	Commands string `json:"commands,omitempty"`
 }
 
 // Check examines one part. It must be quick and safe for concurrent use.

@@ -47,6 +47,7 @@ func (e *examiner) checkReplication(ctx context.Context, c *admin.Client, b admi
 		} else {
 			e.report.warn(says)
 		}
+		e.report.Steps[len(e.report.Steps)-1].Command = p.Command
 	}
 	if len(status.Problems) == 0 && len(status.Slaves) > 0 {
 		e.report.ok(fmt.Sprintf("slaves that follow %s: %d", b.Name, len(status.Slaves)))

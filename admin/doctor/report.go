@@ -26,6 +26,7 @@ type Step struct {
 	OK      bool   `json:"ok"`
 	Says    string `json:"says"`
 	Warning bool   `json:"warning,omitempty"` // clients are served, but something needs attention
+	Command string `json:"command,omitempty"` // within Says, as in replica.Problem
 }
 
 // Report is the result of Examine.

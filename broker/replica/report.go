@@ -23,11 +23,11 @@ type problemError struct{ Problem }
 func (e *problemError) Error() string { return e.What + "; " + e.Remedy }
 
 func failure(state health.State, remedy, format string, args ...any) error {
-	return &problemError{Problem{state, fmt.Sprintf(format, args...), remedy}}
+	return &problemError{Problem{State: state, What: fmt.Sprintf(format, args...), Remedy: remedy}}
 }
 
 func (s *Status) add(state health.State, remedy, format string, args ...any) {
-	s.Problems = append(s.Problems, Problem{state, fmt.Sprintf(format, args...), remedy})
+	s.Problems = append(s.Problems, Problem{State: state, What: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
 // addError adds err unless it is nil. remedy applies if err has none.
@@ -216,9 +216,11 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present i
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
 		if r.BrokerID != s.BrokerID && !connected {
-			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run wheelmq controller forget %s %d -a %s",
+			command := fmt.Sprintf("wheelmq controller forget %s %d -a %s",
 				plaintext.ShellWord(s.BrokerName), r.BrokerID, plaintext.ShellWord(cmp.Or(s.Controller, "CONTROLLERS")))
+			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run %v", command)
 			s.add(health.Degraded, remedy, "broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
+			s.Problems[len(s.Problems)-1].Command = command
 		}
 	}
 }
@@ -232,8 +234,10 @@ func (m *Member) check() health.Result {
 		return health.Result{State: health.Up, CatchingUp: catchingUp}
 	}
 	var reasons []string
+	var commands string
 	for _, p := range problems {
 		reasons = append(reasons, p.What+" ("+p.Remedy+")")
+		commands = strings.TrimSpace(commands + "\n" + p.Command)
 	}
-	return health.Result{State: problems[0].State, Reason: strings.Join(reasons, "; "), CatchingUp: catchingUp}
+	return health.Result{State: problems[0].State, Reason: strings.Join(reasons, "; "), CatchingUp: catchingUp, Commands: commands}
 }

@@ -69,6 +69,8 @@ type Problem struct {
 	State  health.State `json:"state"`
 	What   string       `json:"what"`
 	Remedy string       `json:"remedy"`
+	// Command is the command line within Remedy, if that names a controller and so lacks the reader's credentials.
+	Command string `json:"command,omitempty"`
 }
 
 // A Change is the body of PROMOTE_BROKER and DEMOTE_BROKER.

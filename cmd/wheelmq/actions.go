@@ -61,7 +61,8 @@ func (t *adminClient) parameters(cmd *cobra.Command, action *operations.Action, 
 			values.Set(p.Name, text)
 		}
 	}
-	if tag := flagText(cmd, "tag"); tag != "" && slices.Contains(action.Parameters, operations.Parameter{Name: "property"}) {
+	isProperty := func(p operations.Parameter) bool { return p.Name == "property" }
+	if tag := flagText(cmd, "tag"); tag != "" && slices.ContainsFunc(action.Parameters, isProperty) {
 		values.Set("property", message.PropertyTags+"="+tag)
 	}
 	return values, nil

@@ -16,12 +16,14 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
-// An actionCase asks for one change in each way. NAME stands for a new name, and {id} for the last ID that a step has answered.
+// An actionCase asks for one action in each way. NAME stands for a new name, and {id} for the last ID that a step has answered.
 type actionCase struct {
 	action                  *operations.Action
 	given                   []string // requests to broker-b, or commands
 	command, route, console string
-	read, want              string // a route, and the members of its answer that actionMembers matches
+	// After a change, read is a route, and want has the members of its answer that actionMembers matches.
+	// For an action that only reads, read is "", and want is one member of the result with its value.
+	read, want string
 }
 
 var actionMembers = regexp.MustCompile(`\b(total|messages|dueMs|paused|times|state|value|brokers|users|disabled|resource|differs):\[?[\w:*-]*\]?`)
@@ -57,6 +59,7 @@ func actionCases() []actionCase {
 		{operations.Redrive, parked, "parked redrive {id}", "", "change?action=redrive&id={id}", stored, "messages:1"},
 		{operations.DropParked, parked, "parked drop {id}", "", "drop?id={id}", "parked", "total:0"},
 		{operations.Resend, then(topic, send+"}}"), "resend {id}", "", "resend?id={id}", stored, "messages:2"},
+		{operations.CountPurge, then(topic, send+"}}"), "topics purge NAME --dry-run --json", "?topic=NAME", "show-purge?topic=NAME", "", "messages:1"},
 		{operations.Purge, then(topic, send+"}}"), "topics purge NAME", "?topic=NAME", "purge?topic=NAME", stored, "messages:0"},
 		{operations.ChangeAttributes, []string{"PUT /test/groups/NAME"}, "groups pause NAME", `?group=NAME {"paused":true}`,
 			"pause-group?group=NAME", "attributes?group=NAME&broker=broker-a", "value:true"},
@@ -76,7 +79,8 @@ func actionCases() []actionCase {
 func TestActions_EachChangeHasACase(t *testing.T) {
 	for _, action := range operations.Actions() {
 		tried := slices.ContainsFunc(actionCases(), func(c actionCase) bool { return c.action == action })
-		assert.True(t, tried || !action.Changes() || action.Covers != allGroups, "actionCases lacks %s", action.Route)
+		needed := action.Button.On != "" || (action.Changes() && action.AsksCluster())
+		assert.True(t, tried || !needed, "actionCases lacks %s", action.Route)
 	}
 }
 
@@ -86,13 +90,18 @@ func TestActions_AreTheSameByCommandRouteAndConsole(t *testing.T) {
 	l := newUsersLab(t, "--test-api", "--virtual-clock=1800000000000")
 	for i, c := range actionCases() {
 		route := c.action.Method() + " /admin/" + c.action.Path() + c.route
+		page := map[bool]string{true: "POST", false: "GET"}[c.action.Changes()] + " /console/" + c.console + "&confirmed=1"
 		var verdicts []string
-		for j, way := range []string{c.command, c.command + " --http " + l.a.ready.HTTP, route, "POST /console/" + c.console + "&confirmed=1"} {
+		for j, way := range []string{c.command, c.command + " --http " + l.a.ready.HTTP, route, page} {
 			trial := actionTrial{usersLab: l, name: fmt.Sprint("n", i, "w", j)}
 			trial.prepare(c.given)
 			verdict, answer := trial.ask(l.a, way)
 			require.NotEqual(t, verdict, "failed", "%s: %s", way, answer)
 			verdicts = append(verdicts, verdict)
+			if c.read == "" {
+				assert.Contains(t, strings.ReplaceAll(answer, "</dt><dd>", ":"), c.want, way)
+				continue
+			}
 			await.Until(t, way+" leads to "+c.want, func() bool {
 				_, answer := trial.ask(l.a, "GET /admin/"+c.read)
 				return strings.Join(actionMembers.FindAllString(answer, -1), " ") == c.want

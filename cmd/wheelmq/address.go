@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -137,17 +136,16 @@ func (a address) fillFlags(cmd *cobra.Command) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*admin.DefaultTimeout)
 	defer cancel()
-	credentials := credentialsOf(cmd)
-	if a.scheme == "" && !a.isHTTP(ctx, credentials, hasFlag(cmd, "namesrv")) {
+	if a.scheme == "" && !a.isHTTP(ctx, credentialsOf(cmd), hasFlag(cmd, "namesrv")) {
 		if !hasFlag(cmd, "namesrv") {
-			return fmt.Errorf("%s is not one HTTP port that answers: wheelmq %s needs that of one server, as --http HOST:PORT", a.hostPorts, cmd.Name())
+			return fmt.Errorf("%s is a name server, or no HTTP port answers there: wheelmq %s needs that of one server, as --http HOST:PORT", a.hostPorts, cmd.Name())
 		}
 		return flags.Set("namesrv", a.hostPorts)
 	}
 	if hasFlag(cmd, "http") {
 		return flags.Set("http", a.hostPorts)
 	}
-	nameServers, err := a.nameServers(ctx, credentials, adminToken(flagText(cmd, "token")))
+	nameServers, err := nameServersAt(cmd, a.hostPorts)
 	if err != nil {
 		return err
 	}
@@ -170,32 +168,32 @@ func (a address) isHTTP(ctx context.Context, credentials *credentialFlags, prefe
 	defer conn.Close()
 	// An HTTP server waits for the end of a line before it refuses a frame.
 	answer, err := conn.Exchange(probing, remoting.GetBrokerClusterInfo, new(remoting.ExtWriter), []byte("\r\n"))
-	if preferRemoting && err == nil && answer.Code == remoting.Success {
-		return false
+	if err == nil && answer.Code == remoting.Success {
+		return !preferRemoting && a.runsBroker(ctx, credentials)
 	}
-	reply, err := a.get(ctx, credentials, "")
-	return err == nil && reply.Body.Close() == nil
+	_, _, err = httpRequest{addr: a.hostPorts, path: httpauth.NameServersPath}.read(ctx, credentials)
+	return err == nil
 }
 
-// get asks an HTTP port for its name servers.
-func (a address) get(ctx context.Context, credentials *credentialFlags, token string) (*http.Response, error) {
-	return httpRequest{addr: a.hostPorts, path: httpauth.NameServersPath, token: token}.send(ctx, credentials)
+// runsBroker keeps the health of a lone name server from passing for the health of its cluster.
+func (a address) runsBroker(ctx context.Context, credentials *credentialFlags) bool {
+	report, _, err := (&healthcheckFlags{addr: a.hostPorts, path: "/health", credentials: *credentials}).ask(ctx)
+	return err == nil && hasBroker(report)
 }
 
-func (a address) nameServers(ctx context.Context, credentials *credentialFlags, token string) (string, error) {
-	reply, err := a.get(ctx, credentials, token)
-	if err != nil {
-		return "", err
-	}
-	defer reply.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(reply.Body, 1<<16))
+// nameServersAt asks an HTTP port for its name servers.
+func nameServersAt(cmd *cobra.Command, addr string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), 2*admin.DefaultTimeout)
+	defer cancel()
+	request := httpRequest{addr: addr, path: httpauth.NameServersPath, token: adminToken(flagText(cmd, "token"))}
+	status, body, err := request.read(ctx, credentialsOf(cmd))
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("the answer of %s: %w", a.hostPorts, err)
-	case reply.StatusCode == http.StatusNotFound:
-		return "", fmt.Errorf("%s does not tell its name servers: name one with -n", a.hostPorts)
-	case reply.StatusCode != http.StatusOK:
-		return "", refusedHTTP(a.hostPorts, reply.StatusCode, body)
+		return "", err
+	case status == http.StatusNotFound:
+		return "", fmt.Errorf("%s does not tell its name servers: name one with -n", addr)
+	case status != http.StatusOK:
+		return "", refusedHTTP(addr, status, body)
 	}
 	return strings.TrimSpace(string(body)), nil
 }

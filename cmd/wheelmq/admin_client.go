@@ -107,6 +107,15 @@ func (t *adminClient) connect() (*operations.Cluster, error) {
 	return t.cluster, nil
 }
 
+// view finds the masters that the name servers list, or the master of --broker.
+func (t *adminClient) view(ctx context.Context) (*operations.View, error) {
+	cluster, err := t.connect()
+	if err != nil {
+		return nil, err
+	}
+	return cluster.View(ctx, t.broker)
+}
+
 // clusterOf returns the broker groups that the name servers of a client list.
 func clusterOf(client *admin.Client, token string) *operations.Cluster {
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
@@ -132,7 +141,9 @@ func (t *adminClient) call(cmd *cobra.Command, action *operations.Action, values
 	if err != nil {
 		return nil, err
 	}
-	if action.Changes() {
+	if action.Covers == operations.AnyGroup {
+		t.leftOut = &leftOut{out: t.leftOut.out} // the missing broker groups are named, and the action has done without them
+	} else if action.Changes() {
 		t.leftOut.advise(repeatOnlyFor)
 	}
 	if _, none := got.(*operations.None); none {
@@ -145,11 +156,7 @@ func (t *adminClient) call(cmd *cobra.Command, action *operations.Action, values
 }
 
 func (t *adminClient) inProcess(ctx context.Context, action *operations.Action, values url.Values, body []byte) ([]byte, error) {
-	cluster, err := t.connect()
-	if err != nil {
-		return nil, err
-	}
-	view, err := cluster.View(ctx, t.broker)
+	view, err := t.view(ctx)
 	if err != nil {
 		return nil, actionFailed(operations.KindOf(err), err.Error())
 	}
@@ -201,7 +208,12 @@ func (t *adminClient) open(ctx context.Context, action *operations.Action, value
 	}
 	if reply.StatusCode >= http.StatusBadRequest {
 		said, err := io.ReadAll(reply.Body)
-		return nil, errors.Join(refusedHTTP(t.addr, reply.StatusCode, said), err, reply.Body.Close())
+		err = errors.Join(refusedHTTP(t.addr, reply.StatusCode, said), err, reply.Body.Close())
+		denied := reply.StatusCode == http.StatusUnauthorized || reply.StatusCode == http.StatusForbidden
+		if denied && action.Covers == oneServer { // the other commands were released with the exit code 1
+			err = &exitError{exitRefused, err}
+		}
+		return nil, err
 	}
 	t.header = reply.Header
 	var omitted []operations.LeftOut

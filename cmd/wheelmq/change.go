@@ -178,7 +178,7 @@ func (t *table) comparison(c *bulk.Comparison) {
 func inTransitText(p *control.Preview) string {
 	text := plural.Count(p.InTransit, "matching message is|matching messages are") + " on the way to another broker group, out of a job's reach; "
 	if p.Messages == 0 {
-		return text + "repeat the command when that group is up"
+		return text + "repeat the command when that broker group is up"
 	}
-	return text + "when that group is up, select only these, by their IDs or a filter, or the others are changed a second time"
+	return text + "when that broker group is up, select only these, by their IDs or a filter, or the others are changed a second time"
 }

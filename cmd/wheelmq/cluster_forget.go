@@ -63,7 +63,7 @@ func addAbsent(ctx context.Context, c *admin.Client, t *admin.Topology) error {
 		if !slices.ContainsFunc(t.Groups, func(g *admin.ReplicaGroup) bool { return g.Name == name }) {
 			t.Problems = slices.Insert(t.Problems, 0, replica.Problem{
 				State: health.Down, What: "no broker of " + name + " is registered, so its messages wait",
-				Remedy: "start one or, if the group is gone for good, run wheelmq cluster forget " + plaintext.ShellWord(name),
+				Remedy: "start one or, if the broker group is gone for good, run wheelmq cluster forget " + plaintext.ShellWord(name),
 			})
 		}
 	}

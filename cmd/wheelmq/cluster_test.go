@@ -141,6 +141,10 @@ func TestCluster_GivesAHintThatWorksUnderAContext(t *testing.T) {
 
 	require.NoError(t, c.servers[slave.Address].cmd.Process.Kill())
 	hint := regexp.MustCompile(`controller forget .* --context three`)
+	await.Until(t, "the hint of doctor", func() bool {
+		_, output := execute("doctor")
+		return hint.MatchString(output)
+	})
 	await.Until(t, "a hint that works", func() bool {
 		_, output := execute("cluster")
 		if command := hint.FindString(output); command != "" {

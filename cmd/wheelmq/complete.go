@@ -81,10 +81,7 @@ func clientForCompletion(cmd *cobra.Command) (_ *admin.Client, err error) {
 	}
 	f := askFlags{namesrv: flagText(cmd, "namesrv"), credentials: *credentialsOf(cmd)}
 	if len(changedFlags(cmd, []string{"http"})) > 0 {
-		ctx, cancel := context.WithTimeout(context.Background(), admin.DefaultTimeout)
-		defer cancel()
-		port := address{hostPorts: flagText(cmd, "http")}
-		if f.namesrv, err = port.nameServers(ctx, &f.credentials, adminToken(flagText(cmd, "token"))); err != nil {
+		if f.namesrv, err = nameServersAt(cmd, flagText(cmd, "http")); err != nil {
 			return nil, err
 		}
 	}

@@ -43,6 +43,12 @@ func configPrint() *cobra.Command {
 	for _, flag := range []string{"config", "set", "listen-port", "namesrv-port", "http-port", "bind", "store"} {
 		cmd.MarkFlagsMutuallyExclusive("running", flag)
 	}
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
+		if !f.running && len(changedFlags(cmd, append([]string{"context"}, addressFlags...))) == 0 {
+			return nil // the command shows what serve would read, and serve ignores the context in use
+		}
+		return locate(cmd)
+	}
 	cmd.RunE = f.run
 	return cmd
 }

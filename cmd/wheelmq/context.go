@@ -40,8 +40,6 @@ func applyContext(cmd *cobra.Command) error {
 		return fmt.Errorf("both --context and --%s: name one way to the cluster", elsewhere[0])
 	case name == "" && len(elsewhere) > 0:
 		return nil
-	case name == "" && flagText(cmd, "running") == "false":
-		return nil // config print shows what serve would read, and serve takes no context
 	}
 	name = cmp.Or(name, os.Getenv(contextEnv))
 	if name == "" && os.Getenv(namesrvEnv) != "" {
@@ -67,13 +65,24 @@ func applyContext(cmd *cobra.Command) error {
 	return cmd.Flags().SetAnnotation("context", appliedContext, []string{cmp.Or(name, file.Current)})
 }
 
-// addContextToRemedies completes the remedies that end with a wheelmq controller command, whose -a turns the context off.
-func addContextToRemedies(cmd *cobra.Command, problems []replica.Problem) {
-	applied := cmd.Flag("context").Annotations[appliedContext]
-	for i, p := range problems {
-		if len(applied) > 0 && strings.Contains(p.Remedy, "run wheelmq controller ") {
-			problems[i].Remedy += " --context " + plaintext.ShellWord(applied[0])
+// contextOf returns the name of the context whose flags the command has taken, or "".
+func contextOf(cmd *cobra.Command) string {
+	return strings.Join(cmd.Flag("context").Annotations[appliedContext], "")
+}
+
+// withContext adds --context to some commands within a text, because their -a turns the context off. commands has one a line.
+func withContext(cmd *cobra.Command, text, commands string) string {
+	for command := range strings.SplitSeq(commands, "\n") {
+		if command != "" && contextOf(cmd) != "" {
+			text = strings.Replace(text, command, command+" --context "+plaintext.ShellWord(contextOf(cmd)), 1)
 		}
+	}
+	return text
+}
+
+func addContextToRemedies(cmd *cobra.Command, problems []replica.Problem) {
+	for i, p := range problems {
+		problems[i].Remedy = withContext(cmd, p.Remedy, p.Command)
 	}
 }
 

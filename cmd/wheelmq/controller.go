@@ -115,7 +115,7 @@ func forgetBrokers(cmd *cobra.Command, c controllerClient, args []string) error 
 func exportGroups(cmd *cobra.Command, c controllerClient, names []string) error {
 	groups, err := c.SyncStateData(cmd.Context(), names...)
 	if len(names) == 0 && controllers.Code(err) == remoting.SystemError {
-		return errors.New("name the groups: RocketMQ's controller does not list them")
+		return errors.New("name the broker groups: RocketMQ's controller does not list them")
 	} else if err != nil {
 		return err
 	}
@@ -125,7 +125,7 @@ func exportGroups(cmd *cobra.Command, c controllerClient, names []string) error 
 		}
 	}
 	if len(groups) == 0 {
-		return errors.New("the controller knows no group")
+		return errors.New("the controller knows no broker group")
 	}
 	return indented(cmd.OutOrStdout(), groups)
 }

@@ -75,7 +75,8 @@ func resendCommand() *cobra.Command {
 		Use: "resend ID", Short: "Send a stored message again", Args: cobra.ExactArgs(1),
 		Long: "Send a message again, without its delay. ID is the client's or the offset message ID. The copy goes to the\n" +
 			"message's topic; with --group, or for an ID from wheelmq dlq list, to that consumer group alone.\n" +
-			"An ID that several topics have is refused without --topic.\n\n" + jobExitCodes,
+			"An ID that several topics have is refused without --topic. A broker group that is down is named, and counts as\n" +
+			"left out only if no other has the message.\n\n" + jobExitCodes,
 	}
 	t := newAdminClient(cmd)
 	cmd.Flags().String("group", "", "deliver it only to this consumer group")

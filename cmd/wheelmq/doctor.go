@@ -51,6 +51,10 @@ func doctorCommand() *cobra.Command {
 		report := doctor.Examine(ctx, doctor.Options{
 			NameServers: addrs, Topic: topic, Group: group, Timeout: f.timeout, Dialer: dialer,
 		})
+		for i, s := range report.Steps {
+			report.Steps[i].Says = withContext(cmd, s.Says, s.Command)
+			report.Sentence = withContext(cmd, report.Sentence, s.Command)
+		}
 		if err := f.print(cmd, &report, func(out *table) { out.diagnosis(&report) }); err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func drainCommand() *cobra.Command {
 func warnOfClosedClusters(ctx context.Context, c *admin.Client, out io.Writer) {
 	found, err := c.SurveyClusters(ctx)
 	if err != nil {
-		fmt.Fprintln(out, oneLine(fmt.Sprintf("warning: cannot tell whether another group takes sends: %v", err)))
+		fmt.Fprintln(out, oneLine(fmt.Sprintf("warning: cannot tell whether another broker group takes sends: %v", err)))
 	}
 	for _, p := range found.Closed {
 		fmt.Fprintln(out, oneLine("warning: "+p.What+": "+p.Remedy))
@@ -97,7 +97,7 @@ func followDrain(ctx context.Context, c *admin.Client, status remoting.DrainStat
 		case wire.NowMillis()-answered > drainPatienceMs:
 			return status, fmt.Errorf("the drain goes on when %s has a master again: %w", name, err)
 		default:
-			status.Problem = "no master of the group answers"
+			status.Problem = "no master of the broker group answers"
 		}
 	}
 	if status.State != remoting.DrainDrained {
@@ -141,7 +141,7 @@ func holdings(s *remoting.DrainStatus) string {
 		words string
 	}{
 		{s.Pending, "pending message|pending messages"}, {s.Parked, "parked message|parked messages"},
-		{s.InTransit, "message on its way to another group|messages on their way to another group"},
+		{s.InTransit, "message on its way to another broker group|messages on their way to another broker group"},
 		{s.DeadLetters, "dead letter|dead letters"}, {s.Transactions, "open transaction|open transactions"},
 		{s.Unconsumed, "unconsumed message|unconsumed messages"},
 	} {
@@ -155,7 +155,7 @@ func holdings(s *remoting.DrainStatus) string {
 func consumersBehind(consumers []remoting.Backlog) (text string) {
 	for _, b := range consumers {
 		if b.LiteTopic != "" {
-			text += fmt.Sprintf("; %s has %d in lite topics that no group has begun to read, such as %s "+
+			text += fmt.Sprintf("; %s has %d in lite topics that no consumer group has begun to read, such as %s "+
 				"(subscribe, or reset a lite group's offsets to latest)", b.Topic, b.Messages, b.LiteTopic)
 			continue
 		}
@@ -163,7 +163,7 @@ func consumersBehind(consumers []remoting.Backlog) (text string) {
 			text += laneLeft(b)
 			continue
 		}
-		text += fmt.Sprintf("; group %s has %d left in %s", b.Group, b.Messages, b.Topic)
+		text += fmt.Sprintf("; consumer group %s has %d left in %s", b.Group, b.Messages, b.Topic)
 	}
 	return text
 }
@@ -185,17 +185,17 @@ func (t *table) drainStatus(s *remoting.DrainStatus) {
 		t.row("waiting: " + s.Problem)
 	}
 	for _, b := range s.Unread {
-		t.row(fmt.Sprintf("note: no group consumes %s there, and a drain does not move its %s", b.Topic, plural.Count(b.Messages, "message|messages")))
+		t.row(fmt.Sprintf("note: no consumer group consumes %s there, and a drain does not move its %s", b.Topic, plural.Count(b.Messages, "message|messages")))
 	}
 }
 
 // warnOfHoldings says so if the group whose brokers are being forgotten holds messages, or may hold some.
 func warnOfHoldings(ctx context.Context, c *admin.Client, name string, groups map[string]remoting.ReplicasInfo, out io.Writer) {
-	advice := "wheelmq drain " + plaintext.ShellWord(name) + " moves them to the other groups"
+	advice := "wheelmq drain " + plaintext.ShellWord(name) + " moves them to the other broker groups"
 	if master := groups[name].MasterAddress; master != "" {
 		if s, err := c.DrainStatusAt(ctx, master); err == nil {
 			if held := holdings(&s); held != "" {
-				fmt.Fprintf(out, "warning: %s still holds %s. If the whole group is to go, %s\n", plaintext.Line(name), held, advice)
+				fmt.Fprintf(out, "warning: %s still holds %s. If the whole broker group is to go, %s\n", plaintext.Line(name), held, advice)
 			}
 			return
 		} else if errors.As(err, new(*remoting.Error)) {
@@ -216,7 +216,7 @@ func warnOfHoldings(ctx context.Context, c *admin.Client, name string, groups ma
 
 func laneLeft(b remoting.Backlog) string {
 	if b.Messages == 0 {
-		return fmt.Sprintf("; the lane %s with the group %s has not finished (see wheelmq lanes)", b.Lane, b.Group)
+		return fmt.Sprintf("; the lane %s with the consumer group %s has not finished (see wheelmq lanes)", b.Lane, b.Group)
 	}
-	return fmt.Sprintf("; the lane %s with the group %s has at least %d left", b.Lane, b.Group, b.Messages)
+	return fmt.Sprintf("; the lane %s with the consumer group %s has at least %d left", b.Lane, b.Group, b.Messages)
 }

@@ -33,7 +33,7 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 	l.expect(0, "", "groups create billing")
 	commit(t, b, "billing", "orders", 0)
 	l.expect(0, "is being drained", "drain broker-b --detach")
-	l.await("drain broker-b --status", "holds 1 unconsumed message; group billing has 1 left in orders")
+	l.await("drain broker-b --status", "holds 1 unconsumed message; consumer group billing has 1 left in orders")
 	l.expect(0, "is not being drained", "drain broker-b --cancel")
 	commit(t, b, "billing", "orders", 1)
 	for range 2 {
@@ -105,7 +105,7 @@ func TestDrainDisplay_SaysWhatItWaitsForOnce(t *testing.T) {
 	for _, now := range []int64{1, drainReportMs, 2 * drainReportMs, 3 * drainReportMs} {
 		d.show(&stuck, now)
 	}
-	assert.Equal(t, out.String(), "0 % drained\n75 % drained\nwaiting: 25 unconsumed messages; group g has 25 left in t\n")
+	assert.Equal(t, out.String(), "0 % drained\n75 % drained\nwaiting: 25 unconsumed messages; consumer group g has 25 left in t\n")
 }
 
 func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {

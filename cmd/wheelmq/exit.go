@@ -65,7 +65,7 @@ func withExitCode(err error) error {
 // actionFailed returns the error of an action, which is the same over HTTP and in this process.
 func actionFailed(kind operations.Kind, text string) error {
 	if kind.Err == operations.ErrIncompleteID {
-		text += ", or name the group with --broker"
+		text += ", or name the broker group with --broker"
 	}
 	if kind.Exit == 1 {
 		return errors.New(text)

@@ -63,7 +63,7 @@ func chosenMember(ctx context.Context, cmd *cobra.Command, c *admin.Client, grou
 	}
 	id := strings.TrimSpace(cmd.Flag("member").Value.String())
 	if id == "" {
-		return "", errors.New("--member is empty: give a client ID, or leave the flag out for the whole group")
+		return "", errors.New("--member is empty: give a client ID, or leave the flag out for the whole consumer group")
 	}
 	g, err := c.Group(ctx, group)
 	if err != nil {
@@ -85,7 +85,7 @@ func pauseEnd(ctx context.Context, cmd *cobra.Command, c *admin.Client, group st
 		return 0, err
 	}
 	if now == 0 {
-		return 0, &exitError{exitRefused, errors.New("the brokers run RocketMQ or an older WheelMQ, which cannot pause a group")}
+		return 0, &exitError{exitRefused, errors.New("the brokers run RocketMQ or an older WheelMQ, which cannot pause a consumer group")}
 	}
 	until, err := readInstant(cmd, "until", instant.Parse, time.UnixMilli(now))
 	if err == nil && until <= now {
@@ -138,7 +138,7 @@ func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Cl
 	var lines []string
 	if member == "" {
 		if lines, err = state.addLanes(ctx, c, until != 0); err != nil {
-			fmt.Fprintln(cmd.ErrOrStderr(), oneLine("the change is made, but the group's lanes cannot be read: "+err.Error()))
+			fmt.Fprintln(cmd.ErrOrStderr(), oneLine("the change is made, but the consumer group's lanes cannot be read: "+err.Error()))
 		}
 	}
 	return f.print(cmd, state, func(out *table) {

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"net/http"
@@ -18,9 +17,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/health"
 )
-
-// healthLimit is the maximum size of a health report in bytes.
-const healthLimit = 1 << 20
 
 type healthcheckFlags struct {
 	addr        string
@@ -46,30 +42,24 @@ Exit code 0: up or degraded; 1: down, or no answer. Made for the health check of
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the answer as it is")
 	f.credentials.add(cmd)
 	addServerFlag(cmd)
-	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return f.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
-	}
+	cmd.RunE = f.run
 	return cmd
 }
 
-func (f *healthcheckFlags) run(ctx context.Context, out, notes io.Writer) error {
-	ctx, cancel := context.WithTimeout(ctx, f.timeout)
+func (f *healthcheckFlags) run(cmd *cobra.Command, _ []string) error {
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
-	body, err := f.ask(ctx)
+	report, body, err := f.ask(ctx)
 	if err != nil {
-		return err
-	}
-	var report health.Report
-	if err := json.Unmarshal(body, &report); err != nil || report.State == "" {
-		return fmt.Errorf("healthcheck: %s%s is not a WheelMQ health report: %.100q", f.addr, f.path, body)
+		return fmt.Errorf("healthcheck: %v", err) // drops the exit code, because a container's health check must exit with 1
 	}
 	if f.json {
-		fmt.Fprintln(out, strings.TrimSpace(string(body)))
+		fmt.Fprintln(cmd.OutOrStdout(), strings.TrimSpace(string(body)))
 	} else {
-		describe(out, report)
+		describe(cmd, report)
 	}
-	if _, hasBroker := report.Parts["store"]; !hasBroker && f.path == "/health" && !f.json {
-		fmt.Fprintf(notes, "no broker runs at %s, so this answer covers none; wheelmq cluster lists the brokers\n", f.addr)
+	if !hasBroker(report) && f.path == "/health" && !f.json {
+		cmd.PrintErrf("no broker runs at %s, so this answer covers none; wheelmq cluster lists the brokers\n", f.addr)
 	}
 	if report.State == health.Down {
 		return errors.New("the server is down")
@@ -77,38 +67,36 @@ func (f *healthcheckFlags) run(ctx context.Context, out, notes io.Writer) error 
 	return nil
 }
 
-// ask returns the response body, whatever the status.
-func (f *healthcheckFlags) ask(ctx context.Context) ([]byte, error) {
+// ask returns the server's report, and the report's JSON.
+func (f *healthcheckFlags) ask(ctx context.Context) (report health.Report, body []byte, err error) {
 	if _, _, err := net.SplitHostPort(f.addr); err != nil {
-		return nil, fmt.Errorf("--http=%q: want host:port: %w", f.addr, err)
+		return report, nil, fmt.Errorf("--http=%q: want host:port: %w", f.addr, err)
 	}
 	if !strings.HasPrefix(f.path, "/") {
-		return nil, fmt.Errorf("--path=%q: want a path such as /health", f.path)
+		return report, nil, fmt.Errorf("--path=%q: want a path such as /health", f.path)
 	}
-	reply, err := httpRequest{addr: f.addr, path: f.path}.send(ctx, &f.credentials)
-	if unanswered, ok := errors.AsType[*url.Error](err); ok {
-		err = unanswered // a container's health check must exit with 1
-	}
-	if err != nil {
-		return nil, fmt.Errorf("healthcheck: %w", err)
-	}
-	defer reply.Body.Close()
-	body, err := io.ReadAll(io.LimitReader(reply.Body, healthLimit))
-	switch {
+	status, body, err := httpRequest{addr: f.addr, path: f.path}.read(ctx, &f.credentials)
+	switch unanswered, _ := errors.AsType[*url.Error](err); {
+	case unanswered != nil:
+		err = unanswered // without the advice to use -n, which this command lacks
 	case err != nil:
-		return nil, fmt.Errorf("healthcheck: %s: %w", f.addr, err)
-	case reply.StatusCode != http.StatusOK && reply.StatusCode != http.StatusServiceUnavailable:
-		return nil, fmt.Errorf("healthcheck: %s%s: %s", f.addr, f.path, reply.Status)
+	case status != http.StatusOK && status != http.StatusServiceUnavailable:
+		err = fmt.Errorf("%s%s: %d %s", f.addr, f.path, status, http.StatusText(status))
+	case json.Unmarshal(body, &report) != nil || report.State == "":
+		err = fmt.Errorf("%s%s is not a WheelMQ health report: %.100q", f.addr, f.path, body)
 	}
-	return body, nil
+	return report, body, err
 }
 
+func hasBroker(report health.Report) bool { return report.Parts["store"].State != "" }
+
 // describe prints the state, and the parts that are not up.
-func describe(out io.Writer, report health.Report) {
+func describe(cmd *cobra.Command, report health.Report) {
+	out := cmd.OutOrStdout()
 	fmt.Fprintln(out, report.State)
 	for _, part := range slices.Sorted(maps.Keys(report.Parts)) {
 		if result := report.Parts[part]; result.State != health.Up {
-			fmt.Fprintf(out, "  %s is %s: %s\n", part, result.State, oneLine(result.Reason))
+			fmt.Fprintf(out, "  %s is %s: %s\n", part, result.State, oneLine(withContext(cmd, result.Reason, result.Commands)))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 
@@ -44,6 +45,19 @@ func (r httpRequest) send(ctx context.Context, credentials *credentialFlags) (*h
 		return nil, &exitError{exitUnreachable, unreachableHTTP(r.addr, err)}
 	}
 	return reply, nil
+}
+
+// read is send for a short response.
+func (r httpRequest) read(ctx context.Context, credentials *credentialFlags) (status int, body []byte, err error) {
+	reply, err := r.send(ctx, credentials)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer reply.Body.Close()
+	if body, err = io.ReadAll(io.LimitReader(reply.Body, 1<<20)); err != nil {
+		err = fmt.Errorf("the answer of %s: %w", r.addr, err)
+	}
+	return reply.StatusCode, body, err
 }
 
 // unreachableHTTP adds the likely remedy to the error of a request that got no response.

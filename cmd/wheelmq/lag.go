@@ -158,7 +158,7 @@ func (f *lagFlags) liteLags(ctx context.Context, c *admin.Client, group string) 
 func (f *lagFlags) checkLimit(seen *lagSample) error {
 	for _, g := range seen.Groups {
 		if f.limit >= 0 && g.Lag > f.limit {
-			return &exitError{exitOverLimit, fmt.Errorf("group %s is behind by %s, more than %d",
+			return &exitError{exitOverLimit, fmt.Errorf("consumer group %s is behind by %s, more than %d",
 				g.Group, plural.Count(g.Lag, "message"), f.limit)}
 		}
 	}
@@ -257,7 +257,7 @@ func (t *table) queueLags(g *admin.GroupLag) {
 
 func (t *table) delayed(g *admin.GroupLag) {
 	if g.Expired > 0 {
-		t.row(number(g.Expired), "expired, which the group will leave out")
+		t.row(number(g.Expired), "expired, which the consumer group will leave out")
 	}
 	for _, topic := range slices.Sorted(maps.Keys(g.Delayed)) {
 		t.row(number(g.Delayed[topic]), "delayed, on their way to "+topic)

@@ -95,7 +95,7 @@ func laneCloses(l *admin.Lane) string {
 // laneNotes adds a line for each lane that a group is or has.
 func (t *table) laneNotes(lanes []admin.Lane) {
 	for _, l := range lanes {
-		t.row(fmt.Sprintf("the lane %s of %s is %s, with the group %s; waiting: %s, retries: %s",
+		t.row(fmt.Sprintf("the lane %s of %s is %s, with the consumer group %s; waiting: %s, retries: %s",
 			l.Name, l.Base, laneState(&l), l.Group, laneWaiting(&l), number(l.Retries)))
 	}
 }
@@ -117,13 +117,13 @@ func (f *askFlags) openLane() *cobra.Command {
 		}
 		name, err := c.OpenLane(ctx, opening)
 		if errors.Is(err, admin.ErrInUse) {
-			return fmt.Errorf("%w. Name another group with --group, or pass --yes", err)
+			return fmt.Errorf("%w. Name another consumer group with --group, or pass --yes", err)
 		}
 		if err != nil {
 			return err
 		}
 		return f.print(cmd, map[string]string{"opened": opening.Name, "base": opening.Base, "group": name}, func(out *table) {
-			out.row(fmt.Sprintf("the lane %s of %s is open%s: the group %s gets the messages with WMQ_LANE=%[1]s",
+			out.row(fmt.Sprintf("the lane %s of %s is open%s: the consumer group %s gets the messages with WMQ_LANE=%[1]s",
 				opening.Name, opening.Base, f.leftOut.except(), name))
 		})
 	})

@@ -54,7 +54,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.expect(0, "", "send orders more --count 3 -p WMQ_LANE=gray")
 	plain := printed[admin.Sent](l, "send orders plain")
 	l.await("lanes", "billing gray billing_gray open 0 4 0 0")
-	l.expect(0, "the lane gray of billing is open, with the group billing_gray; waiting: 4", "lag billing")
+	l.expect(0, "the lane gray of billing is open, with the consumer group billing_gray; waiting: 4", "lag billing")
 	l.await("why "+sent.MsgID, "leaves it to the group billing_gray")
 	assert.Len(t, printed[explain.Explanation](l, "why "+sent.MsgID).Groups, 2, "want only billing and its lane")
 	l.await("why "+plain.MsgID, "the message is not of that lane")
@@ -94,7 +94,7 @@ func TestDrainDisplay_NamesALaneThatOnlyHandsOver(t *testing.T) {
 	for _, now := range []int64{0, drainReportMs, 2 * drainReportMs} {
 		d.show(&stuck, now)
 	}
-	assert.Contains(t, out.String(), "the lane gray with the group g_gray has not finished")
+	assert.Contains(t, out.String(), "the lane gray with the consumer group g_gray has not finished")
 }
 
 func TestLanes_CloseDoesNotPassACappedCountOffAsExact(t *testing.T) {

@@ -395,7 +395,7 @@ func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "send chats x --lite one --count 3")
 	l.expect(0, "", "send chats x --lite two --count 2")
-	l.expect(0, "chats has 5 in lite topics that no group has begun to read, such as one", "drain broker-a --status")
+	l.expect(0, "chats has 5 in lite topics that no consumer group has begun to read, such as one", "drain broker-a --status")
 	l.expect(exitNotFound, "", "offsets reset agents chats --lite none --to latest --yes")
 	l.expect(0, "repeats: 0 skips: 3", "offsets reset agents chats --lite one --to latest --yes")
 	l.expect(0, "repeats: 0 skips: 2", "offsets reset agents chats --to latest --yes")

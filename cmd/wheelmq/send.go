@@ -101,6 +101,7 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
 	cancels := isCancel(m.Properties)
+	waitsUnseen := false // the messages wait, but their due times cannot be read
 	askDue, unconfirmed := !cancels, 0
 	for i := range total {
 		m.Body = bodies[i%len(bodies)]
@@ -112,13 +113,14 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		if askDue {
 			if sent.DueMs, err = sender.Due(ctx, &sent); err != nil {
 				askDue = false
+				waitsUnseen = f.at == "" || m.DeliverMs > localNow().UnixMilli()
 				fmt.Fprintln(cmd.ErrOrStderr(), "the due time is unknown:", plaintext.Line(err.Error()))
 			} else if f.at != "" && sent.DueMs == 0 && !sent.Duplicate {
 				askDue = false
 				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
-		result := sendResult{Sent: &sent, cancels: cancels}
+		result := sendResult{Sent: &sent, cancels: cancels, waits: sent.DueMs > 0 || waitsUnseen}
 		if i == 0 && !sent.Duplicate {
 			result.NextRuns = explainSeries(cmd, m.Properties, &sent)
 		}
@@ -144,8 +146,8 @@ func errUnconfirmed(unconfirmed, total int) error {
 // sendResult is the JSON form of one send.
 type sendResult struct {
 	*admin.Sent
-	NextRuns []time.Time `json:"nextRuns,omitempty"` // of a series
-	cancels  bool
+	NextRuns       []time.Time `json:"nextRuns,omitempty"` // of a series
+	cancels, waits bool
 }
 
 // sent prints the result of one send, on a single line if there are several.
@@ -155,7 +157,7 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 	}
 	return f.print(cmd, s, func(out *table) {
 		queue := s.Broker + ", queue " + strconv.Itoa(int(s.QueueID)) + ", offset " + number(s.QueueOffset)
-		if s.DueMs > 0 { // the offset is that of the queue in which it waits
+		if s.waits { // the offset is that of the queue in which it waits
 			queue = s.Broker + ", waits for queue " + strconv.Itoa(int(s.QueueID))
 		}
 		if s.cancels {

@@ -62,7 +62,7 @@ func userNames(c *admin.Client, ctx context.Context) (names []string, err error)
 }
 
 // untilRepeated says what a missed change of users means.
-const untilRepeated = "; until then the old user applies to a missed group's messages, and to all gRPC clients of its servers"
+const untilRepeated = "; until then the old user applies to a missed broker group's messages, and to all gRPC clients of its servers"
 
 func repeatUserChange(brokers []string) string { return repeatOnlyFor(brokers) + untilRepeated }
 

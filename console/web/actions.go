@@ -62,14 +62,3 @@ func resultOf[Out any](r *request, action *operations.Action, filled any) (out O
 	}
 	return result.(Out), nil
 }
-
-// Buttons returns the labels of the acts that a screen offers, by the names of the acts.
-func (r *request) Buttons(screen string) map[string]string {
-	labels := make(map[string]string)
-	for name, a := range acts {
-		if a.button != "" && a.next == screen {
-			labels[name] = r.T(a.button)
-		}
-	}
-	return labels
-}

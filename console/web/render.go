@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
@@ -45,6 +46,7 @@ var renderers = sync.Pool{New: func() any {
 		"link":     link,
 		"abridge":  abridge,
 		"excerpt":  excerpt,
+		"member":   operations.TextOf,
 	}).ParseFS(files, "templates/*.html"))
 	return x
 }}

@@ -6,11 +6,12 @@ import "github.com/wheelmq/wheelmq/internal/app/operations"
 const allGroups, toChange = operations.AllGroups, operations.ToChange
 
 type screen struct {
-	covers  operations.Coverage
-	title   string
-	section string           // the screen that stands for it in the navigation; "" means itself
-	needs   operations.Right // 0 admits every visitor
-	load    func(*request) (data any, err error)
+	covers   operations.Coverage
+	title    string
+	template string           // "" means the screen's name
+	section  string           // the screen that stands for it in the navigation; "" means itself
+	needs    operations.Right // 0 admits every visitor
+	load     func(*request) (data any, err error)
 }
 
 // inTurn makes a screen that reads the bodies of messages wait until the server has memory for them.
@@ -35,7 +36,6 @@ type act struct {
 	action *operations.Action // the fields of the form are its parameters
 	body   func(*request) any // fills in the input of an action that has a body
 	next   string             // the screen that follows the action
-	button string             // the label of a button for the action; only if next is "topic" or "group"
 
 	do     func(*request) (next string, err error) // if set, runs in place of action
 	covers operations.Coverage                     // set only if action is nil
@@ -144,10 +144,6 @@ var acts = map[string]act{
 	"resend": {
 		action: operations.Resend, next: "message", done: "The message was sent again.",
 		question: "Consumers will receive this message once more.",
-	},
-	"purge": {
-		action: operations.Purge, next: "topic", button: "Purge", done: "The topic was purged.",
-		question: "All messages that the topic holds will be deleted. Pending delayed messages, retries and dead letters stay.",
 	},
 	"drop": {
 		action: operations.DropParked, next: "parked", done: "The message was dropped.",

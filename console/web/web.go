@@ -124,7 +124,7 @@ func (r *request) show(name string, s screen) error {
 		return nil
 	}
 	r.Notice = r.T(acts[r.Get("done")].done)
-	r.render(name, data)
+	r.render(cmp.Or(s.template, name), data)
 	return nil
 }
 

@@ -148,7 +148,7 @@ func (n *Node) Silent() []string {
 // Health reports what keeps the group from electing, or from surviving the next failure. Brokers serve without a
 // controller, so the state is at worst degraded.
 func (n *Node) Health() health.Result {
-	var reason string
+	var reason, command string
 	switch peers, silent, waiting := n.Peers(), n.Silent(), n.waiting.Load(); {
 	case len(peers) == 0 && waiting != nil:
 		reason = (*waiting).Error()
@@ -160,10 +160,10 @@ func (n *Node) Health() health.Result {
 		reason = fmt.Sprintf("no controller leads, so no master can be replaced: %d of %v must run and reach each other",
 			len(peers)/2+1, ids(peers))
 	case len(silent) > 0:
-		reason = fmt.Sprintf("the controllers %v do not answer: start them, or run wheelmq controller remove %s -a %s",
-			silent, silent[0], n.opts.Self.Addr)
+		command = fmt.Sprintf("wheelmq controller remove %s -a %s", silent[0], n.opts.Self.Addr)
+		reason = fmt.Sprintf("the controllers %v do not answer: start them, or run %v", silent, command)
 	default:
 		return health.Result{State: health.Up}
 	}
-	return health.Result{State: health.Degraded, Reason: reason}
+	return health.Result{State: health.Degraded, Reason: reason, Commands: command}
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/getkin/kin-openapi/routers"
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 
+	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
@@ -176,11 +177,12 @@ func (c *contract) checkError(x *exchange) error {
 
 func TestDocument_IsWhatIsServed(t *testing.T) {
 	t.Parallel()
-	want, err := os.ReadFile(documentPath)
-	require.NoError(t, err)
 	s := start(t, "--test-api")
 	got := s.get(t, "/test/openapi.yaml").body
-	assert.True(t, bytes.Equal(got, want), "GET /test/openapi.yaml is another document than internal/app/httpapi/openapi.yaml")
+	assert.True(t, bytes.Equal(got, httpapi.OpenAPI), "GET /test/openapi.yaml is another document than httpapi.OpenAPI")
+	served, err := openapi3.NewLoader().LoadFromData(got)
+	require.NoError(t, err)
+	assert.NoError(t, served.Validate(t.Context()))
 }
 
 // TestDocument_ExamplesAreValid holds the examples of request bodies to their schemas.

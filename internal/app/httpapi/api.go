@@ -82,7 +82,7 @@ func (a *API) register(routes []route) {
 				to.params = append(to.params, p.Name)
 			}
 		}
-		if a.cluster != nil && to.Covers == operations.AllGroups {
+		if a.cluster != nil && to.AsksCluster() {
 			to.params = append(to.params, brokerParameter)
 		}
 		a.routes = append(a.routes, to)

@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	goyaml "go.yaml.in/yaml/v3"
-
-	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
 
 // messagesContract describes the paths below MessagesPrefix, and those below OperationsPrefix that OpenAPI lacks.
@@ -33,8 +31,7 @@ func child(parent object, path ...string) object {
 // describe returns messagesContract as JSON, with the routes of the operators' API added from OpenAPI.
 func describe(operators *API) ([]byte, error) {
 	var document, others object
-	renamed := strings.ReplaceAll(string(OpenAPI), " "+Prefix, " "+OperationsPrefix)
-	if err := errors.Join(goyaml.Unmarshal(messagesContract, &document), goyaml.Unmarshal([]byte(renamed), &others)); err != nil {
+	if err := errors.Join(goyaml.Unmarshal(messagesContract, &document), goyaml.Unmarshal([]byte(operators.contract()), &others)); err != nil {
 		return nil, fmt.Errorf("httpapi: read the contracts: %w", err)
 	}
 	paths := child(document, "paths")
@@ -52,7 +49,7 @@ func describe(operators *API) ([]byte, error) {
 		own, _ := operation["parameters"].([]any)
 		parameters := slices.Concat(shared, own)
 		// The routes that a test server has too lack the parameter there.
-		if r.Covers == operations.AllGroups && !strings.Contains(string(OpenAPI), "\n  "+r.path+":") {
+		if r.AsksCluster() && !strings.Contains(writtenContract, "\n  "+r.path+":") {
 			parameters = append(parameters, object{"$ref": "#/components/parameters/OneBroker"})
 		}
 		if len(parameters) > 0 {

@@ -9,7 +9,9 @@ package httpapi
 
 import _ "embed"
 
-// OpenAPI is the contract as an OpenAPI document, which GET /test/openapi.yaml returns.
-//
 //go:embed openapi.yaml
-var OpenAPI []byte
+var writtenContract string
+
+// OpenAPI is the contract as an OpenAPI document, which GET /test/openapi.yaml returns. An action that openapi.yaml lacks
+// is described from its row.
+var OpenAPI = []byte(withActions(writtenContract))

@@ -52,13 +52,23 @@ func (to *route) curl(origin string, g *guard) string {
 // pathItem matches a path of the OpenAPI document with its operations.
 var pathItem = regexp.MustCompile(`(?m)^  (/\S*):\n(?:(?:    .*)?\n)*`)
 
-// openAPI returns the whole document below Prefix, and elsewhere the paths that this API serves.
+// testIntroduction matches the title and the first paragraph of the OpenAPI document.
+var testIntroduction = regexp.MustCompile(`(?s)title: WheelMQ test API(.*?\|\n).*?\n\n`)
+
 func openAPI(r *routed, _ none) (any, error) {
-	renamed := strings.ReplaceAll(string(OpenAPI), " "+Prefix, " "+r.prefix)
-	return document(http.StatusOK, yamlType, pathItem.ReplaceAllStringFunc(renamed, func(item string) string {
-		if r.prefix == Prefix || slices.ContainsFunc(r.routes, func(to route) bool { return strings.HasPrefix(item, "  "+to.path+":") }) {
+	return document(http.StatusOK, yamlType, r.contract()), nil
+}
+
+// contract returns the whole OpenAPI document below Prefix, and elsewhere the paths that this API serves.
+func (a *API) contract() string {
+	if a.prefix == Prefix {
+		return string(OpenAPI)
+	}
+	text := testIntroduction.ReplaceAllString(string(OpenAPI), "title: WheelMQ operations API$1")
+	return pathItem.ReplaceAllStringFunc(strings.ReplaceAll(text, " "+Prefix, " "+a.prefix), func(item string) string {
+		if slices.ContainsFunc(a.routes, func(to route) bool { return strings.HasPrefix(item, "  "+to.path+":") }) {
 			return item
 		}
 		return ""
-	})), nil
+	})
 }

@@ -1331,6 +1331,7 @@ components:
               state: {type: string, enum: [degraded, down]}
               what: {type: string}
               remedy: {type: string}
+              command: {type: string, description: "The command line within the remedy, if it names a controller"}
     ReplicationLink:
       type: object
       properties:

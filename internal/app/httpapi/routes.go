@@ -49,10 +49,13 @@ func listing[T any](name, about string, list func(Control) []T) route {
 	return handle(serve, row{Route: "GET " + name, About: about})
 }
 
-// actionRoutes returns a route for each action. The actions on users need a cluster.
+// onlyForOperators reports whether the test API lacks an action. The actions on users need a cluster.
+func onlyForOperators(action *row) bool { return strings.HasPrefix(action.Path(), "users") }
+
+// actionRoutes returns a route for each action.
 func actionRoutes(cluster *operations.Cluster) (routes []route) {
 	for _, action := range operations.Actions() {
-		if cluster != nil || !strings.HasPrefix(action.Path(), "users") {
+		if cluster != nil || !onlyForOperators(action) {
 			routes = append(routes, route{row: action, serve: (*routed).perform})
 		}
 	}
@@ -103,8 +106,8 @@ func (r *routed) cover() (*operations.View, error) {
 	switch only := r.query.Get(brokerParameter); {
 	case r.cluster == nil:
 	case r.has(brokerParameter) && only == "":
-		return nil, invalid("broker is empty; omit it to cover every group")
-	case r.to.Covers == operations.AllGroups:
+		return nil, invalid("broker is empty; omit it to cover every broker group")
+	case r.to.AsksCluster():
 		return r.cluster.View(r.Context(), only)
 	case r.to.Covers == operations.OneServer:
 		r.responseHeader.Set(BrokerHeader, r.cluster.Own.Name)

@@ -1,8 +1,10 @@
 package httpapi
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -57,10 +59,13 @@ func checkMembers(body []byte, t reflect.Type, path string) error {
 	if err != nil {
 		return err
 	}
-	fields := make(map[string]reflect.Type)
-	names := memberNames(t, fields, nil)
+	fields := memberTypes(t)
+	names := slices.Sorted(maps.Keys(fields))
+	for i := range names {
+		names[i] = path + names[i]
+	}
 	for name, value := range members {
-		if err := checkName("member", path+name, prefixed(path, names)); err != nil {
+		if err := checkName("member", path+name, names); err != nil {
 			return err
 		}
 		if err := checkMembers(value, fields[name], path+name+"."); err != nil {
@@ -76,37 +81,18 @@ func membersOf(body []byte, path string) (members map[string]json.RawMessage, er
 	case err != nil && path == "":
 		return nil, invalid("the body: %v: want one JSON object", err)
 	case err != nil || members == nil:
-		return nil, invalid("%s: want a JSON object", orBody(path))
+		return nil, invalid("%s: want a JSON object", cmp.Or(strings.TrimSuffix(path, "."), "the body"))
 	}
 	return members, nil
 }
 
-func orBody(path string) string {
-	if path == "" {
-		return "the body"
-	}
-	return strings.TrimSuffix(path, ".")
-}
-
-func prefixed(path string, names []string) []string {
-	out := make([]string, 0, len(names))
-	for _, name := range names {
-		out = append(out, path+name)
-	}
-	return out
-}
-
-// memberNames collects the JSON names of a struct's fields, those of embedded ones included.
-func memberNames(t reflect.Type, fields map[string]reflect.Type, names []string) []string {
-	for f := range t.Fields() {
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		switch {
-		case f.Anonymous && name == "":
-			names = memberNames(f.Type, fields, names)
-		case f.IsExported() && name != "" && name != "-":
-			names = slices.DeleteFunc(names, func(hidden string) bool { return hidden == name })
-			fields[name], names = f.Type, append(names, name)
+// memberTypes returns the types of a struct's fields by their JSON names, including the fields of embedded structs.
+func memberTypes(t reflect.Type) map[string]reflect.Type {
+	types := make(map[string]reflect.Type)
+	for _, f := range reflect.VisibleFields(t) {
+		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); f.IsExported() && name != "" && name != "-" {
+			types[name] = f.Type
 		}
 	}
-	return names
+	return types
 }

@@ -135,7 +135,7 @@ func (i *Instance) setMemory(m *region.Memory) {
 	i.memory = m
 }
 
-var errNotInMemory = errors.New("wheelmq: only with a store in memory")
+var errNotInMemory = fmt.Errorf("%w: only with a store in memory", control.ErrRefused)
 
 // Reset restarts the server on the same ports with an empty store.
 func (i *Instance) Reset(ctx context.Context) error {
@@ -163,7 +163,7 @@ func (i *Instance) Snapshot(_ context.Context, name string) error {
 	defer i.restartMu.Unlock()
 	n := i.current()
 	if n == nil {
-		return errors.New("snapshot: the server is down")
+		return fmt.Errorf("snapshot: %w", control.ErrDown)
 	}
 	if b := n.slot.last(); b != nil {
 		if err := b.Save(); err != nil {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -49,9 +50,20 @@ type Action struct {
 	Needs   Right    // by default ToRead for a GET, and otherwise ToChange
 	Lists   bool     // the result holds the bodies of messages, so the action waits for one of Cluster.Lists
 
-	Parameters []Parameter // from the tags of the input
+	Button Button // optional
+
+	Parameters []Parameter  // from the tags of the input
+	In, Out    reflect.Type // for the OpenAPI document
 	// Do performs the action on the groups of a view. The caller must pass on the view's LeftOut.
 	Do func(context.Context, *View, Input) (result any, err error)
+}
+
+// A Button offers an action in the console. The button of a GET leads to a page with the members of the result.
+type Button struct {
+	On       string // the screen "topic" or "group", which gives the parameter of that name
+	Label    string
+	Question string // asked before a change that cannot be undone
+	Done     string // shown after a change
 }
 
 // table is filled while the package is initialized.
@@ -64,6 +76,7 @@ func Actions() []*Action {
 
 // add puts an action into the table. Bind fills In, and Out is an object in JSON.
 func add[In, Out any](run func(*View, context.Context, In) (Out, error), a Action) *Action {
+	a.Out = reflect.TypeFor[Out]()
 	return addUnbound[In](a, func(ctx context.Context, v *View, input Input) (any, error) {
 		in, err := Bind[In](input)
 		if err != nil {
@@ -80,6 +93,7 @@ func addUnbound[In any](a Action, do func(context.Context, *View, Input) (any, e
 	}
 	a.Needs, a.Covers = cmp.Or(a.Needs, ToChange), cmp.Or(a.Covers, AllGroups)
 	a.Parameters, a.Do = ParametersOf[In](a.Route), do
+	a.In, a.Out = reflect.TypeFor[In](), cmp.Or(a.Out, reflect.TypeFor[any]())
 	table = append(table, &a)
 	return &a
 }
@@ -93,6 +107,9 @@ func (a *Action) Path() string { return strings.Split(a.Route, " ")[1] }
 // Changes reports whether the action changes something.
 func (a *Action) Changes() bool { return a.Needs != ToRead }
 
+// AsksCluster reports whether the action looks beyond the server that is asked.
+func (a *Action) AsksCluster() bool { return a.Covers == AllGroups || a.Covers == AnyGroup }
+
 // Report returns a result as a line of JSON, with the member leftOut if the view has left out groups. After a change,
 // Report adds the remedies to LeftOut. The report of None is empty unless groups are left out.
 func (a *Action) Report(v *View, result any) ([]byte, error) {
@@ -105,7 +122,7 @@ func (a *Action) Report(v *View, result any) ([]byte, error) {
 	if err := encoder.Encode(result); err != nil || len(v.LeftOut) == 0 {
 		return object.Bytes(), err
 	}
-	if a.Changes() {
+	if a.Changes() && a.Covers == AllGroups {
 		for i, l := range v.LeftOut {
 			v.LeftOut[i].Remedy = remedyFor(l.Broker)
 		}
@@ -124,7 +141,7 @@ func remedyFor(group string) string {
 		group = "NAME"
 	}
 	return "repeat the request only with ?broker=" + url.QueryEscape(group) +
-		", and without before and beforeByBroker; the other groups have made the change"
+		", and without before and beforeByBroker; the other broker groups have made the change"
 }
 
 // NonNil makes an empty list encode as [] instead of null.

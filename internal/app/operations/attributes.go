@@ -12,7 +12,7 @@ import (
 // The actions on the attributes of a topic or a group.
 var (
 	ListAttributes = add((*View).listAttributes, Action{
-		Route: "GET attributes", About: "the attributes of a topic or a group", Example: "?topic=orders",
+		Route: "GET attributes", About: "the attributes of a topic or a consumer group", Example: "?topic=orders",
 	})
 	ChangeAttributes = add((*View).changeAttributes, Action{
 		Route: "POST attributes", About: "change attributes; an empty value removes one",

@@ -25,6 +25,7 @@ type Parameter struct {
 	InPath   bool
 	Required bool // must not be empty
 	IsTime   bool
+	Type     reflect.Type
 }
 
 // ParametersOf lists the parameters of an input in the order of its fields.
@@ -32,7 +33,7 @@ func ParametersOf[In any](route string) (list []Parameter) {
 	for _, f := range fieldsOf(reflect.ValueOf(new(In)).Elem()) {
 		if f.name != "" {
 			inPath := strings.Contains(route, "{"+f.name+"}")
-			list = append(list, Parameter{Name: f.name, InPath: inPath, Required: f.required || inPath, IsTime: f.time != nil})
+			list = append(list, Parameter{Name: f.name, InPath: inPath, Required: f.required || inPath, IsTime: f.time != nil, Type: f.value.Type()})
 		}
 	}
 	return list

@@ -10,9 +10,14 @@ import (
 var (
 	CountPurge = add((*View).countPurge, Action{
 		Route: "GET purge", About: "count what a purge of a topic would take", Example: "?topic=orders",
+		Button: Button{On: "topic", Label: "Preview a purge"},
 	})
 	Purge = add((*View).purge, Action{
 		Route: "POST purge", About: "empty a topic without deleting it", Example: "?topic=orders&storedBefore=-1h",
+		Button: Button{
+			On: "topic", Label: "Purge", Done: "The topic was purged.",
+			Question: "All messages that the topic holds will be deleted. Pending delayed messages, retries and dead letters stay.",
+		},
 	})
 )
 

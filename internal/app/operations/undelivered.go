@@ -14,12 +14,12 @@ import (
 
 // The actions on dead letters and stored messages.
 var (
-	CountDeadLetters = add((*View).countDeadLetters, Action{Route: "GET dead-letters", About: "count dead letters by group"})
+	CountDeadLetters = add((*View).countDeadLetters, Action{Route: "GET dead-letters", About: "count dead letters by consumer group"})
 	ListDeadLetters  = add((*View).listDeadLetters, Action{
 		Route: "GET dead-letters/{group}", About: "list the dead letters that were not sent back", Example: "billing?limit=10", Lists: true,
 	})
 	Resend = add((*View).resend, Action{
-		Route: "POST messages/{id}/resend", About: "send a stored message again", Example: "7F00000100002A9F0000000000000000",
+		Route: "POST messages/{id}/resend", About: "send a stored message again", Example: "7F00000100002A9F0000000000000000", Covers: AnyGroup,
 	})
 )
 
@@ -139,7 +139,7 @@ func (v *View) resend(ctx context.Context, in resendInput) (sent control.Resent,
 	group, topic := *cmp.Or(in.Group, new("")), *cmp.Or(in.Topic, new(""))
 	switch {
 	case in.Group != nil && group == "":
-		return sent, Invalid("group is empty; omit it to send to every group")
+		return sent, Invalid("group is empty; omit it to send to every consumer group")
 	case in.Topic != nil && topic == "":
 		return sent, Invalid("topic is empty; omit it to search every topic")
 	}
@@ -165,7 +165,6 @@ func (v *View) resend(ctx context.Context, in resendInput) (sent control.Resent,
 		case errors.Is(err, control.ErrRefused) && !m.IsMaster():
 			refusal = v.blame(m, err)
 		default:
-			v.concern(m)
 			return sent, v.blame(m, err)
 		}
 	}
