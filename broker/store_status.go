@@ -57,13 +57,15 @@ func (b *Broker) storageMetrics() (list []prometheus.Collector) {
 		name, help string
 		value      func() int64
 	}{
-		{"size_bytes", "Bytes of the CommitLog.", func() int64 { return s.MaxCommitLogOffset() - s.MinCommitLogOffset() }},
-		{"flush_behind_bytes", "Bytes of the CommitLog that are not durable yet.", func() int64 { return s.Stats().DirtyBytes }},
-		{"dispatch_behind_bytes", "Bytes of the CommitLog that consumers cannot read yet.", b.dispatchBehind},
-		{"message_reserve_time_milliseconds", "Age of the oldest message.", b.oldestAge},
+		{"rocketmq_storage_size_bytes", "Bytes of the CommitLog.",
+			func() int64 { return s.MaxCommitLogOffset() - s.MinCommitLogOffset() }},
+		{"rocketmq_storage_flush_behind_bytes", "Bytes of the CommitLog that are not durable yet.",
+			func() int64 { return s.Stats().DirtyBytes }},
+		{"rocketmq_storage_dispatch_behind_bytes", "Bytes of the CommitLog that consumers cannot read yet.", b.dispatchBehind},
+		{"rocketmq_storage_message_reserve_time_milliseconds", "Age of the oldest message.", b.oldestAge},
 	} {
 		list = append(list, prometheus.NewGaugeFunc(prometheus.GaugeOpts{
-			Name: "rocketmq_storage_" + m.name, Help: m.help,
+			Name: m.name, Help: m.help,
 			ConstLabels: prometheus.Labels{"storage_type": "local", "storage_medium": "disk"},
 		}, func() float64 { return float64(m.value()) }))
 	}

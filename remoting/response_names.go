@@ -55,6 +55,8 @@ var responseNames = map[int32]string{
 	ControllerBrokerIDInvalid:            "CONTROLLER_BROKER_ID_INVALID",
 	ControllerJRaftInternalError:         "CONTROLLER_JRAFT_INTERNAL_ERROR",
 	ControllerBrokerLiveInfoNotExists:    "CONTROLLER_BROKER_LIVE_INFO_NOT_EXISTS",
+	LMQQuotaExceeded:                     "LMQ_QUOTA_EXCEEDED",
+	LiteSubscriptionQuotaExceeded:        "LITE_SUBSCRIPTION_QUOTA_EXCEEDED",
 }
 
 // ResponseCodeName returns RocketMQ's name for a code, e.g. SYSTEM_BUSY, or its number if it is unknown.

@@ -60,8 +60,10 @@ type RPC struct {
 // NewRPC returns an RPC that is registered; metrics may be nil.
 func NewRPC(wire clock.Clock, metrics prometheus.Registerer) (*RPC, error) {
 	r := &RPC{wireClock: wire, creation: map[int32]*prometheus.HistogramVec{
-		remoting.UpdateAndCreateTopic:             newCreation("topic"),
-		remoting.UpdateAndCreateSubscriptionGroup: newCreation("consumer_group"),
+		remoting.UpdateAndCreateTopic: newCreation("rocketmq_topic_create_execution_time_milliseconds",
+			"Time that a request took to create or change a topic."),
+		remoting.UpdateAndCreateSubscriptionGroup: newCreation("rocketmq_consumer_group_create_execution_time_milliseconds",
+			"Time that a request took to create or change a consumer group."),
 	}}
 	r.known.Store(&map[served]*latency{})
 	if metrics == nil {
@@ -80,9 +82,9 @@ func NewRPC(wire clock.Clock, metrics prometheus.Registerer) (*RPC, error) {
 }
 
 // newCreation returns the histogram for creating or updating topics or groups.
-func newCreation(what string) *prometheus.HistogramVec {
+func newCreation(name, help string) *prometheus.HistogramVec {
 	return prometheus.NewHistogramVec(prometheus.HistogramOpts{
-		Name: "rocketmq_" + what + "_create_execution_time_milliseconds", Help: "How long it took to create or change one on request.",
+		Name: name, Help: help,
 		ConstLabels: prometheus.Labels{"is_system": "false"}, Buckets: []float64{10, 100, 1000, 3000, 5000},
 	}, []string{"invocation_status"})
 }

@@ -48,14 +48,18 @@ func row(t *testing.T, file, first, second string) string {
 	return fmt.Sprintf("| %s | %s | %s |\n", first, second, meaning)
 }
 
+var declaredCode = regexp.MustCompile(`int32 = (\d+)`)
+
 func TestReference_Codes(t *testing.T) {
 	const file = reference + "codes.md"
 	table := "\n| code | name | meaning |\n|---|---|---|\n"
-	for code := range int32(math.MaxInt16) {
-		number, name := strconv.Itoa(int(code)), remoting.ResponseCodeName(code)
-		if name != number && !strings.HasPrefix(name, "CONTROLLER_") {
-			table += row(t, file, number, "`"+name+"`")
-		}
+	for _, constant := range declaredCode.FindAllStringSubmatch(read(t, root+"/remoting/response_codes.go"), -1) {
+		number := constant[1]
+		code, err := strconv.ParseInt(number, 10, 32)
+		require.NoError(t, err)
+		name := remoting.ResponseCodeName(int32(code))
+		assert.NotEqual(t, name, number, "name the code in remoting/response_names.go")
+		table += row(t, file, number, "`"+name+"`")
 	}
 	page.EndsWith(t, file, table)
 }
@@ -90,6 +94,7 @@ var (
 	// declaredMetric matches a metric's name, and its help in the same call or literal.
 	declaredMetric = regexp.MustCompile(`"((?:rocketmq|wheelmq)_\w+)",(?:\s*|(?:[^{}]|\{[^{}]*\})*?[Hh]elp:\s*)"([^"]+ [^"]+)"`)
 	joinedStrings  = regexp.MustCompile(`"\s*\+\s*"`)
+	partOfName     = regexp.MustCompile(`"(?:rocketmq|wheelmq)_\w*"\s*\+`)
 	histogramPart  = regexp.MustCompile(`_(bucket|count|sum)$`)
 	metricName     = regexp.MustCompile(`(?:rocketmq|wheelmq)_\w+`)
 )
@@ -103,7 +108,9 @@ func TestReference_Metrics(t *testing.T) {
 			return filepath.SkipDir
 		}
 		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			for _, found := range declaredMetric.FindAllStringSubmatch(joinedStrings.ReplaceAllString(read(t, path), ""), -1) {
+			source := joinedStrings.ReplaceAllString(read(t, path), "")
+			assert.Equal(t, partOfName.FindString(source), "", "%s must write a metric's name whole, or the table lacks it", path)
+			for _, found := range declaredMetric.FindAllStringSubmatch(source, -1) {
 				helps[found[1]] = found[2]
 			}
 		}
@@ -115,12 +122,28 @@ func TestReference_Metrics(t *testing.T) {
 	}
 	page.EndsWith(t, file, table)
 
-	documented := metricName.FindAllString(read(t, file), -1)
 	releases, _ := filepath.Glob(root + "/test/promise/testdata/*/metrics.txt") // the pattern is valid
 	for _, release := range releases {
 		for _, name := range slices.Compact(metricName.FindAllString(read(t, release), -1)) {
 			name = histogramPart.ReplaceAllString(name, "")
-			assert.True(t, slices.Contains(documented, name), "%s lacks the released metric %s", file, name)
+			assert.True(t, helps[name] != "", "the table in %s lacks the released metric %s", file, name)
 		}
+	}
+}
+
+// A reader who builds the packages as the manual says must get the version that the shipped files ask for.
+func TestReference_PackageVersion(t *testing.T) {
+	_, rest, _ := strings.Cut(read(t, reference+"packages.md"), "make release RELEASE=")
+	version, _, _ := strings.Cut(rest, "`")
+	for file, want := range map[string]string{
+		"deploy/compose.yaml":            ":-%s}",
+		"deploy/compose-cluster.yaml":    ":-%s}",
+		"deploy/github-actions.yml":      ":%s-test",
+		"deploy/helm/wheelmq/Chart.yaml": "appVersion: %s",
+		"docs/run/kubernetes.md":         "`%s`",
+		"java/pom.xml":                   ">%s-SNAPSHOT",
+		"java/README.md":                 ">%s-SNAPSHOT",
+	} {
+		assert.Contains(t, read(t, root+"/"+file), fmt.Sprintf(want, version), "%s", file)
 	}
 }
