@@ -29,19 +29,13 @@ func (c *Client) CheckConsume(ctx context.Context, addr, topic, group string) er
 
 // checkAccess sends a request that has the fields for the permission check and too few to be executed.
 func (c *Client) checkAccess(ctx context.Context, addr string, code int32, a auth.Actions, fields map[string]string) error {
-	ctx, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	conn, err := c.pool.Get(ctx, addr, c.opts.Dialer.Dial)
-	if err != nil {
-		return &UnreachableError{addr, err}
-	}
 	var ext remoting.ExtWriter
 	for key, value := range fields {
 		ext.String(key, value)
 	}
-	reply, err := conn.Exchange(ctx, code, &ext, nil)
+	reply, err := c.call(ctx, addr, code, &ext, nil, 0)
 	if err != nil {
-		return &UnreachableError{addr, err}
+		return err
 	}
 	if refusal := auth.ParseRefusal(reply.Remark); refusal != nil {
 		refusal.User, refusal.Actions = c.opts.Dialer.AccessKey, a
@@ -52,12 +46,12 @@ func (c *Client) checkAccess(ctx context.Context, addr string, code int32, a aut
 
 // BrokerTime returns the time on a broker's machine, up to a second early: its start plus its uptime.
 func (c *Client) BrokerTime(ctx context.Context, addr string) (time.Time, error) {
-	var info remoting.KVTable
-	if err := c.read(ctx, addr, remoting.GetBrokerRuntimeInfo, nil, &info); err != nil {
+	info, err := c.Runtime(ctx, Broker{Addr: addr})
+	if err != nil {
 		return time.Time{}, err
 	}
 	var boot, days, hours, minutes, seconds int64
-	if _, err := fmt.Sscanf(info.Table["bootTimestamp"]+" "+info.Table["runtime"],
+	if _, err := fmt.Sscanf(info["bootTimestamp"]+" "+info["runtime"],
 		"%d [ %d days, %d hours, %d minutes, %d seconds ]", &boot, &days, &hours, &minutes, &seconds); err != nil {
 		return time.Time{}, fmt.Errorf("admin: uptime of %s: %w", addr, err)
 	}

@@ -19,7 +19,19 @@ func (c *Client) Runtime(ctx context.Context, b Broker) (map[string]string, erro
 
 // Config returns a broker's current configuration (GET_BROKER_CONFIG, 26).
 func (c *Client) Config(ctx context.Context, b Broker) (map[string]string, error) {
-	return c.properties(ctx, b.Addr, remoting.GetBrokerConfig)
+	reply, err := c.ask(ctx, b.Addr, remoting.GetBrokerConfig, nil, nil)
+	if err != nil {
+		return nil, err
+	}
+	pairs, err := config.ParseProperties(string(reply.Body))
+	if err != nil {
+		return nil, fmt.Errorf("admin: parse the configuration of %s: %w", b.Addr, err)
+	}
+	table := make(map[string]string, len(pairs))
+	for _, p := range pairs {
+		table[p.Key] = p.Value
+	}
+	return table, nil
 }
 
 // sourceSet marks a value that differs from the default; brokers do not report sources.
@@ -50,20 +62,4 @@ func (c *Client) Entries(ctx context.Context, b Broker) ([]config.Entry, error) 
 		list = append(list, e)
 	}
 	return list, nil
-}
-
-func (c *Client) properties(ctx context.Context, addr string, code int32) (map[string]string, error) {
-	reply, err := c.ask(ctx, addr, code, nil, nil)
-	if err != nil {
-		return nil, err
-	}
-	pairs, err := config.ParseProperties(string(reply.Body))
-	if err != nil {
-		return nil, fmt.Errorf("admin: parse the configuration of %s: %w", addr, err)
-	}
-	table := make(map[string]string, len(pairs))
-	for _, p := range pairs {
-		table[p.Key] = p.Value
-	}
-	return table, nil
 }

@@ -111,7 +111,7 @@ func (c *Client) ForgetAbsent(ctx context.Context, name string) error {
 	var errs []error
 	var missed []*UnreachableError
 	for _, addr := range c.opts.NameServers {
-		if _, err := c.Ask(ctx, addr, remoting.ForgetAbsentGroup, []byte(name)); err != nil && !hasCode(err, remoting.RequestCodeNotSupported) {
+		if _, err := c.Ask(ctx, addr, remoting.ForgetAbsentGroup, []byte(name)); unless(err, remoting.RequestCodeNotSupported) != nil {
 			errs = append(errs, fmt.Errorf("admin: the name server at %s: %w", addr, err))
 			if gone, ok := errors.AsType[*UnreachableError](err); ok {
 				missed = append(missed, gone)
@@ -166,10 +166,10 @@ func (c *Client) fixedRoute(ctx context.Context, topic string) (*Route, error) {
 
 // shareOf returns a topic as one broker has it, or nil.
 func (c *Client) shareOf(ctx context.Context, b Broker, topic string) (*remoting.TopicConfig, error) {
-	if c.isLocal(b.Addr) {
+	if c.isLocal(b.Addr) && c.opts.Local.Topic != nil {
 		return c.opts.Local.Topic(topic), nil
 	}
-	t := new(remoting.TopicConfig)
+	t := new(remoting.NewTopicConfig(topic, NewTopicQueues))
 	err := c.read(ctx, b.Addr, remoting.GetTopicConfig, &remoting.GetTopicConfigRequest{Topic: topic}, t)
 	if hasCode(err, remoting.TopicNotExist) {
 		return nil, nil

@@ -52,24 +52,21 @@ func (c *Client) PutGroupWith(ctx context.Context, name string, values attribute
 			current[b.Name] = model
 		}
 	}
-	for _, b := range brokers {
+	return inTurn(brokers, func(b Broker) error {
 		group, exists := current[b.Name]
 		if !exists {
 			group = model
 		}
 		body := amend.Group(group, exists, values, change)
-		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateSubscriptionGroup, nil, body); err != nil {
-			return fmt.Errorf("admin: group %q on %s: %w", name, b.Name, err)
-		}
-	}
-	return nil
+		_, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateSubscriptionGroup, nil, body)
+		return failedOn(b, "group", name, err)
+	})
 }
 
 // groupOn returns a group as one broker has it, or nil. The caller may change the result.
 func (c *Client) groupOn(ctx context.Context, b Broker, name string) (group *remoting.SubscriptionGroupConfig, err error) {
 	if c.isLocal(b.Addr) && c.opts.Local.Group != nil {
-		encoded, _ := json.Marshal(c.opts.Local.Group(name)) // a deep copy; plain data cannot fail
-		err = json.Unmarshal(encoded, &group)
+		err = json.Unmarshal(jsonBody(c.opts.Local.Group(name)), &group) // a deep copy
 		return group, err
 	}
 	groups, err := c.groupConfigs(ctx, []Broker{b})
@@ -104,10 +101,8 @@ func (c *Client) DeleteGroup(ctx context.Context, name string) error {
 		}
 	}
 	request := &remoting.DeleteSubscriptionGroupRequest{GroupName: name, CleanOffset: true}
-	for _, b := range brokers {
-		if _, err := c.askSlow(ctx, b.Addr, remoting.DeleteSubscriptionGroup, request, deleteWait); err != nil {
-			return fmt.Errorf("admin: group %q on %s: %w", name, b.Name, err)
-		}
-	}
-	return nil
+	return inTurn(brokers, func(b Broker) error {
+		_, err := c.askSlow(ctx, b.Addr, remoting.DeleteSubscriptionGroup, request, deleteWait)
+		return failedOn(b, "group", name, err)
+	})
 }

@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -119,8 +120,12 @@ func (c *Client) exchangeHeld(
 	if ext.Value("queueId") != nil || ext.Value("e") != nil {
 		ext.Bool("lo", false) // the physical queues of a static topic
 	}
+	return c.call(ctx, addr, code, &ext, body, held)
+}
+
+func (c *Client) call(ctx context.Context, addr string, code int32, ext *remoting.ExtWriter, body []byte, held time.Duration) (*remoting.Command, error) {
 	if c.isLocal(addr) {
-		return c.opts.Local.Call(ctx, code, &ext, body)
+		return c.opts.Local.Call(ctx, code, ext, body)
 	}
 	dialing, cancel := context.WithTimeout(ctx, c.opts.Timeout)
 	defer cancel()
@@ -130,7 +135,7 @@ func (c *Client) exchangeHeld(
 	}
 	waiting, cancel := context.WithTimeout(ctx, c.opts.Timeout+held)
 	defer cancel()
-	reply, err := conn.Exchange(waiting, code, &ext, body)
+	reply, err := conn.Exchange(waiting, code, ext, body)
 	if err != nil {
 		return nil, c.unreachable(addr, err)
 	}
@@ -147,14 +152,12 @@ func (c *Client) unreachable(addr string, cause error) error {
 
 // ask is exchange that returns a *remoting.Error for any code but success.
 func (c *Client) ask(ctx context.Context, addr string, code int32, h remoting.Header, body []byte) (*remoting.Command, error) {
-	reply, err := c.exchange(ctx, addr, code, h, body)
-	return succeeded(reply, err)
+	return succeeded(c.exchange(ctx, addr, code, h, body))
 }
 
 // askSlow is ask with extra time and without a body.
 func (c *Client) askSlow(ctx context.Context, addr string, code int32, h remoting.Header, work time.Duration) (*remoting.Command, error) {
-	reply, err := c.exchangeHeld(ctx, addr, code, h, nil, work)
-	return succeeded(reply, err)
+	return succeeded(c.exchangeHeld(ctx, addr, code, h, nil, work))
 }
 
 // succeeded converts a refusal into an error.
@@ -171,11 +174,8 @@ func succeeded(reply *remoting.Command, err error) (*remoting.Command, error) {
 // read calls ask and decodes the JSON body.
 func (c *Client) read(ctx context.Context, addr string, code int32, h remoting.Header, got any) error {
 	reply, err := c.ask(ctx, addr, code, h, nil)
-	if err != nil {
+	if err != nil || len(reply.Body) == 0 {
 		return err
-	}
-	if len(reply.Body) == 0 {
-		return nil
 	}
 	if err := fastjson.Unmarshal(reply.Body, got); err != nil {
 		return fmt.Errorf("admin: decode the answer of %s to request code %d: %w", addr, code, err)
@@ -188,9 +188,8 @@ func (c *Client) readNameServer(ctx context.Context, code int32, h remoting.Head
 	var errs []error
 	for _, addr := range c.opts.NameServers {
 		err := c.read(ctx, addr, code, h, got)
-		var gone *UnreachableError
 		notReady := code == remoting.GetRouteInfoByTopic && hasCode(err, remoting.SystemError)
-		if !notReady && !errors.As(err, &gone) {
+		if !notReady && !errors.As(err, new(*UnreachableError)) {
 			return err
 		}
 		errs = append(errs, err)
@@ -208,4 +207,28 @@ func firstLine(remark string) string {
 func hasCode(err error, codes ...int32) bool {
 	var refusal *remoting.Error
 	return errors.As(err, &refusal) && slices.Contains(codes, refusal.Code)
+}
+
+// unless returns nil for a refusal with one of the codes, and otherwise err.
+func unless(err error, codes ...int32) error {
+	if hasCode(err, codes...) {
+		return nil
+	}
+	return err
+}
+
+// failedOn names the object and the broker of a change that has failed. It returns nil for nil.
+func failedOn(b Broker, kind, name string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("admin: %s %q on %s: %w", kind, name, b.Name, err)
+}
+
+// jsonBody encodes the body of a request. nil means no body.
+func jsonBody(content any) (body []byte) {
+	if content != nil {
+		body, _ = json.Marshal(content) // plain data cannot fail
+	}
+	return body
 }

@@ -46,7 +46,7 @@ func (c *Client) SurveyClusters(ctx context.Context) (found ClusterFindings, err
 	describe := func(cluster string) string { return cluster + " (" + strings.Join(clusters[cluster], ", ") + ")" }
 	for i, first := range names {
 		shared, err := c.SharedTopics(ctx, first, names[i+1:])
-		if err != nil && !hasCode(err, remoting.NoPermission) {
+		if unless(err, remoting.NoPermission) != nil {
 			return found, err
 		}
 		for _, second := range names[i+1:] {
@@ -76,9 +76,6 @@ func (c *Client) closedClusters(
 ) (problems []replica.Problem, err error) {
 	var route remoting.TopicRouteData
 	err = c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: message.TopicTimer}, &route)
-	if hasCode(err, remoting.TopicNotExist, remoting.NoPermission, remoting.SystemError) { // the last: it is still starting
-		return nil, nil
-	}
 	readOnly := make(map[string]bool)
 	for _, q := range route.QueueDatas {
 		readOnly[q.BrokerName] = q.Perm&permWrite == 0
@@ -93,7 +90,7 @@ func (c *Client) closedClusters(
 			})
 		}
 	}
-	return problems, err
+	return problems, unless(err, remoting.TopicNotExist, remoting.NoPermission, remoting.SystemError) // the last: it is still starting
 }
 
 // SharedTopics returns the sorted topics that a cluster has in common with each of some others. It omits the topics of
@@ -135,11 +132,8 @@ func (c *Client) topicsOfCluster(ctx context.Context, cluster string) (map[strin
 func (c *Client) GroupsOf(ctx context.Context, topicName string) (names []string, err error) {
 	var route remoting.TopicRouteData
 	err = c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topicName}, &route)
-	if hasCode(err, remoting.TopicNotExist) {
-		return nil, nil
-	}
 	for _, q := range route.QueueDatas {
 		names = append(names, q.BrokerName)
 	}
-	return names, err
+	return names, unless(err, remoting.TopicNotExist)
 }

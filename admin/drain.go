@@ -56,7 +56,7 @@ func (c *Client) ForgetGroup(ctx context.Context, name string) error {
 	var errs []error
 	for _, g := range groups {
 		err := c.askMaster(ctx, g, remoting.ForgetBrokerGroup, remoting.ForgetGroupRequest{BrokerName: name}, 0, new(struct{}))
-		if err != nil && !hasCode(err, remoting.RequestCodeNotSupported) {
+		if unless(err, remoting.RequestCodeNotSupported) != nil {
 			errs = append(errs, fmt.Errorf("admin: %s has not forgotten %s, so repeat the command: %w", g.Name, name, err))
 		}
 	}
@@ -93,10 +93,7 @@ func (c *Client) askGroup(ctx context.Context, name string, code int32, request 
 
 // askMaster asks all brokers of a group at once, so that a silent one delays nothing. All but the master refuse.
 func (c *Client) askMaster(ctx context.Context, g BrokerGroup, code int32, request any, work time.Duration, got any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
+	body := jsonBody(request)
 	type answer struct {
 		reply *remoting.Command
 		err   error

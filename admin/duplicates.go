@@ -50,9 +50,6 @@ func (c *Client) Duplicates(ctx context.Context, id string) (d Duplicates, err e
 	if upper := message.UpperID(id); err == nil && len(notes) == 0 && upper != "" {
 		notes, err = c.queryAt(ctx, brokers, message.TopicDedup, upper, indexKey)
 	}
-	if hasCode(err, remoting.NoPermission) {
-		return d, nil
-	}
 	slices.Reverse(notes)
 	d.More = len(notes) > maxDuplicates
 	for _, note := range notes[:min(len(notes), maxDuplicates)] {
@@ -62,5 +59,5 @@ func (c *Client) Duplicates(ctx context.Context, id string) (d Duplicates, err e
 		}
 		d.Dropped = append(d.Dropped, dropped)
 	}
-	return d, err
+	return d, unless(err, remoting.NoPermission)
 }

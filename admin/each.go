@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"context"
 	"sync"
 	"sync/atomic"
 )
@@ -41,3 +42,42 @@ func eachAtOnce(atOnce, n int, show func(done, total int64), do func(i int) erro
 }
 
 func noProgress(int64, int64) {}
+
+// askAll calls do for some items concurrently, and returns each item's result and error.
+func askAll[In, Out any](items []In, do func(In) (Out, error)) ([]Out, []error) {
+	results, errs := make([]Out, len(items)), make([]error, len(items))
+	var calls sync.WaitGroup
+	for i, item := range items {
+		calls.Go(func() { results[i], errs[i] = do(item) })
+	}
+	calls.Wait()
+	return results, errs
+}
+
+// inTurn calls do for one item after the other, and stops at the first error.
+func inTurn[T any](items []T, do func(T) error) error {
+	for _, item := range items {
+		if err := do(item); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// eachMaster is inTurn for all masters.
+func (c *Client) eachMaster(ctx context.Context, do func(Broker) error) error {
+	brokers, err := c.anyBroker(ctx)
+	if err != nil {
+		return err
+	}
+	return inTurn(brokers, do)
+}
+
+// eachOfTopic is inTurn for the masters of a topic or a light queue.
+func (c *Client) eachOfTopic(ctx context.Context, topic string, do func(Broker) error) error {
+	route, err := c.readRoute(ctx, topic)
+	if err != nil {
+		return err
+	}
+	return inTurn(route.Brokers, do)
+}

@@ -67,7 +67,7 @@ func (c *Client) FindAmong(
 	if holders != nil {
 		atOnce = 1 // these topics have records, and each answer may take megabytes
 	}
-	var bodies sharedBodies
+	bodies := sharedBodies{byHash: make(map[[sha256.Size]byte][]byte)}
 	err = eachAtOnce(atOnce, len(topics), show, func(i int) (err error) {
 		records[i], err = c.queryAt(ctx, brokers, topics[i], id, indexUnique)
 		return cmp.Or(err, bodies.share(records[i]))
@@ -102,9 +102,6 @@ type sharedBodies struct {
 func (s *sharedBodies) share(records []Message) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.byHash == nil {
-		s.byHash = make(map[[sha256.Size]byte][]byte)
-	}
 	for i, m := range records {
 		hash := sha256.Sum256(m.Body)
 		if s.byHash[hash] == nil {
@@ -165,14 +162,12 @@ func (c *Client) Withholds(ctx context.Context, b Broker) (bool, error) {
 
 // allTopics lists the topics of each broker.
 func (c *Client) allTopics(ctx context.Context, brokers []Broker) (names []string, err error) {
-	for _, b := range brokers {
+	err = inTurn(brokers, func(b Broker) error {
 		all, _, err := c.topicTable(ctx, b)
-		if err != nil {
-			return nil, err
-		}
 		names = slices.AppendSeq(names, maps.Keys(all.TopicConfigTable))
-	}
-	return names, nil
+		return err
+	})
+	return names, err
 }
 
 // searchTopics returns the topics that may hold records of a message of the given topic.

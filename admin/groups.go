@@ -60,11 +60,7 @@ type Subscription struct {
 
 // Groups lists the consumer groups by name, without built-in groups that have no members. show reports progress.
 func (c *Client) Groups(ctx context.Context, show func(done, total int64)) ([]Group, error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return nil, err
-	}
-	configs, err := c.groupConfigs(ctx, brokers)
+	configs, brokers, err := c.allGroupConfigs(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -99,10 +95,8 @@ func (c *Client) GroupAndLag(ctx context.Context, name string) (Group, GroupLag,
 func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, GroupLag, error) {
 	var brokers []Broker
 	tables := sync.OnceValues(func() (configs map[string]*groupConfig, err error) {
-		if brokers, err = c.anyBroker(ctx); err != nil {
-			return nil, err
-		}
-		return c.groupConfigs(ctx, brokers)
+		configs, brokers, err = c.allGroupConfigs(ctx)
+		return configs, err
 	})
 	return func(name string) (Group, GroupLag, error) {
 		configs, err := tables()
@@ -119,7 +113,7 @@ func (c *Client) GroupReader(ctx context.Context) func(name string) (Group, Grou
 
 // GroupNames lists the names of the groups that are not built in.
 func (c *Client) GroupNames(ctx context.Context) ([]string, error) {
-	configs, err := c.allGroupConfigs(ctx)
+	configs, _, err := c.allGroupConfigs(ctx)
 	maps.DeleteFunc(configs, func(name string, _ *groupConfig) bool { return builtIn[name] })
 	return slices.Sorted(maps.Keys(configs)), err
 }
@@ -130,13 +124,12 @@ type groupConfig struct {
 	attributes attribute.ByBroker
 }
 
-// allGroupConfigs returns the groups of the whole cluster.
-func (c *Client) allGroupConfigs(ctx context.Context) (map[string]*groupConfig, error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return nil, err
+// allGroupConfigs returns the consumer groups of the whole cluster, and the masters.
+func (c *Client) allGroupConfigs(ctx context.Context) (configs map[string]*groupConfig, brokers []Broker, err error) {
+	if brokers, err = c.anyBroker(ctx); err == nil {
+		configs, err = c.groupConfigs(ctx, brokers)
 	}
-	return c.groupConfigs(ctx, brokers)
+	return configs, brokers, err
 }
 
 // groupConfigs asks every broker for its groups (GET_ALL_SUBSCRIPTIONGROUP_CONFIG, 201).
@@ -175,7 +168,7 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config *groupConfi
 			return g, lag, err
 		}
 		queues, err := c.queuesOf(ctx, b, message.PrefixDLQ+g.Name)
-		if err != nil && !hasCode(err, remoting.TopicNotExist) {
+		if unless(err, remoting.TopicNotExist) != nil {
 			return g, lag, err
 		}
 		for _, q := range queues {
@@ -193,11 +186,8 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config *groupConfi
 func (c *Client) addMembers(ctx context.Context, b Broker, g *Group) error {
 	var got remoting.ConsumerConnection
 	err := c.read(ctx, b.Addr, remoting.GetConsumerConnectionList, &remoting.GetConsumerConnectionListRequest{ConsumerGroup: g.Name}, &got)
-	if hasCode(err, remoting.ConsumerNotOnline) {
-		return nil
-	}
 	if err != nil {
-		return err
+		return unless(err, remoting.ConsumerNotOnline)
 	}
 	for _, m := range got.ConnectionSet {
 		g.Members = append(g.Members, Member{ClientID: m.ClientID, Addr: m.ClientAddr, Language: m.Language})

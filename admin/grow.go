@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -163,18 +162,9 @@ func (g *Growth) list(item Item) {
 // request adds a request for an item to a stage. The body is JSON unless it is nil.
 func (g *Growth) request(stage int, item Item, code int32, h remoting.Header, body any) {
 	g.list(item)
-	g.stages[stage] = append(g.stages[stage], func(ctx context.Context) (err error) {
-		var text []byte
-		if body != nil {
-			text, err = json.Marshal(body)
-		}
-		if err == nil {
-			_, err = g.client.ask(ctx, g.target.Addr, code, h, text)
-		}
-		if err != nil {
-			return fmt.Errorf("admin: %s %s on %s: %w", item.Kind, item.Name, g.Broker, err)
-		}
-		return nil
+	g.stages[stage] = append(g.stages[stage], func(ctx context.Context) error {
+		_, err := g.client.ask(ctx, g.target.Addr, code, h, jsonBody(body))
+		return failedOn(g.target.Broker, item.Kind, item.Name, err)
 	})
 }
 

@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -108,7 +107,7 @@ func (g *Growth) planLists(stage int, changes []remoting.TopicConfig) {
 }
 
 func (g *Growth) changeTopics(ctx context.Context, list []remoting.TopicConfig) error {
-	body, _ := json.Marshal(map[string]any{"topicConfigList": list}) // plain data cannot fail
+	body := jsonBody(map[string]any{"topicConfigList": list})
 	_, err := succeeded(g.client.exchangeHeld(ctx, g.target.Addr, remoting.UpdateAndCreateTopicList, nil, body, listWork))
 	if _, refused := errors.AsType[*remoting.Error](err); refused {
 		return g.changeSingly(ctx, list) // RocketMQ knows lists since 5.2, and a refusal may not name its topic
@@ -120,18 +119,16 @@ func (g *Growth) changeTopics(ctx context.Context, list []remoting.TopicConfig) 
 }
 
 func (g *Growth) changeSingly(ctx context.Context, list []remoting.TopicConfig) error {
-	for _, topic := range list {
+	return inTurn(list, func(topic remoting.TopicConfig) error {
 		var edits []string
 		for _, key := range slices.Sorted(maps.Keys(topic.Attributes)) {
 			edits = append(edits, key+"="+topic.Attributes[key])
 		}
 		request := topic.ChangeRequest(0, "")
 		request.Attributes = strings.Join(edits, ",")
-		if _, err := g.client.ask(ctx, g.target.Addr, remoting.UpdateAndCreateTopic, &request, nil); err != nil {
-			return fmt.Errorf("admin: topic %s on %s: %w", topic.TopicName, g.Broker, err)
-		}
-	}
-	return nil
+		_, err := g.client.ask(ctx, g.target.Addr, remoting.UpdateAndCreateTopic, &request, nil)
+		return failedOn(g.target.Broker, "topic", topic.TopicName, err)
+	})
 }
 
 // planOffsets starts the groups that read a topic elsewhere at the first message of its queues here. A consumer without

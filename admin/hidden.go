@@ -69,10 +69,7 @@ func (c *Client) Waits(ctx context.Context, b Broker, topic string, waiting *Mes
 func (c *Client) askIndex(ctx context.Context, b Broker, indexType, topic, id string) (*remoting.Command, error) {
 	request := &remoting.QueryMessageRequest{Topic: topic, Key: id, MaxNum: 1, EndTimestamp: math.MaxInt64, IndexType: indexType}
 	reply, err := c.ask(ctx, b.Addr, remoting.QueryMessage, request, nil)
-	if hasCode(err, remoting.QueryNotFound, remoting.NoPermission) {
-		return nil, nil
-	}
-	return reply, err
+	return reply, unless(err, remoting.QueryNotFound, remoting.NoPermission)
 }
 
 // inheritable returns a broker's topic as a model for another one. It leaves out a reserve.time that has no effect there,

@@ -88,7 +88,7 @@ func (c *Client) readConsumers(ctx context.Context, v *inventory) error {
 	maps.DeleteFunc(v.groups, func(name string, _ remoting.SubscriptionGroupConfig) bool { return builtIn[name] })
 	var modes remoting.MessageRequestModes
 	err := c.read(ctx, v.Addr, remoting.GetAllMessageRequestMode, nil, &modes)
-	if err != nil && !hasCode(err, remoting.RequestCodeNotSupported) {
+	if unless(err, remoting.RequestCodeNotSupported) != nil {
 		return err
 	}
 	var offsets struct {
@@ -190,8 +190,7 @@ func (v *inventory) items() map[Item]map[string]string {
 // propertiesOf returns the JSON members of a struct as text, without empty ones.
 func propertiesOf(value any) map[string]string {
 	var members map[string]json.RawMessage
-	text, _ := json.Marshal(value)     // plain data cannot fail,
-	_ = json.Unmarshal(text, &members) // nor can reading it
+	_ = json.Unmarshal(jsonBody(value), &members) // plain data cannot fail
 	properties := make(map[string]string)
 	for name, member := range members {
 		if text := strings.Trim(string(member), `"`); text != "{}" && text != "null" {

@@ -54,10 +54,8 @@ func (c *Client) Lag(ctx context.Context, group string) (GroupLag, error) {
 
 func (c *Client) lagAt(ctx context.Context, brokers []Broker, group string) (GroupLag, error) {
 	g := GroupLag{Group: group, Queues: []QueueLag{}}
-	for _, b := range brokers {
-		if err := c.addLag(ctx, b, "", &g); err != nil {
-			return g, err
-		}
+	if err := inTurn(brokers, func(b Broker) error { return c.addLag(ctx, b, "", &g) }); err != nil {
+		return g, err
 	}
 	if err := c.addUncommitted(ctx, brokers, &g); err != nil {
 		return g, err

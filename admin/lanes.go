@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -59,18 +58,7 @@ func (c *Client) Lanes(ctx context.Context, group string, count bool) ([]Lane, e
 }
 
 func (c *Client) askLanes(ctx context.Context, b Broker, query lane.Query) (answer lane.Answer, err error) {
-	body, err := json.Marshal(query)
-	if err != nil {
-		return answer, err
-	}
-	reply, err := c.ask(ctx, b.Addr, remoting.GetLanes, nil, body)
-	if hasCode(err, remoting.RequestCodeNotSupported) {
-		return answer, nil
-	}
-	if err == nil {
-		err = json.Unmarshal(reply.Body, &answer)
-	}
-	if err != nil {
+	if err := c.post(ctx, b.Addr, remoting.GetLanes, query, 0, &answer); unless(err, remoting.RequestCodeNotSupported) != nil {
 		return answer, fmt.Errorf("admin: lanes on %s: %w", b.Name, err)
 	}
 	return answer, nil
@@ -79,10 +67,7 @@ func (c *Client) askLanes(ctx context.Context, b Broker, query lane.Query) (answ
 // KnownLanes is Lanes for a caller that can do without lanes. A user who may not list lanes gets none, and no error.
 func (c *Client) KnownLanes(ctx context.Context, group string, count bool) ([]Lane, error) {
 	lanes, err := c.Lanes(ctx, group, count)
-	if hasCode(err, remoting.NoPermission) {
-		return nil, nil
-	}
-	return lanes, err
+	return lanes, unless(err, remoting.NoPermission)
 }
 
 // Claims returns the lanes that were open for a message when it entered its topic. known is false for a user who may
@@ -125,7 +110,7 @@ func (c *Client) OpenLane(ctx context.Context, o LaneOpening) (group string, err
 	if err := lane.CheckName(o.Name); err != nil {
 		return "", fmt.Errorf("the lane %q: %w", o.Name, err)
 	}
-	configs, err := c.allGroupConfigs(ctx)
+	configs, brokers, err := c.allGroupConfigs(ctx)
 	if err != nil {
 		return "", err
 	}
@@ -137,7 +122,7 @@ func (c *Client) OpenLane(ctx context.Context, o LaneOpening) (group string, err
 	values := attribute.Values{lane.AttributeOf: o.Base, lane.AttributeName: o.Name, lane.AttributeState: lane.Open}
 	if o.Takeover {
 		values[lane.EditTakeover] = "true"
-	} else if err := c.refuseGroupInUse(ctx, configs[group], o); err != nil {
+	} else if err := c.refuseGroupInUse(ctx, brokers, configs[group], o); err != nil {
 		return "", err
 	}
 	if o.Idle != nil {
@@ -152,15 +137,11 @@ func (c *Client) OpenLane(ctx context.Context, o LaneOpening) (group string, err
 }
 
 // refuseGroupInUse looks at all brokers before any is changed. config may be nil.
-func (c *Client) refuseGroupInUse(ctx context.Context, config *groupConfig, o LaneOpening) error {
+func (c *Client) refuseGroupInUse(ctx context.Context, brokers []Broker, config *groupConfig, o LaneOpening) error {
 	if config == nil {
 		return nil
 	}
 	var ordinary []Broker
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return err
-	}
 	for _, b := range brokers {
 		attributes, exists := config.attributes[b.Name]
 		switch d := lane.Of(attributes); {
@@ -170,11 +151,8 @@ func (c *Client) refuseGroupInUse(ctx context.Context, config *groupConfig, o La
 			return fmt.Errorf("%w: the group %s is the lane %s of %s", ErrInUse, config.GroupName, d.Name, d.Base)
 		}
 	}
-	if len(ordinary) == 0 {
-		return nil
-	}
 	lag, err := c.lagAt(ctx, ordinary, config.GroupName)
-	if err != nil && !hasCode(err, remoting.NoPermission) { // each broker refuses for itself too
+	if unless(err, remoting.NoPermission) != nil { // each broker refuses for itself too
 		return err
 	}
 	var topics []string
@@ -192,11 +170,7 @@ func (c *Client) refuseGroupInUse(ctx context.Context, config *groupConfig, o La
 // CloseLane closes a lane on every broker and returns its group. The hand-over goes on afterwards. It wraps ErrNotFound if
 // no broker knows the lane.
 func (c *Client) CloseLane(ctx context.Context, base, name string) (group string, err error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return "", err
-	}
-	configs, err := c.groupConfigs(ctx, brokers)
+	configs, brokers, err := c.allGroupConfigs(ctx)
 	if err != nil {
 		return "", err
 	}

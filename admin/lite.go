@@ -60,22 +60,19 @@ func (c *Client) askParent(ctx context.Context, parent string, ask func(Broker) 
 	if err != nil {
 		return err
 	}
-	if found, err := askLite(route.Brokers, ask); found || err != nil {
-		return err
-	}
-	return fmt.Errorf("admin: topic %q has no lite topics: it is %w", parent, ErrNotLite)
+	return askLite(route.Brokers, ask, fmt.Errorf("admin: topic %q has no lite topics: it is %w", parent, ErrNotLite))
 }
 
-// askLite calls ask for each broker, and reports whether the question has applied to any.
-func askLite(brokers []Broker, ask func(Broker) error) (found bool, _ error) {
+// askLite calls ask for each broker. It returns notLite if the question has applied to none.
+func askLite(brokers []Broker, ask func(Broker) error, notLite error) error {
 	for _, b := range brokers {
-		err := ask(b)
-		if err != nil && !isNotLite(err) {
-			return false, err
+		if err := ask(b); err == nil {
+			notLite = nil
+		} else if !isNotLite(err) {
+			return err
 		}
-		found = found || err == nil
 	}
-	return found, nil
+	return notLite
 }
 
 // Parent describes a topic of the type LITE (GET_PARENT_TOPIC_INFO, 200075). It wraps ErrNotLite for another.

@@ -34,10 +34,7 @@ func (c *Client) askLiteGroup(ctx context.Context, group string, ask func(Broker
 	if err != nil {
 		return err
 	}
-	if found, err := askLite(brokers, ask); found || err != nil {
-		return err
-	}
-	return fmt.Errorf("admin: group %q reads no lite topics: it is %w", group, ErrNotLite)
+	return askLite(brokers, ask, fmt.Errorf("admin: group %q reads no lite topics: it is %w", group, ErrNotLite))
 }
 
 // LiteLags returns the top lite topics in which a group is furthest behind (GET_LITE_GROUP_INFO, 200078). top is from 1
@@ -105,13 +102,10 @@ func (c *Client) countInFlight(ctx context.Context, b Broker, group string, q *Q
 	got, err := c.units(ctx, b, &remoting.QueryConsumeQueueRequest{
 		Topic: q.Topic, Index: q.Committed, Count: maxLiteBatch, ConsumerGroup: group,
 	})
-	if hasCode(err, remoting.NoPermission, remoting.SystemError) {
-		return 0, nil
-	}
 	for _, unit := range got.QueueData {
 		if unit.Pop != nil {
 			n++
 		}
 	}
-	return n, err
+	return n, unless(err, remoting.NoPermission, remoting.SystemError)
 }

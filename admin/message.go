@@ -2,6 +2,7 @@ package admin
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -53,10 +54,7 @@ func StoredMessageOf(v *message.View, broker string) Message {
 	m.LiteTopic = m.Properties[lightname.PropertyLite]
 	m.Tags = m.Properties[message.PropertyTags]
 	m.Keys = m.Properties[message.PropertyKeys]
-	m.MsgID = m.Properties[message.PropertyUniqKey]
-	if m.MsgID == "" {
-		m.MsgID = m.OffsetMsgID
-	}
+	m.MsgID = cmp.Or(m.Properties[message.PropertyUniqKey], m.OffsetMsgID)
 	if v.SysFlag&message.SysFlagCompressed != 0 {
 		m.Compressed = compression.Format(m.Body)
 	}

@@ -120,7 +120,7 @@ func (g *Group) AllPaused() bool {
 
 // PacedGroups lists the groups that have a limit or a pause on some broker. The pause may have ended.
 func (c *Client) PacedGroups(ctx context.Context) (names []string, _ error) {
-	configs, err := c.allGroupConfigs(ctx)
+	configs, _, err := c.allGroupConfigs(ctx)
 	for name, config := range configs {
 		for _, attributes := range config.attributes {
 			if !subscription.PaceOf(attributes).IsZero() {

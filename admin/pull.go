@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -70,12 +71,9 @@ func (c *Client) Pull(ctx context.Context, broker Broker, p Pull) (Pulled, error
 }
 
 func (c *Client) pullStored(ctx context.Context, broker Broker, p Pull) (Pulled, error) {
-	kind, text := "TAG", p.Filter.Text
+	kind, text := "TAG", cmp.Or(p.Filter.Text, "*")
 	if p.Filter.SQL {
 		kind = "SQL92"
-	}
-	if text == "" {
-		text = "*"
 	}
 	request := &remoting.PullMessageRequest{
 		ConsumerGroup: []byte(toolsGroup), Topic: []byte(p.Topic), QueueID: p.Queue.ID, QueueOffset: p.From, MaxMsgNums: pullBatch,

@@ -80,13 +80,13 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 		request.Perm = withPerm(request.Perm, change.Perm)
 		if exists && request.ReadQueueNums < config.ReadQueueNums {
 			n, err := c.messagesIn(ctx, b, name, request.ReadQueueNums, current[i].ReadQueueNums)
-			if err != nil && !hasCode(err, remoting.NoPermission) { // the broker logs the count too
+			if unless(err, remoting.NoPermission) != nil { // the broker logs the count too
 				return hidden, err
 			}
 			hidden += n
 		}
 		if _, err := c.ask(ctx, b.Addr, remoting.UpdateAndCreateTopic, &request, body); err != nil {
-			return hidden, fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
+			return hidden, failedOn(b, "topic", name, err)
 		}
 		if exists && isOrdered(config) && request.WriteQueueNums != config.WriteQueueNums && change.Reordered != nil {
 			change.Reordered()
@@ -122,12 +122,8 @@ func (c *Client) topicConfig(ctx context.Context, b Broker, name string) (*remot
 
 // oneTopicConfig is topicConfig for a user who may read only this topic, or only its route.
 func (c *Client) oneTopicConfig(ctx context.Context, b Broker, name string) (*remoting.TopicConfig, error) {
-	config := new(remoting.NewTopicConfig(name, NewTopicQueues))
-	err := c.read(ctx, b.Addr, remoting.GetTopicConfig, &remoting.GetTopicConfigRequest{Topic: name}, config)
-	switch {
-	case hasCode(err, remoting.TopicNotExist):
-		return nil, nil
-	case !hasCode(err, remoting.NoPermission) && !hasCode(err, remoting.RequestCodeNotSupported):
+	config, err := c.shareOf(ctx, b, name)
+	if !hasCode(err, remoting.NoPermission, remoting.RequestCodeNotSupported) {
 		return config, err
 	}
 	route, err := c.Route(ctx, name)

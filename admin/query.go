@@ -44,7 +44,7 @@ func (c *Client) Stored(ctx context.Context, id string) (Message, error) {
 		if err == nil && strings.EqualFold(m.OffsetMsgID, id) {
 			return c.decompressed([]Message{m})[0], nil
 		}
-		if err != nil && !hasCode(err, remoting.SystemError) {
+		if unless(err, remoting.SystemError) != nil {
 			return Message{}, err
 		}
 	}
@@ -79,27 +79,22 @@ func (c *Client) queryAt(ctx context.Context, brokers []Broker, topic, key, inde
 		Topic: topic, Key: key, MaxNum: MaxFound, EndTimestamp: math.MaxInt64, IndexType: index, UniqueKey: index == indexUnique,
 	}
 	var list []Message
-	for _, b := range brokers {
+	err := inTurn(brokers, func(b Broker) error {
 		reply, err := c.ask(ctx, b.Addr, remoting.QueryMessage, request, nil)
-		if hasCode(err, remoting.QueryNotFound) {
-			continue
-		}
 		if err != nil {
-			return nil, err
+			return unless(err, remoting.QueryNotFound)
 		}
 		found, err := messagesOf(reply.Body, b.Name)
-		if err != nil {
-			return nil, err
-		}
 		list = append(list, found...)
-	}
+		return err
+	})
 	list = slices.DeleteFunc(list, func(m Message) bool {
 		return m.Topic != topic || (index == indexUnique && m.MsgID != key) || (index == indexKey && !hasKey(m.Keys, key))
 	})
 	slices.SortFunc(list, func(a, b Message) int {
 		return cmp.Or(cmp.Compare(a.StoreMs, b.StoreMs), cmp.Compare(a.CommitLogOffset, b.CommitLogOffset))
 	})
-	return list, nil
+	return list, err
 }
 
 // hasKey reports whether the space-separated KEYS contain key.

@@ -3,7 +3,6 @@ package admin
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -143,7 +142,7 @@ func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica)
 }
 
 func (c *Client) askReplica(ctx context.Context, r *Replica) error {
-	keys, err := c.properties(ctx, r.Address, remoting.GetBrokerConfig)
+	keys, err := c.Config(ctx, Broker{Addr: r.Address})
 	if err != nil {
 		return err
 	}
@@ -208,11 +207,7 @@ func (c *Client) askControllers(ctx context.Context, t *Topology, addrs []string
 	known, ids := make(map[string]*Controller), make(map[string]string)
 	for range 2 {
 		addrs = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(addrs))), func(a string) bool { return known[a] != nil })
-		answers, errs := make([]remoting.ControllerMetadata, len(addrs)), make([]error, len(addrs))
-		_ = each(len(addrs), noProgress, func(i int) error {
-			answers[i], errs[i] = c.controllerMetadata(ctx, addrs[i])
-			return nil
-		})
+		answers, errs := askAll(addrs, func(addr string) (remoting.ControllerMetadata, error) { return c.controllerMetadata(ctx, addr) })
 		for i, meta := range answers {
 			known[addrs[i]] = &Controller{Address: addrs[i], Leader: meta.IsLeader}
 			if errs[i] != nil {
@@ -254,7 +249,8 @@ func (c *Client) controllerMetadata(ctx context.Context, addr string) (meta remo
 // groups for no name; RocketMQ's needs their names.
 func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error {
 	names := []string{}
-	infos, err := c.syncStateData(ctx, addr, names)
+	var got remoting.BrokerReplicasInfo
+	err := c.post(ctx, addr, remoting.ControllerGetSyncStateData, names, 0, &got)
 	if hasCode(err, remoting.SystemError) {
 		if len(t.Groups) == 0 {
 			return nil
@@ -262,9 +258,9 @@ func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error 
 		for _, g := range t.Groups {
 			names = append(names, g.Name)
 		}
-		infos, err = c.syncStateData(ctx, addr, names)
+		err = c.post(ctx, addr, remoting.ControllerGetSyncStateData, names, 0, &got)
 	}
-	for name, info := range infos {
+	for name, info := range got.ReplicasInfoTable {
 		for i, m := range slices.Concat(info.InSyncReplicas, info.NotInSyncReplicas) {
 			r := t.replica(name, m.BrokerAddress)
 			if r.controlled && !m.Alive {
@@ -280,19 +276,9 @@ func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error 
 	return err
 }
 
-func (c *Client) syncStateData(ctx context.Context, addr string, names []string) (map[string]remoting.ReplicasInfo, error) {
-	var got remoting.BrokerReplicasInfo
-	err := c.post(ctx, addr, remoting.ControllerGetSyncStateData, names, 0, &got)
-	return got.ReplicasInfoTable, err
-}
-
 // post sends a JSON body, gives the server extra time for its work, and decodes the answer's body.
 func (c *Client) post(ctx context.Context, addr string, code int32, body any, work time.Duration, got any) error {
-	data, err := json.Marshal(body)
-	if err != nil {
-		return err
-	}
-	reply, err := succeeded(c.exchangeHeld(ctx, addr, code, nil, data, work))
+	reply, err := succeeded(c.exchangeHeld(ctx, addr, code, nil, jsonBody(body), work))
 	if err != nil {
 		return err
 	}

@@ -83,13 +83,9 @@ func (c *Client) addUnread(ctx context.Context, route *Route, topic string, lag 
 	if _, err := c.Group(ctx, lag.Group); err != nil {
 		return err
 	}
-	for _, b := range route.Brokers {
-		if err := c.addLag(ctx, b, topic, lag); err != nil {
-			return err
-		}
-	}
+	err := inTurn(route.Brokers, func(b Broker) error { return c.addLag(ctx, b, topic, lag) })
 	slices.SortFunc(lag.Queues, compareQueues)
-	return nil
+	return err
 }
 
 func (p *ResetPlan) count(committed, target int64) {

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/remoting"
@@ -13,22 +14,14 @@ func (c *Client) answering(ctx context.Context, masters []Broker) (list []Broker
 	if !c.opts.SkipSilent || len(masters) < 2 {
 		return masters, nil
 	}
-	errs := make([]error, len(masters))
-	var probes sync.WaitGroup
-	for i, b := range masters {
-		probes.Go(func() { errs[i] = c.probe(ctx, b.Addr) })
-	}
-	probes.Wait()
-	for i, b := range masters {
-		if errs[i] == nil {
-			list = append(list, b)
-		}
-	}
-	if len(list) == 0 {
+	_, errs := askAll(masters, func(b Broker) (any, error) { return nil, c.probe(ctx, b.Addr) })
+	if !slices.Contains(errs, nil) {
 		return nil, errors.Join(errs...)
 	}
 	for i, b := range masters {
-		if errs[i] != nil {
+		if errs[i] == nil {
+			list = append(list, b)
+		} else {
 			c.leaveOut(b.Name, errs[i])
 		}
 	}

@@ -30,24 +30,19 @@ func (c *Client) CheckStart(ctx context.Context, topic string) error {
 // StartGroup is ResetOffsets on the brokers where a group does not read a topic yet, so it can be repeated. It returns
 // the names of the others.
 func (c *Client) StartGroup(ctx context.Context, group, topic string, ms int64) (kept []string, err error) {
-	route, err := c.Route(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range route.Brokers {
+	err = c.eachOfTopic(ctx, topic, func(b Broker) error {
 		readers, err := c.readersOn(ctx, b, topic)
 		if err != nil {
-			return kept, err
+			return err
 		}
 		if slices.Contains(readers, group) {
 			kept = append(kept, b.Name)
-			continue
+		} else if err := c.resetOn(ctx, b, group, topic, ms); err != nil {
+			return fmt.Errorf("admin: the group %q is there, but has no starting point on %s: %w", group, b.Name, err)
 		}
-		if err := c.resetOn(ctx, b, group, topic, ms); err != nil {
-			return kept, fmt.Errorf("admin: the group %q is there, but has no starting point on %s: %w", group, b.Name, err)
-		}
-	}
-	return kept, nil
+		return nil
+	})
+	return kept, err
 }
 
 // GroupSpread names the brokers that have a group, and those that a creation with a starting point has not reached.
@@ -58,38 +53,26 @@ type GroupSpread struct {
 
 // GroupSpread asks each broker for a group, and whether the group reads a topic there. The topic may be "".
 func (c *Client) GroupSpread(ctx context.Context, group, topic string) (s GroupSpread, err error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return s, err
-	}
-	for _, b := range brokers {
+	err = c.eachMaster(ctx, func(b Broker) error {
 		config, err := c.groupOn(ctx, b, group)
-		switch {
-		case err != nil:
-			return s, err
-		case config != nil:
+		if config != nil {
 			s.Having = append(s.Having, b.Name)
-		default:
+		} else {
 			s.Lacking = append(s.Lacking, b.Name)
 		}
-	}
-	if topic == "" {
-		return s, nil
-	}
-	route, err := c.Route(ctx, topic)
-	if err != nil {
+		return err
+	})
+	if err != nil || topic == "" {
 		return s, err
 	}
-	for _, b := range route.Brokers {
+	err = c.eachOfTopic(ctx, topic, func(b Broker) error {
 		readers, err := c.readersOn(ctx, b, topic)
-		switch {
-		case err != nil:
-			return s, err
-		case slices.Contains(readers, group):
+		if slices.Contains(readers, group) {
 			s.Reading = append(s.Reading, b.Name)
-		default:
+		} else {
 			s.Unstarted = append(s.Unstarted, b.Name)
 		}
-	}
-	return s, nil
+		return err
+	})
+	return s, err
 }

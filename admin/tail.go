@@ -49,25 +49,19 @@ func (t *Tail) show(m Message, to func(*Message) error) error {
 
 // ends returns the end offsets of the selected queues.
 func (c *Client) ends(ctx context.Context, t *Tail) (list Ends, err error) {
-	route, err := c.readRoute(ctx, t.Topic)
-	if err != nil {
-		return nil, err
-	}
-	for _, b := range route.Brokers {
+	err = c.eachOfTopic(ctx, t.Topic, func(b Broker) error {
 		queues, err := c.queuesOf(ctx, b, t.Topic)
-		if err != nil {
-			return nil, err
-		}
 		for _, q := range queues {
 			if t.QueueID < 0 || q.ID == t.QueueID {
 				list = append(list, end{b, q, q.Max})
 			}
 		}
+		return err
+	})
+	if err == nil && len(list) == 0 {
+		err = fmt.Errorf("admin: queue %d of topic %q: %w", t.QueueID, t.Topic, ErrNotFound)
 	}
-	if len(list) == 0 {
-		return nil, fmt.Errorf("admin: queue %d of topic %q: %w", t.QueueID, t.Topic, ErrNotFound)
-	}
-	return list, nil
+	return list, err
 }
 
 // errFound ends a walk early.
@@ -81,11 +75,8 @@ func (c *Client) walkQueue(ctx context.Context, t *Tail, e *end, from int64, vis
 			return err
 		}
 		batch := slices.DeleteFunc(got.Messages, func(m Message) bool { return m.offsetIn(t.Topic) >= e.queue.Max })
-		if err := visit(batch, min(got.Next, e.queue.Max)); err != nil {
+		if err := visit(batch, min(got.Next, e.queue.Max)); err != nil || got.Next <= from {
 			return err
-		}
-		if got.Next <= from {
-			break
 		}
 		from = got.Next
 	}
@@ -111,13 +102,9 @@ func (c *Client) All(ctx context.Context, t *Tail, progress func(done, total int
 	}
 	for i, from := range starts {
 		err := c.walkQueue(ctx, t, &ends[i], from, func(batch []Message, reached int64) error {
-			for _, m := range batch {
-				if err := t.show(m, show); err != nil {
-					return err
-				}
-			}
+			err := inTurn(batch, func(m Message) error { return t.show(m, show) })
 			progress(done+reached-from, total)
-			return nil
+			return err
 		})
 		if err != nil {
 			return err
@@ -151,15 +138,15 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var mu sync.Mutex // one message at a time
-	inTurn := func(m *Message) error {
+	showOne := func(m Message) error {
 		mu.Lock()
 		defer mu.Unlock()
-		return t.show(*m, show)
+		return t.show(m, show)
 	}
 	var all sync.WaitGroup
 	for i := range ends {
 		all.Go(func() {
-			if err := c.follow(ctx, t, &ends[i], inTurn); err != nil {
+			if err := c.follow(ctx, t, &ends[i], showOne); err != nil {
 				cancel(err)
 			}
 		})
@@ -168,26 +155,21 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 	return context.Cause(ctx)
 }
 
-func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(*Message) error) error {
+func (c *Client) follow(ctx context.Context, t *Tail, e *end, show func(Message) error) error {
 	for ctx.Err() == nil {
 		got, err := c.pullStored(ctx, e.broker, Pull{Topic: t.Topic, Queue: e.queue, From: e.at, Filter: t.Filter, Wait: followWait})
 		if err != nil && c.moveToMaster(ctx, t.Topic, e) {
 			continue
 		}
-		var gone *UnreachableError
-		if errors.As(err, &gone) || hasCode(err, remoting.SystemBusy) || hasCode(err, remoting.ServiceNotAvailable) {
-			if !tasks.Pause(ctx, retryMs*time.Millisecond) {
-				return nil
-			}
+		if errors.As(err, new(*UnreachableError)) || hasCode(err, remoting.SystemBusy, remoting.ServiceNotAvailable) {
+			tasks.Pause(ctx, retryMs*time.Millisecond)
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		for _, m := range got.Messages {
-			if err := show(&m); err != nil {
-				return err
-			}
+		if err := inTurn(got.Messages, show); err != nil {
+			return err
 		}
 		e.at = got.Next
 	}

@@ -53,15 +53,9 @@ type Queue struct {
 
 // Topics lists the topics by name. show reports progress.
 func (c *Client) Topics(ctx context.Context, show func(done, total int64)) ([]Topic, error) {
-	brokers, err := c.anyBroker(ctx)
-	if err != nil {
-		return nil, err
-	}
 	table := make(map[string]*Topic)
-	for _, b := range brokers {
-		if err := c.topicsOf(ctx, b, table, show); err != nil {
-			return nil, err
-		}
+	if err := c.eachMaster(ctx, func(b Broker) error { return c.topicsOf(ctx, b, table, show) }); err != nil {
+		return nil, err
 	}
 	names := slices.Sorted(maps.Keys(table))
 	list := make([]Topic, len(names))
@@ -82,11 +76,7 @@ func (c *Client) topicsOf(ctx context.Context, b Broker, table map[string]*Topic
 	held := make([]TopicStats, len(configs))
 	err = each(len(configs), show, func(i int) (err error) {
 		held[i], err = c.statsOf(ctx, b, configs[i].TopicName)
-		if hasCode(err, remoting.TopicNotExist) {
-			// It was deleted meanwhile.
-			return nil
-		}
-		return err
+		return unless(err, remoting.TopicNotExist) // the topic may be deleted meanwhile
 	})
 	for i, config := range configs {
 		addTopic(table, b, config, held[i], system)
@@ -160,27 +150,23 @@ func (c *Client) Queues(ctx context.Context, topic string) ([]Queue, error) {
 
 // TopicStats asks the brokers in the route of a topic or a light queue (GET_TOPIC_STATS_INFO, 202).
 func (c *Client) TopicStats(ctx context.Context, topic string) (all TopicStats, err error) {
-	route, err := c.readRoute(ctx, topic)
-	if err != nil {
-		return all, err
-	}
 	keepers := make(map[int64][]string) // by reserve.time
-	for _, b := range route.Brokers {
+	brokers := 0
+	err = c.eachOfTopic(ctx, topic, func(b Broker) error {
+		brokers++
 		stats, err := c.statsOf(ctx, b, topic)
-		if err != nil {
-			return TopicStats{}, err
-		}
 		all.Queues, all.Dedup = append(all.Queues, stats.Queues...), all.Dedup.Plus(stats.Dedup)
 		all.Retention = all.Retention.Plus(stats.Retention)
 		all.Hidden += stats.Hidden
 		if r := stats.Retention; r != nil {
 			keepers[r.ReserveMs] = append(keepers[r.ReserveMs], b.Name)
 		}
-	}
-	if r := all.Retention; r != nil && r.ReserveMs > 0 && len(keepers[r.ReserveMs]) < len(route.Brokers) {
+		return err
+	})
+	if r := all.Retention; r != nil && r.ReserveMs > 0 && len(keepers[r.ReserveMs]) < brokers {
 		r.OnlyOn = strings.Join(keepers[r.ReserveMs], ", ")
 	}
-	return all, nil
+	return all, err
 }
 
 func (c *Client) queuesOf(ctx context.Context, b Broker, topic string) ([]Queue, error) {
@@ -224,20 +210,14 @@ func (c *Client) TopicNames(ctx context.Context) ([]string, error) {
 // Readers lists the groups that are online for a topic or have committed offsets of it
 // (QUERY_TOPIC_CONSUME_BY_WHO, 300).
 func (c *Client) Readers(ctx context.Context, topic string) ([]string, error) {
-	route, err := c.readRoute(ctx, topic)
-	if err != nil {
-		return nil, err
-	}
 	groups := []string{}
-	for _, b := range route.Brokers {
+	err := c.eachOfTopic(ctx, topic, func(b Broker) error {
 		own, err := c.readersOn(ctx, b, topic)
-		if err != nil {
-			return nil, err
-		}
 		groups = append(groups, own...)
-	}
+		return err
+	})
 	slices.Sort(groups)
-	return slices.Compact(groups), nil
+	return slices.Compact(groups), err
 }
 
 func (c *Client) readersOn(ctx context.Context, b Broker, topic string) ([]string, error) {
@@ -276,7 +256,7 @@ func (c *Client) DeleteTopic(ctx context.Context, name string) error {
 	for _, b := range route.Brokers {
 		_, err := c.askSlow(ctx, b.Addr, remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: name}, deleteWait)
 		if err != nil {
-			return fmt.Errorf("admin: topic %q on %s: %w", name, b.Name, err)
+			return failedOn(b, "topic", name, err)
 		}
 	}
 	request := &remoting.DeleteTopicInNamesrvRequest{Topic: name, ClusterName: c.cluster}

@@ -116,11 +116,7 @@ func (c *Client) Users(ctx context.Context, only string, leaveOut func(broker st
 // read adds the tables of those brokers that answer, and returns each broker's error.
 func (u *Users) read(ctx context.Context, brokers []Broker) []error {
 	c := u.client.signingLocally()
-	tables, errs := make([]*userTable, len(brokers)), make([]error, len(brokers))
-	_ = each(len(brokers), noProgress, func(i int) error { // errs has the errors
-		tables[i], errs[i] = c.userTable(ctx, brokers[i])
-		return nil
-	})
+	tables, errs := askAll(brokers, func(b Broker) (*userTable, error) { return c.userTable(ctx, b) })
 	for i, t := range tables {
 		if errs[i] == nil {
 			u.tables = append(u.tables, t)

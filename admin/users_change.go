@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -61,14 +60,8 @@ type userChange struct {
 }
 
 // send makes one request. body may be nil.
-func (c *userChange) send(code int32, h remoting.Header, body any) (err error) {
-	var text []byte
-	if body != nil {
-		if text, err = json.Marshal(body); err != nil {
-			return fmt.Errorf("admin: encode request code %d: %w", code, err)
-		}
-	}
-	reply, err := c.client.exchange(c.ctx, c.Addr, code, h, text)
+func (c *userChange) send(code int32, h remoting.Header, body any) error {
+	reply, err := c.client.exchange(c.ctx, c.Addr, code, h, jsonBody(body))
 	if err == nil {
 		warning, _ := reply.Ext.Get(remoting.FieldWarning)
 		c.warning = cmp.Or(string(warning), c.warning)
@@ -97,15 +90,14 @@ func (u *Users) change(ctx context.Context, do func(*userChange) error) (err err
 		client = New(opts)
 		defer func() { err = errors.Join(err, client.Close()) }()
 	}
-	changes := make([]userChange, len(u.tables))
-	brokers, errs := make([]Broker, len(u.tables)), make([]error, len(u.tables))
-	_ = each(len(u.tables), noProgress, func(i int) error { // errs has the errors
+	changes, errs := askAll(u.tables, func(t *userTable) (*userChange, error) {
 		// A caller who leaves must not end the change between two groups.
-		changes[i] = userChange{userTable: u.tables[i], ctx: context.WithoutCancel(ctx), client: client.signingLocally()}
-		brokers[i], errs[i] = u.tables[i].Broker, do(&changes[i])
-		return nil
+		c := &userChange{userTable: t, ctx: context.WithoutCancel(ctx), client: client.signingLocally()}
+		return c, do(c)
 	})
+	var brokers []Broker
 	for _, c := range changes {
+		brokers = append(brokers, c.Broker)
 		u.Changed = u.Changed || c.made
 		u.Warning = cmp.Or(u.Warning, c.warning)
 		if c.doubt != nil {

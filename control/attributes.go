@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -32,17 +33,15 @@ func (o Owner) kinds() attribute.Kinds {
 
 // Attributes lists the attributes of a topic or a group.
 func (c *Control) Attributes(_ context.Context, of Owner) ([]attribute.Setting, error) {
-	b, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	if config := b.TopicConfig(of.Topic); config != nil {
-		return attribute.ByBroker{"": config.Attributes}.Settings(), nil
-	}
-	if config := b.GroupConfig(of.Group); config != nil {
-		return attribute.ByBroker{"": config.Attributes}.Settings(), nil
-	}
-	return nil, fmt.Errorf("%s: %w", of, ErrNotFound)
+	return onBroker(c, func(b *broker.Broker) ([]attribute.Setting, error) {
+		if config := b.TopicConfig(of.Topic); config != nil {
+			return attribute.ByBroker{"": config.Attributes}.Settings(), nil
+		}
+		if config := b.GroupConfig(of.Group); config != nil {
+			return attribute.ByBroker{"": config.Attributes}.Settings(), nil
+		}
+		return nil, fmt.Errorf("%s: %w", of, ErrNotFound)
+	})
 }
 
 // SetAttributes changes attributes of a topic or a group that exists, and keeps the others. An empty value removes one.

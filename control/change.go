@@ -52,7 +52,7 @@ type ParkedPage struct {
 func (c *Control) ListParked(ctx context.Context, after string, limit int) (ParkedPage, error) {
 	from, err := strconv.ParseUint(cmp.Or(after, "0"), 10, 63)
 	if err != nil {
-		return ParkedPage{}, fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, after)
+		return ParkedPage{}, badCursor(after)
 	}
 	return c.listParked(ctx, int64(from), func(listed int, budget *pageBudget) bool { return listed >= limit || budget.full() })
 }

@@ -13,16 +13,14 @@ import (
 
 // Clock returns the state of the message clock.
 func (c *Control) Clock() (ClockState, error) {
-	b, err := c.live()
-	if err != nil {
-		return ClockState{}, err
-	}
-	next, pending := b.Due()
-	state := ClockState{Virtual: b.VirtualTime() != nil, NowMs: b.NowMillis(), Pending: pending, AutoSkip: c.autoSkip.Load()}
-	if next != math.MaxInt64 {
-		state.NextDueMs = next
-	}
-	return state, nil
+	return onBroker(c, func(b *broker.Broker) (ClockState, error) {
+		next, pending := b.Due()
+		state := ClockState{Virtual: b.VirtualTime() != nil, NowMs: b.NowMillis(), Pending: pending, AutoSkip: c.autoSkip.Load()}
+		if next != math.MaxInt64 {
+			state.NextDueMs = next
+		}
+		return state, nil
+	})
 }
 
 // Advance turns the clock by d. When it returns, everything that became due is in its topic and
@@ -61,14 +59,12 @@ func (c *Control) turn(step func(*virtualtime.Engine) (virtualtime.Moved, error)
 
 // engine returns the running broker's virtual time engine.
 func (c *Control) engine() (*virtualtime.Engine, error) {
-	b, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	if e := b.VirtualTime(); e != nil {
-		return e, nil
-	}
-	return nil, ErrRealClock
+	return onBroker(c, func(b *broker.Broker) (*virtualtime.Engine, error) {
+		if e := b.VirtualTime(); e != nil {
+			return e, nil
+		}
+		return nil, ErrRealClock
+	})
 }
 
 // SetAutoSkip sets whether the clock jumps to the next due time whenever clients are idle. It survives restarts.
@@ -95,18 +91,16 @@ func (c *Control) Began(b *broker.Broker) {
 // Consumed returns how many messages a group has consumed successfully since the server's start. It asks the clients,
 // because they commit only every few seconds.
 func (c *Control) Consumed(ctx context.Context, group string) (int64, error) {
-	b, err := c.live()
-	if err != nil {
-		return 0, err
-	}
-	if !b.KnowsGroup(group) {
-		return 0, fmt.Errorf("group %q: %w", group, ErrNotFound)
-	}
-	tracker := b.InFlight()
-	if tracker == nil {
-		return 0, fmt.Errorf("%w: this server is not for tests", ErrInvalid)
-	}
-	return tracker.Consumed(ctx, group)
+	return onBroker(c, func(b *broker.Broker) (int64, error) {
+		if !b.KnowsGroup(group) {
+			return 0, fmt.Errorf("group %q: %w", group, ErrNotFound)
+		}
+		tracker := b.InFlight()
+		if tracker == nil {
+			return 0, fmt.Errorf("%w: this server is not for tests", ErrInvalid)
+		}
+		return tracker.Consumed(ctx, group)
+	})
 }
 
 // askLimit bounds the real time that clients may take to report their unfinished messages.
@@ -136,17 +130,15 @@ func (c *Control) Holds(until Until) (bool, error) {
 
 // idle reports whether nothing is pending and clients have finished their messages.
 func (c *Control) idle(ctx context.Context) (bool, error) {
-	b, err := c.live()
-	if err != nil {
-		return false, err
-	}
-	if _, pending := b.Due(); pending > 0 {
-		return false, nil
-	}
-	tracker := b.InFlight()
-	if tracker == nil {
-		return true, nil
-	}
-	work, err := tracker.Busy(ctx)
-	return len(work) == 0, err
+	return onBroker(c, func(b *broker.Broker) (bool, error) {
+		if _, pending := b.Due(); pending > 0 {
+			return false, nil
+		}
+		tracker := b.InFlight()
+		if tracker == nil {
+			return true, nil
+		}
+		work, err := tracker.Busy(ctx)
+		return len(work) == 0, err
+	})
 }

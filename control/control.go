@@ -36,7 +36,7 @@ type Control struct {
 	Server
 	opts Options
 
-	nextQueue counter
+	nextQueue atomic.Uint32
 	autoSkip  atomic.Bool
 }
 

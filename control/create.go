@@ -42,19 +42,17 @@ func (c *Control) PutTopic(ctx context.Context, name string, queues int, message
 }
 
 func (c *Control) putTopic(ctx context.Context, name string, queues int, values attribute.Values) (ChangedTopic, error) {
-	b, err := c.live()
-	if err != nil {
-		return ChangedTopic{}, err
-	}
-	change, changed := admin.TopicChange{Queues: int32(queues), Attributes: values}, ChangedTopic{Topic: name}
-	if current := b.TopicConfig(name); current != nil {
-		changed.Queues = current.ReadQueueNums
-	} else if queues == 0 {
-		change.Queues = defaultQueues
-	}
-	changed.Queues = cmp.Or(change.Queues, changed.Queues)
-	changed.Hidden, err = adminOf(b).ChangeTopic(ctx, name, change)
-	return changed, refusal(err)
+	return onBroker(c, func(b *broker.Broker) (_ ChangedTopic, err error) {
+		change, changed := admin.TopicChange{Queues: int32(queues), Attributes: values}, ChangedTopic{Topic: name}
+		if current := b.TopicConfig(name); current != nil {
+			changed.Queues = current.ReadQueueNums
+		} else if queues == 0 {
+			change.Queues = defaultQueues
+		}
+		changed.Queues = cmp.Or(change.Queues, changed.Queues)
+		changed.Hidden, err = adminOf(b).ChangeTopic(ctx, name, change)
+		return changed, refusal(err)
+	})
 }
 
 // CreateGroup creates a subscription group that retries a message maxRetry times, or changes that number.

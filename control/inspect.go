@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
@@ -37,26 +38,24 @@ func (c *Control) Groups() []string {
 // Messages returns the messages of all queues of a topic, or of a light queue, in store order. A message that a lane
 // has handed over is listed once.
 func (c *Control) Messages(topic string) ([]Message, error) {
-	b, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	if b.Topics().Readable([]byte(topic)) == nil {
-		return nil, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
-	}
-	list := []Message{}
-	err = b.EachMessage(topic, func(v *message.View) error {
-		if m := messageOf(v); provenance.HandedTo(m.Topic, m.Properties) == "" {
-			list = append(list, m)
+	return onBroker(c, func(b *broker.Broker) ([]Message, error) {
+		if b.Topics().Readable([]byte(topic)) == nil {
+			return nil, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
 		}
-		return nil
+		list := []Message{}
+		err := b.EachMessage(topic, func(v *message.View) error {
+			if m := messageOf(v); provenance.HandedTo(m.Topic, m.Properties) == "" {
+				list = append(list, m)
+			}
+			return nil
+		})
+		slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
+		var budget compression.Budget
+		for i := range list {
+			list[i].decompress(&budget)
+		}
+		return list, err
 	})
-	slices.SortFunc(list, func(a, b Message) int { return cmp.Compare(a.CommitLogOffset, b.CommitLogOffset) })
-	var budget compression.Budget
-	for i := range list {
-		list[i].decompress(&budget)
-	}
-	return list, err
 }
 
 // Stored counts the messages of a topic, a handed-over one once. A missing topic has 0.
@@ -101,22 +100,20 @@ func messageOf(v *message.View) Message {
 // Lag is how many messages of a topic a group has not committed or acknowledged; of all its topics, retries
 // included, when topic is "". Clients commit every few seconds of real time and when they end.
 func (c *Control) Lag(group, topic string) (Lag, error) {
-	b, err := c.live()
-	if err != nil {
-		return Lag{}, err
-	}
-	if !b.KnowsGroup(group) {
-		return Lag{}, fmt.Errorf("group %q: %w", group, ErrNotFound)
-	}
-	lag := Lag{Group: group, Topic: topic}
-	topics := []string{topic}
-	if topic == "" {
-		topics = b.LagTopics(group)
-	} else if b.TopicConfig(topic) == nil {
-		return Lag{}, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
-	}
-	for _, name := range topics {
-		lag.Lag += b.Lag(group, name)
-	}
-	return lag, nil
+	return onBroker(c, func(b *broker.Broker) (Lag, error) {
+		if !b.KnowsGroup(group) {
+			return Lag{}, fmt.Errorf("group %q: %w", group, ErrNotFound)
+		}
+		lag := Lag{Group: group, Topic: topic}
+		topics := []string{topic}
+		if topic == "" {
+			topics = b.LagTopics(group)
+		} else if b.TopicConfig(topic) == nil {
+			return Lag{}, fmt.Errorf("topic %q: %w", topic, ErrNotFound)
+		}
+		for _, name := range topics {
+			lag.Lag += b.Lag(group, name)
+		}
+		return lag, nil
+	})
 }

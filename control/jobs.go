@@ -133,7 +133,7 @@ func (c *Control) DeadLetters(
 ) (DeadLetterPage, error) {
 	var from bulk.Position
 	if _, err := fmt.Sscanf(after+"\n", "%d.%d\n", &from.QueueID, &from.CommitLogOffset); after != "" && err != nil {
-		return DeadLetterPage{}, fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, after)
+		return DeadLetterPage{}, badCursor(after)
 	}
 	return onBroker(c, func(b *broker.Broker) (page DeadLetterPage, err error) {
 		page.DeadLetters = []DeadLetter{}

@@ -38,7 +38,7 @@ func (c *Control) ListPending(ctx context.Context, f PendingFilter) (PendingPage
 	page, err := ListPending(ctx, b, f)
 	if err == nil && f.Key != "" {
 		// This comes last, because a message may leave during the search.
-		page.InTransit, err = keyInTransit(b, &f)
+		err = eachInTransit(b, &f, func([]byte, int64) { page.InTransit++ })
 	}
 	return page, err
 }
@@ -126,11 +126,7 @@ const maxSteps = 100_000
 // CountPending counts the pending messages that a filter selects: by topic, or with a step by the
 // time they are due. A message on its way to another broker group counts until that group confirms it.
 func (c *Control) CountPending(ctx context.Context, f PendingFilter, step time.Duration) ([]PendingCount, error) {
-	b, err := c.live()
-	if err != nil {
-		return nil, err
-	}
-	return CountPending(ctx, b, f, step)
+	return onBroker(c, func(b *broker.Broker) ([]PendingCount, error) { return CountPending(ctx, b, f, step) })
 }
 
 // CountPending is Control.CountPending for any source.
@@ -148,7 +144,7 @@ func CountPending(ctx context.Context, from PendingSource, f PendingFilter, step
 	}
 	unread, err := eachCounted(ctx, from, &f, count, step == 0)
 	if b, live := from.(*broker.Broker); live && err == nil {
-		err = countInTransit(b, &f, step, counts)
+		err = eachInTransit(b, &f, func(topic []byte, dueMs int64) { counts[countKey(topic, dueMs, step)]++ })
 	}
 	if unread > 0 {
 		counts[PendingCount{}] += unread
@@ -199,20 +195,6 @@ func countKey(topic []byte, dueMs int64, step time.Duration) PendingCount {
 		return PendingCount{Topic: string(topic)}
 	}
 	return PendingCount{FromMs: dueMs - dueMs%step.Milliseconds()}
-}
-
-// countInTransit adds the selected messages that are on their way to another broker group.
-func countInTransit(b *broker.Broker, f *PendingFilter, step time.Duration, counts map[PendingCount]int64) error {
-	sel, err := f.Selection()
-	if err != nil {
-		return err
-	}
-	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
-		if sel.Matches(topic, dueMs, properties) {
-			counts[countKey(topic, dueMs, step)]++
-		}
-	})
-	return nil
 }
 
 // errEnough stops an iteration early.
@@ -319,4 +301,21 @@ func pendingOf(p *broker.Pending, rec *message.Record) Pending {
 		}),
 		ID: p.ID, DueMs: p.Due, Level: int(p.Level), Service: service, Orphaned: p.WhyOrphaned(rec),
 	}
+}
+
+// eachInTransit visits the selected messages that are on their way to another broker group.
+func eachInTransit(b *broker.Broker, f *PendingFilter, visit func(topic []byte, dueMs int64)) error {
+	sel, err := f.Selection()
+	if err != nil {
+		return err
+	}
+	if f.Find {
+		sel.Key = "" // keyIn knows more kinds of keys
+	}
+	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
+		if (f.Key == "" || f.keyIn(properties)) && sel.Matches(topic, dueMs, properties) {
+			visit(topic, dueMs)
+		}
+	})
+	return nil
 }

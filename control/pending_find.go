@@ -132,18 +132,3 @@ func (f *PendingFilter) hasKey(p *broker.Pending, rec *message.Record) bool {
 	return p.ID == cmp.Or(f.OwnID, f.Key) ||
 		strings.EqualFold(string(message.AppendOffsetID(id[:0], rec.StoreHost, p.CommitLogOffset)), f.Key)
 }
-
-// keyInTransit counts the messages that a filter with a key selects among those on their way to another broker group.
-func keyInTransit(b *broker.Broker, f *PendingFilter) (n int64, err error) {
-	sel, err := f.Selection()
-	if err != nil {
-		return 0, err
-	}
-	sel.Key = ""
-	b.EachInTransit(func(topic []byte, dueMs int64, properties []byte) {
-		if f.keyIn(properties) && sel.Matches(topic, dueMs, properties) {
-			n++
-		}
-	})
-	return n, nil
-}

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -61,18 +59,12 @@ func (a place) String() string { return fmt.Sprintf("%d.%d.%d", a.due, a.rank, a
 
 // parsePlace parses the output of String; "" sorts first.
 func parsePlace(text string) (p place, err error) {
-	if text == "" {
-		return place{}, nil
-	}
-	parts := strings.Split(text, ".")
-	numbers := [...]*int64{&p.due, &p.rank, &p.offset}
-	if len(parts) != len(numbers) {
-		return place{}, fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, text)
-	}
-	for i, part := range parts {
-		if *numbers[i], err = strconv.ParseInt(part, 10, 64); err != nil {
-			return place{}, fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, text)
-		}
+	if _, err := fmt.Sscanf(text+"\n", "%d.%d.%d\n", &p.due, &p.rank, &p.offset); text != "" && err != nil {
+		return place{}, badCursor(text)
 	}
 	return p, nil
+}
+
+func badCursor(after string) error {
+	return fmt.Errorf("%w: after=%q: want next of the previous page", ErrInvalid, after)
 }

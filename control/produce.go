@@ -1,6 +1,7 @@
 package control
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,15 +9,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-// counter hands out queues in turn.
-type counter struct{ n atomic.Uint32 }
 
 // defaultQueues is how many queues a client asks for when a topic is new.
 const defaultQueues = 4
@@ -33,9 +30,7 @@ func (c *Control) Produce(ctx context.Context, p Produce) (Produced, error) {
 	}
 	now := b.NowMillis()
 	id := string(message.AppendUniqKey(nil, netip.MustParseAddr("127.0.0.1"), now))
-	if own := p.Properties[message.PropertyUniqKey]; own != "" {
-		id = own
-	}
+	id = cmp.Or(p.Properties[message.PropertyUniqKey], id)
 	props, err := p.encode(id)
 	if err != nil {
 		return Produced{}, err
@@ -74,15 +69,13 @@ func (c *Control) queueOf(b *broker.Broker, p Produce) int32 {
 	if t := b.TopicConfig(p.Topic); t != nil {
 		queues = max(1, t.WriteQueueNums)
 	}
-	return int32(c.nextQueue.n.Add(1)-1) % queues
+	return int32(c.nextQueue.Add(1)-1) % queues
 }
 
 // encode returns the properties in their stored form.
 func (p *Produce) encode(id string) ([]byte, error) {
-	all := maps.Clone(p.Properties)
-	if all == nil {
-		all = make(map[string]string)
-	}
+	all := make(map[string]string)
+	maps.Copy(all, p.Properties)
 	all[message.PropertyUniqKey] = id
 	for name, value := range map[string]string{message.PropertyTags: p.Tags, message.PropertyKeys: p.Keys} {
 		if value != "" {

@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -35,9 +36,7 @@ func Examine(ctx context.Context, opts Options) Report {
 	if opts.Timeout <= 0 {
 		opts.Timeout = admin.DefaultTimeout
 	}
-	if opts.usualPort == "" {
-		opts.usualPort = usualPort
-	}
+	opts.usualPort = cmp.Or(opts.usualPort, usualPort)
 	if opts.wireClock == nil {
 		opts.wireClock = clock.Real{}
 	}

@@ -18,7 +18,7 @@ const grantHelp = "Name roles by their flags, or actions and resources. The acti
 
 func aclCommand() *cobra.Command {
 	var f userFlags
-	cmd := f.command("acl [USER]", "List the permissions of all users, or of one", "", cobra.MaximumNArgs(1), f.listRules)
+	cmd := f.command("acl [USER]", "List the permissions of all users, or of one", "", cobra.MaximumNArgs(1), listRules)
 	f.add(cmd)
 	grant := f.changeRules("grant", "Add permissions to a user", (*admin.Users).Grant)
 	grant.Example = "  wheelmq acl grant billing --consumer orders --group billing\n" +
@@ -28,21 +28,21 @@ func aclCommand() *cobra.Command {
 	revoke.Example = "  wheelmq acl revoke billing --consumer orders    # keeps its consumer group, for other topics\n" +
 		"  wheelmq acl revoke shop Pub Topic:order-audit --deny"
 	cmd.AddCommand(
-		f.command("list", "List the permissions of all users", "", cobra.NoArgs, f.listRules),
-		f.command("show USER", "List the permissions of a user", "", cobra.ExactArgs(1), f.listRules),
+		f.command("list", "List the permissions of all users", "", cobra.NoArgs, listRules),
+		f.command("show USER", "List the permissions of a user", "", cobra.ExactArgs(1), listRules),
 		grant, revoke, f.deleteACL(), f.checkACL(),
 	)
 	return cmd
 }
 
-func (f *userFlags) listRules(_ context.Context, cmd *cobra.Command, users *admin.Users, args []string) (err error) {
+func listRules(_ context.Context, cmd *cobra.Command, users *admin.Users, args []string) (err error) {
 	list := users.List()
 	if len(args) > 0 {
 		if list, err = users.Get(args[0]); err != nil {
 			return err
 		}
 	}
-	return f.print(cmd, operations.UserList{Users: list}, func(out *table) {
+	return printResult(cmd, operations.UserList{Users: list}, func(out *table) {
 		last := lastColumn(slices.ContainsFunc(list, func(u admin.User) bool { return u.Differs != nil }))
 		out.row(last.after("DIFFERENCE", "USER", "DECISION", "ACTIONS", "RESOURCE", "FROM")...)
 		for _, u := range list {
@@ -63,7 +63,7 @@ func (f *userFlags) listRules(_ context.Context, cmd *cobra.Command, users *admi
 	})
 }
 
-func (f *userFlags) addRoles(cmd *cobra.Command, g *admin.Grant) {
+func addRoles(cmd *cobra.Command, g *admin.Grant) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&g.Producer, "producer", nil, "the role that sends to this `topic`; a name may end in *, and commas separate several")
 	flags.StringArrayVar(&g.Consumer, "consumer", nil, "the role that consumes this `topic` in --group")
@@ -84,7 +84,7 @@ func (f *userFlags) changeRules(verb, short string, change func(*admin.Users, co
 			}
 			return change(users, ctx, args[0], grant)
 		}))
-	f.addRoles(cmd, &grant)
+	addRoles(cmd, &grant)
 	cmd.Flags().BoolVar(&grant.Deny, "deny", false, "mean a rule that denies")
 	return cmd
 }
@@ -111,7 +111,7 @@ func (f *userFlags) checkACL() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			err = f.print(cmd, map[string]any{"verdicts": verdicts}, func(out *table) {
+			err = printResult(cmd, map[string]any{"verdicts": verdicts}, func(out *table) {
 				for _, v := range verdicts {
 					out.row(verdictText(v))
 				}
@@ -127,10 +127,7 @@ func (f *userFlags) checkACL() *cobra.Command {
 }
 
 func verdictText(v admin.Verdict) string {
-	text := "refused"
-	if v.Allowed {
-		text = "allowed"
-	}
+	text := either(v.Allowed, "allowed", "refused")
 	if v.Brokers != nil {
 		text += " on " + strings.Join(v.Brokers, ", ")
 	}

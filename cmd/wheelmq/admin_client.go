@@ -99,7 +99,7 @@ func (t *adminClient) connect() (*operations.Cluster, error) {
 	if t.cluster != nil {
 		return t.cluster, nil
 	}
-	client, err := (&askFlags{namesrv: t.namesrv, timeout: t.timeout, credentials: t.credentials}).client()
+	client, err := t.client()
 	if err != nil {
 		return nil, err
 	}

@@ -25,7 +25,6 @@ type askFlags struct {
 	json        bool
 	credentials credentialFlags
 	leftOut     *leftOut // set while a command runs
-	skipSilent  bool     // the command does without the masters that do not answer
 }
 
 func (f *askFlags) add(cmd *cobra.Command) {
@@ -37,21 +36,19 @@ func (f *askFlags) add(cmd *cobra.Command) {
 	cmd.PersistentFlags().BoolVar(&f.json, "json", false, "print JSON")
 }
 
-// client returns an admin client for the selected name servers.
+// options returns the way to the selected name servers.
+func (f *askFlags) options() (opts admin.Options, err error) {
+	opts.Timeout = f.timeout
+	if opts.NameServers, err = admin.ParseNameServers(f.nameServers()); err == nil {
+		opts.Dialer, err = f.credentials.dialer()
+	}
+	return opts, err
+}
+
+// client returns an admin client that fails at any master that does not answer.
 func (f *askFlags) client() (*admin.Client, error) {
-	addrs, err := admin.ParseNameServers(f.nameServers())
-	if err != nil {
-		return nil, err
-	}
-	dialer, err := f.credentials.dialer()
-	if err != nil {
-		return nil, err
-	}
-	opts := admin.Options{NameServers: addrs, Timeout: f.timeout, Dialer: dialer, SkipSilent: f.skipSilent}
-	if f.leftOut != nil {
-		opts.LeftOut = f.leftOut.add
-	}
-	return admin.New(opts), nil
+	opts, err := f.options()
+	return admin.New(opts), err
 }
 
 func (f *askFlags) nameServers() string {
@@ -66,14 +63,16 @@ type askFunc func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args
 func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) (err error) {
 		f.leftOut = &leftOut{out: cmd.ErrOrStderr()}
-		coversAll := coverageOf(cmd) == allGroups && !cmd.Flags().Changed("broker")
+		coversAll := coverageOf(cmd) == allGroups && flagText(cmd, "broker") == ""
 		takesAny := coverageOf(cmd) == operations.AnyGroup
-		// Without the offsets of every group, grow could open a topic in which consumers skip messages.
-		f.skipSilent = takesAny || (coversAll && cmd.Name() != "grow")
-		c, err := f.client()
+		opts, err := f.options()
 		if err != nil {
 			return err
 		}
+		// Without the offsets of every group, grow could open a topic in which consumers skip messages.
+		opts.SkipSilent = takesAny || (coversAll && cmd.Name() != "grow")
+		opts.LeftOut = f.leftOut.add
+		c := admin.New(opts)
 		defer func() { err = errors.Join(err, c.Close()) }()
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -83,14 +82,6 @@ func (f *askFlags) asking(do askFunc) func(*cobra.Command, []string) error {
 		}
 		return err
 	}
-}
-
-// print prints a result as JSON, or as a table for people.
-func (f *askFlags) print(cmd *cobra.Command, result any, people func(out *table)) error {
-	if f.json {
-		return indented(cmd.OutOrStdout(), result)
-	}
-	return printTable(cmd.OutOrStdout(), people)
 }
 
 // asked returns a progress bar that counts answered requests.

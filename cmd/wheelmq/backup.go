@@ -27,15 +27,12 @@ type backupResult struct {
 	Damaged int `json:"damaged,omitempty"`
 }
 
-func (r backupResult) print(cmd *cobra.Command, asJSON bool, done string) error {
+func (r backupResult) print(cmd *cobra.Command, done string) error {
 	if r.Damaged > 0 {
 		cmd.PrintErrf("wheelmq: warning: the backup holds %s, which a restored store withholds; see wheelmq scrub\n",
 			plural.Count(r.Damaged, "damaged record"))
 	}
-	if asJSON {
-		return indented(cmd.OutOrStdout(), r)
-	}
-	return printTable(cmd.OutOrStdout(), func(out *table) {
+	return printResult(cmd, r, func(out *table) {
 		if r.Broker != "" {
 			out.row("broker:", r.Broker)
 		}
@@ -124,11 +121,11 @@ func (t *adminClient) backUpServer(cmd *cobra.Command, path string) error {
 	if others := t.header.Get(httpapi.OtherBrokersHeader); others != "" {
 		gap := "the backup holds " + result.Broker + ", not " + others + "; -n copies every broker group into a new directory"
 		if contextOf(cmd) != "" { // a context stands for a whole cluster
-			return errors.Join(result.print(cmd, t.json, "saved"), &exitError{exitDown, errors.New(gap)})
+			return errors.Join(result.print(cmd, "saved"), &exitError{exitDown, errors.New(gap)})
 		}
 		cmd.PrintErrln(oneLine("wheelmq: warning: " + gap))
 	}
-	return result.print(cmd, t.json, "saved")
+	return result.print(cmd, "saved")
 }
 
 // backUpGroups copies one group into path, or each of several into a directory of its name.
@@ -148,7 +145,7 @@ func (t *adminClient) backUpGroups(cmd *cobra.Command, path string) error {
 		if err != nil {
 			return err
 		}
-		return cmp.Or(result.print(cmd, t.json, "saved"), t.leftOut.take())
+		return cmp.Or(result.print(cmd, "saved"), t.leftOut.take())
 	}
 	if old, err := backup.Open(path); err == nil {
 		return errors.Join(fmt.Errorf("%s holds the backup of one broker: name a new directory, or that broker with --broker", path), old.Close())
@@ -162,7 +159,7 @@ func (t *adminClient) backUpGroups(cmd *cobra.Command, path string) error {
 		}
 		results = append(results, result)
 	}
-	return cmp.Or(printBackups(cmd, t.json, results), t.leftOut.take())
+	return cmp.Or(printBackups(cmd, results), t.leftOut.take())
 }
 
 // directoryName keeps the name of a broker, which anybody may have registered, from leaving the backup's directory.
@@ -174,13 +171,13 @@ func directoryName(broker string) string {
 	return name
 }
 
-func printBackups(cmd *cobra.Command, asJSON bool, results []backupResult) error {
-	if asJSON {
+func printBackups(cmd *cobra.Command, results []backupResult) error {
+	if wantsJSON(cmd) {
 		return indented(cmd.OutOrStdout(), map[string][]backupResult{"brokers": results})
 	}
 	var errs []error
 	for _, r := range results {
-		errs = append(errs, r.print(cmd, false, "saved"))
+		errs = append(errs, r.print(cmd, "saved"))
 	}
 	return errors.Join(errs...)
 }
@@ -192,7 +189,7 @@ func restoreCommand() *cobra.Command {
 	}
 	to := cmd.Flags().String("to", "", "the store directory, new or empty")
 	only := cmd.Flags().Bool("check", false, "only verify the checksums")
-	asJSON := cmd.Flags().Bool("json", false, "print JSON")
+	cmd.Flags().Bool("json", false, "print JSON")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if *only == (*to != "") {
 			return errors.New("want either --to STORE or --check")
@@ -205,16 +202,13 @@ func restoreCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		return result.print(cmd, *asJSON, done)
+		return result.print(cmd, done)
 	}
 	return cmd
 }
 
 // openBackup is backup.Open, which names the backups below a directory that is none itself.
 func openBackup(path string) (*backup.Dir, error) {
-	if backup.Finished(path) {
-		return backup.Open(path)
-	}
 	entries, _ := os.ReadDir(path) // Open reports a directory that cannot be read
 	var below []string
 	for _, entry := range entries {
@@ -222,7 +216,7 @@ func openBackup(path string) (*backup.Dir, error) {
 			below = append(below, dir)
 		}
 	}
-	if len(below) == 0 {
+	if len(below) == 0 || backup.Finished(path) {
 		return backup.Open(path)
 	}
 	return nil, fmt.Errorf("%s holds a backup per broker group; name one at a time: %s", path, strings.Join(below, ", "))

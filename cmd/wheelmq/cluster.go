@@ -34,7 +34,7 @@ func clusterCommand() *cobra.Command {
 			return err
 		}
 		addContextToRemedies(cmd, t.Problems)
-		if err := f.print(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
+		if err := printResult(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
 			return err
 		}
 		if t.Problems[0].State == health.Down {
@@ -89,7 +89,7 @@ func (t *table) replica(r *admin.Replica) {
 	case r.Role == replica.Slave:
 		behind = fmt.Sprintf("%d B", r.LagBytes)
 	}
-	t.row(r.BrokerName, number(r.BrokerID), r.Address, role, epoch, map[bool]string{true: "yes", false: "no"}[r.InSync], end, behind)
+	t.row(r.BrokerName, number(r.BrokerID), r.Address, role, epoch, either(r.InSync, "yes", "no"), end, behind)
 }
 
 func (t *table) problems(list []replica.Problem) {
@@ -133,7 +133,7 @@ func roleCommand(name, short string, code int32, change *replica.Change) *cobra.
 			return err
 		}
 		addContextToRemedies(cmd, s.Problems)
-		return f.print(cmd, s, func(out *table) {
+		return printResult(cmd, s, func(out *table) {
 			out.row(fmt.Sprintf("%s at %s: %s, id %d, epoch %d", s.BrokerName, s.Address, s.Role, s.BrokerID, s.Epoch))
 			out.problems(s.Problems)
 		})

@@ -27,10 +27,8 @@ func (f *askFlags) forgetGroup() *cobra.Command {
 			"does not answer, 9 done except at a name server that is silent, 1 anything else.",
 	}
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		if err := explainMissed(cmd.ErrOrStderr(), c.ForgetGroup(ctx, args[0])); err != nil {
-			return err
-		}
-		return f.print(cmd, map[string]string{"forgotten": args[0]}, func(out *table) { out.row(args[0], "is forgotten") })
+		err := explainMissed(cmd.ErrOrStderr(), c.ForgetGroup(ctx, args[0]))
+		return printAnswer(cmd, map[string]string{"forgotten": args[0]}, err, func(out *table) { out.row(args[0], "is forgotten") })
 	})
 	return cmd
 }

@@ -27,11 +27,8 @@ func asksForCompletion(args []string) bool {
 	return slices.Contains(args, cobra.ShellCompRequestCmd) || slices.Contains(args, cobra.ShellCompNoDescRequestCmd)
 }
 
-// addCompletion lets the shell complete the names in the arguments and flags of a command and its subcommands.
+// addCompletion lets the shell complete the names in the arguments and flags of a command.
 func addCompletion(cmd *cobra.Command) {
-	for _, sub := range cmd.Commands() {
-		addCompletion(sub)
-	}
 	if cmd.Flag("context") == nil {
 		return
 	}

@@ -125,7 +125,7 @@ func (f *configFlags) show(cmd *cobra.Command, entries []config.Entry, names []s
 	entries = slices.DeleteFunc(entries, func(e config.Entry) bool {
 		return (len(names) > 0 && !slices.Contains(names, e.Key)) || (f.changed && e.Source == config.SourceDefault)
 	})
-	return f.print(cmd, entries, func(out *table) {
+	return printResult(cmd, entries, func(out *table) {
 		out.row("KEY", "VALUE", "SOURCE")
 		for _, e := range entries {
 			out.row(e.Key, orDash(e.Value), e.Source)

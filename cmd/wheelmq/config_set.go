@@ -66,16 +66,12 @@ func (f *configFlags) set(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 			printWarnings(cmd, []string{oneLine(b.Name + ": " + remark)})
 		}
 	}
-	err = f.print(cmd, changes, func(out *table) {
+	return printResult(cmd, changes, func(out *table) {
 		out.row("BROKER", "KEY", "BEFORE", "VALUE")
 		for _, c := range changes {
 			out.row(c.Broker, c.Key, orDash(c.Before), orDash(c.Value))
 		}
 	})
-	if err != nil || f.broker != "" {
-		return err
-	}
-	return f.leftOut.take()
 }
 
 // planChanges reads the current values. It refuses unknown keys, which RocketMQ would accept and ignore.

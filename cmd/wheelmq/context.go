@@ -116,13 +116,10 @@ func listContexts(cmd *cobra.Command, _ []string) error {
 	for _, name := range file.names() {
 		rows = append(rows, row{name, file.Contexts[name]["server"], file.Contexts[name]["access-key"], name == file.Current})
 	}
-	if flagText(cmd, "json") == "true" {
-		return indented(cmd.OutOrStdout(), rows)
-	}
-	return printTable(cmd.OutOrStdout(), func(out *table) {
+	return printResult(cmd, rows, func(out *table) {
 		out.row("CONTEXT", "SERVER", "USER", "IN USE")
 		for _, r := range rows {
-			out.row(r.Name, r.Server, orDash(r.User), map[bool]string{true: "yes", false: "-"}[r.Current])
+			out.row(r.Name, r.Server, orDash(r.User), either(r.Current, "yes", "-"))
 		}
 	})
 }
@@ -145,7 +142,7 @@ func changeContexts(
 			if err := file.save(); err != nil {
 				return fmt.Errorf("save the contexts: %w", err)
 			}
-			if flagText(cmd, "json") == "true" {
+			if wantsJSON(cmd) {
 				return listContexts(cmd, nil)
 			}
 			_, err = fmt.Fprintln(cmd.OutOrStdout(), plaintext.Line(done))
@@ -195,10 +192,7 @@ func addContextCommand() *cobra.Command {
 				return "", err
 			}
 			saved["server"] = args[1]
-			verb := "saved"
-			if file.Contexts[name] != nil {
-				verb = "replaced"
-			}
+			verb := either(file.Contexts[name] != nil, "replaced", "saved")
 			file.Contexts[name] = saved
 			return verb + " in " + file.path + "; pass --context " + name + ", or run wheelmq context use " + name, nil
 		})

@@ -80,7 +80,7 @@ func printDone(cmd *cobra.Command, err error, done string) error {
 	if err != nil {
 		return err
 	}
-	if asJSON, _ := cmd.Flags().GetBool("json"); asJSON {
+	if wantsJSON(cmd) {
 		return jsonLine(cmd, map[string]string{"done": done})
 	}
 	return printTable(cmd.OutOrStdout(), func(out *table) { out.row(done) })

@@ -20,7 +20,7 @@ func (f decimalFlag) Set(text string) error {
 	return f.Value.Set(text)
 }
 
-// readDecimals makes the integer flags of a command and its subcommands decimal.
+// readDecimals makes the integer flags of a command decimal.
 func readDecimals(cmd *cobra.Command) {
 	wrap := func(f *pflag.Flag) {
 		if strings.HasPrefix(f.Value.Type(), "int") {
@@ -29,7 +29,4 @@ func readDecimals(cmd *cobra.Command) {
 	}
 	cmd.Flags().VisitAll(wrap)
 	cmd.PersistentFlags().VisitAll(wrap)
-	for _, sub := range cmd.Commands() {
-		readDecimals(sub)
-	}
 }

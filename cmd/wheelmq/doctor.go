@@ -10,7 +10,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/doctor"
 )
 
@@ -35,27 +34,23 @@ func doctorCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		addrs, err := admin.ParseNameServers(f.nameServers())
+		way, err := f.options()
 		if err != nil {
 			return err
 		}
 		if group != "" && topic == "" {
 			return errors.New("--group needs a topic")
 		}
-		dialer, err := f.credentials.dialer()
-		if err != nil {
-			return err
-		}
 		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		report := doctor.Examine(ctx, doctor.Options{
-			NameServers: addrs, Topic: topic, Group: group, Timeout: f.timeout, Dialer: dialer,
+			NameServers: way.NameServers, Topic: topic, Group: group, Timeout: f.timeout, Dialer: way.Dialer,
 		})
 		for i, s := range report.Steps {
 			report.Steps[i].Says = withContext(cmd, s.Says, s.Command)
 			report.Sentence = withContext(cmd, report.Sentence, s.Command)
 		}
-		if err := f.print(cmd, &report, func(out *table) { out.diagnosis(&report) }); err != nil {
+		if err := printResult(cmd, &report, func(out *table) { out.diagnosis(&report) }); err != nil {
 			return err
 		}
 		switch report.Fault {

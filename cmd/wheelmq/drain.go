@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,7 +64,7 @@ func drainCommand() *cobra.Command {
 		if status.State != remoting.DrainServing {
 			warnOfClosedClusters(ctx, c, cmd.ErrOrStderr())
 		}
-		return f.print(cmd, status, func(out *table) { out.drainStatus(&status) })
+		return printResult(cmd, status, func(out *table) { out.drainStatus(&status) })
 	})
 	return cmd
 }
@@ -169,10 +170,7 @@ func consumersBehind(consumers []remoting.Backlog) (text string) {
 }
 
 func (t *table) drainStatus(s *remoting.DrainStatus) {
-	held := holdings(s)
-	if held == "" {
-		held = "no pending message"
-	}
+	held := cmp.Or(holdings(s), "no pending message")
 	switch s.State {
 	case remoting.DrainDrained:
 		t.row(s.BrokerName + " is drained and can be switched off. Afterwards run wheelmq cluster forget " + plaintext.ShellWord(s.BrokerName))

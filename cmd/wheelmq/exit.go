@@ -67,8 +67,13 @@ func actionFailed(kind operations.Kind, text string) error {
 	if kind.Err == operations.ErrIncompleteID {
 		text += ", or name the broker group with --broker"
 	}
-	if kind.Exit == 1 {
-		return errors.New(text)
-	}
 	return &exitError{kind.Exit, errors.New(text)}
+}
+
+// exitCodeOf returns the exit code for an error.
+func exitCodeOf(err error) int {
+	if exit, ok := errors.AsType[*exitError](err); ok {
+		return exit.code
+	}
+	return 1
 }

@@ -23,22 +23,19 @@ func groupsCommand() *cobra.Command {
 	f.add(cmd)
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		if len(args) > 0 {
-			return f.groupDetails(ctx, cmd, c, args[0])
+			return groupDetails(ctx, cmd, c, args[0])
 		}
-		return f.groupList(ctx, cmd, c)
+		return groupList(ctx, cmd, c)
 	})
 	cmd.AddCommand(f.createGroup(), f.deleteGroup(), f.pauseGroup(), f.resumeGroup())
 	return cmd
 }
 
-func (f *askFlags) groupList(ctx context.Context, cmd *cobra.Command, c *admin.Client) error {
+func groupList(ctx context.Context, cmd *cobra.Command, c *admin.Client) error {
 	bar := asked(cmd)
 	groups, err := c.Groups(ctx, bar.show)
 	bar.end()
-	if err != nil {
-		return err
-	}
-	return f.print(cmd, operations.NonNil(groups), func(out *table) {
+	return printAnswer(cmd, operations.NonNil(groups), err, func(out *table) {
 		last := lastColumn(slices.ContainsFunc(groups, func(g admin.Group) bool { return attributesText(g.Attributes) != "" }))
 		out.row(last.after("ATTRIBUTES", "GROUP", "MEMBERS", "CONSUMES", "TOPICS", "LAG", "IN FLIGHT", "DELAYED", "DEAD")...)
 		for _, g := range groups {
@@ -86,15 +83,13 @@ func consumeMode(g *admin.Group) string {
 	return orDash(strings.Join(words, ", "))
 }
 
-func (f *askFlags) groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name string) error {
+func groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name string) error {
 	g, err := c.Group(ctx, name)
 	if err != nil {
 		return err
 	}
-	if g.Lanes, err = c.KnownLanes(ctx, name, true); err != nil {
-		return err
-	}
-	return f.print(cmd, &g, func(out *table) {
+	g.Lanes, err = c.KnownLanes(ctx, name, true)
+	return printAnswer(cmd, &g, err, func(out *table) {
 		out.row("consumes:", consumeMode(&g))
 		if g.Lite != nil {
 			out.row("lite parent:", g.Lite.Parent)

@@ -60,10 +60,8 @@ func (f *askFlags) createGroup() *cobra.Command {
 		if err != nil {
 			return nameKnown(err, subscription.Attributes())
 		}
-		if err := start(); err != nil {
-			return err
-		}
-		return f.print(cmd, map[string]string{"created": args[0]}, func(out *table) { out.row(args[0], "is there") })
+		err = start()
+		return printAnswer(cmd, map[string]string{"created": args[0]}, err, func(out *table) { out.row(args[0], "is there") })
 	})
 	return cmd
 }
@@ -106,10 +104,8 @@ func (f *askFlags) deleteGroup() *cobra.Command {
 				"and first stop any consumers over HTTP, which show as no members",
 				plural.Count(g.Dead, "dead letter"), g.Name)
 		}
-		if err := c.DeleteGroup(ctx, g.Name); err != nil {
-			return err
-		}
-		return f.print(cmd, map[string]string{"deleted": g.Name}, func(out *table) { out.row(g.Name, "is deleted") })
+		err = c.DeleteGroup(ctx, g.Name)
+		return printAnswer(cmd, map[string]string{"deleted": g.Name}, err, func(out *table) { out.row(g.Name, "is deleted") })
 	})
 	return cmd
 }

@@ -25,17 +25,7 @@ func (f *askFlags) pauseGroup() *cobra.Command {
 	}
 	cmd.Flags().String("member", "", "the client `ID`, as wheelmq groups GROUP shows it")
 	cmd.Flags().String("until", "", "end the pause at this `time`: "+instantHelp)
-	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		member, err := chosenMember(ctx, cmd, c, args[0])
-		if err != nil {
-			return err
-		}
-		until, err := pauseEnd(ctx, cmd, c, args[0])
-		if err != nil {
-			return err
-		}
-		return f.setPause(ctx, cmd, c, args[0], member, until)
-	})
+	cmd.RunE = f.asking(setPause)
 	return cmd
 }
 
@@ -46,13 +36,7 @@ func (f *askFlags) resumeGroup() *cobra.Command {
 		Long: "End the pause of a consumer group. The pauses of single members stay, and end with --member.\n\n" + askCodes,
 	}
 	cmd.Flags().String("member", "", "the client `ID`, as wheelmq groups GROUP shows it")
-	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-		member, err := chosenMember(ctx, cmd, c, args[0])
-		if err != nil {
-			return err
-		}
-		return f.setPause(ctx, cmd, c, args[0], member, 0)
-	})
+	cmd.RunE = f.asking(setPause)
 	return cmd
 }
 
@@ -126,7 +110,16 @@ func (s *pauseState) addLanes(ctx context.Context, c *admin.Client, basePaused b
 	return lines, err
 }
 
-func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Client, group, member string, until int64) error {
+func setPause(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	group := args[0]
+	member, err := chosenMember(ctx, cmd, c, group)
+	var until int64 // 0 ends the pause
+	if err == nil && hasFlag(cmd, "until") {
+		until, err = pauseEnd(ctx, cmd, c, group)
+	}
+	if err != nil {
+		return err
+	}
 	if err := c.SetGroupAttributes(ctx, group, subscription.PauseValues(member, until)); err != nil {
 		return err
 	}
@@ -141,7 +134,7 @@ func (f *askFlags) setPause(ctx context.Context, cmd *cobra.Command, c *admin.Cl
 			fmt.Fprintln(cmd.ErrOrStderr(), oneLine("the change is made, but the consumer group's lanes cannot be read: "+err.Error()))
 		}
 	}
-	return f.print(cmd, state, func(out *table) {
+	return printResult(cmd, state, func(out *table) {
 		switch {
 		case g.Pace != nil && g.Pace.Paused != nil:
 			out.row(g.Name + " is " + admin.PauseText(g.Pace.Paused))

@@ -54,7 +54,7 @@ func (f *growFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if err != nil {
 		return fmt.Errorf("%w; a part may be copied: repeat the command", err)
 	}
-	return f.print(cmd, growth, func(out *table) {
+	return printResult(cmd, growth, func(out *table) {
 		for _, item := range growth.Copies {
 			out.row(done+":", item.Kind+" "+item.Name)
 		}

@@ -79,13 +79,13 @@ func (f *importFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 		return fmt.Errorf("nothing is sent: %w", err)
 	}
 	if f.dryRun {
-		return f.print(cmd, map[string]int{"messages": total}, func(out *table) { out.row("would send", plural.Count(total, "message")) })
+		return printResult(cmd, map[string]int{"messages": total}, func(out *table) { out.row("would send", plural.Count(total, "message")) })
 	}
 	result, err := f.send(ctx, cmd, c, input, total)
 	if err != nil {
 		return err
 	}
-	return cmp.Or(f.print(cmd, result, result.rows), result.shortfall())
+	return cmp.Or(printResult(cmd, result, result.rows), result.shortfall())
 }
 
 // check reads an input that can be read twice, and returns the number of its messages. For a pipe that is 0.

@@ -91,7 +91,7 @@ func (t *adminClient) runJob(cmd *cobra.Command, action *operations.Action, args
 
 func (t *adminClient) watchJob(cmd *cobra.Command, id string, interrupts chan os.Signal) error {
 	j, body, err := t.awaitJob(cmd, id, interrupts)
-	if exit, ok := errors.AsType[*exitError](err); ok && exit.code == exitUnreachable {
+	if exitCodeOf(err) == exitUnreachable {
 		return fmt.Errorf("%w; a running job continues when the server does: wheelmq jobs watch %s", err, id)
 	}
 	switch err := t.show(cmd, body, err, func(out *table) { out.job(&j) }); {

@@ -101,7 +101,7 @@ func (f *lagFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client,
 		if err := f.leftOut.take(); err != nil && onTerminal(cmd.OutOrStdout()) {
 			fmt.Fprintln(cmd.ErrOrStderr(), "wheelmq:", err) // the sample has cleared the screen
 		}
-		if !pause(ctx, f.watch) {
+		if !tasks.Pause(ctx, f.watch) {
 			return nil
 		}
 		before = seen
@@ -173,7 +173,7 @@ func (f *lagFlags) show(cmd *cobra.Command, seen, before *lagSample, queues bool
 		// Each sample replaces the previous one on the screen.
 		fmt.Fprint(cmd.OutOrStdout(), "\x1b[H\x1b[2J")
 	}
-	return f.print(cmd, seen, func(out *table) {
+	return printResult(cmd, seen, func(out *table) {
 		switch {
 		case seen.Lite != nil:
 			out.liteLags(&seen.Groups[0], seen.Lite)
@@ -262,9 +262,4 @@ func (t *table) delayed(g *admin.GroupLag) {
 	for _, topic := range slices.Sorted(maps.Keys(g.Delayed)) {
 		t.row(number(g.Delayed[topic]), "delayed, on their way to "+topic)
 	}
-}
-
-// pause sleeps for d and reports whether ctx is still live.
-func pause(ctx context.Context, d time.Duration) bool {
-	return tasks.Sleep(ctx, clock.Real{}, d.Milliseconds()) == nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
@@ -35,7 +36,7 @@ func lanesCommand() *cobra.Command {
 			return err
 		}
 		warnOfLanes(cmd, lanes)
-		return f.print(cmd, lanes, func(out *table) { out.lanes(lanes) })
+		return printResult(cmd, lanes, func(out *table) { out.lanes(lanes) })
 	})
 	cmd.AddCommand(f.openLane(), f.closeLane())
 	return cmd
@@ -69,18 +70,10 @@ func laneState(l *admin.Lane) string {
 }
 
 func laneMode(d lane.Declaration) string {
-	if d.Closed {
-		return "closed lane of " + d.Base
-	}
-	return "lane of " + d.Base
+	return either(d.Closed, "closed lane of ", "lane of ") + d.Base
 }
 
-func laneWaiting(l *admin.Lane) string {
-	if l.More {
-		return number(l.Waiting) + "+"
-	}
-	return number(l.Waiting)
-}
+func laneWaiting(l *admin.Lane) string { return number(l.Waiting) + either(l.More, "+", "") }
 
 func laneCloses(l *admin.Lane) string {
 	switch {
@@ -119,10 +112,7 @@ func (f *askFlags) openLane() *cobra.Command {
 		if errors.Is(err, admin.ErrInUse) {
 			return fmt.Errorf("%w. Name another consumer group with --group, or pass --yes", err)
 		}
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, map[string]string{"opened": opening.Name, "base": opening.Base, "group": name}, func(out *table) {
+		return printAnswer(cmd, map[string]string{"opened": opening.Name, "base": opening.Base, "group": name}, err, func(out *table) {
 			out.row(fmt.Sprintf("the lane %s of %s is open%s: the consumer group %s gets the messages with WMQ_LANE=%[1]s",
 				opening.Name, opening.Base, f.leftOut.except(), name))
 		})
@@ -146,7 +136,7 @@ func (f *askFlags) closeLane() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		err = f.print(cmd, l, func(out *table) { out.row(closedText(&l, f.leftOut.except())) })
+		err = printResult(cmd, l, func(out *table) { out.row(closedText(&l, f.leftOut.except())) })
 		if err == nil && wait > 0 && l.State != lane.Closed {
 			return &exitError{exitOverLimit, fmt.Errorf("the hand-over has not ended after %v", wait)}
 		}
@@ -167,7 +157,7 @@ func awaitHandOver(ctx context.Context, c *admin.Client, group string, wait time
 		if i < 0 {
 			return admin.Lane{}, fmt.Errorf("no broker lists the lane of %s", group)
 		}
-		if lanes[i].State == lane.Closed || wait <= 0 || !pause(ctx, interval) {
+		if lanes[i].State == lane.Closed || wait <= 0 || !tasks.Pause(ctx, interval) {
 			return lanes[i], nil
 		}
 	}

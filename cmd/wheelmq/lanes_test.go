@@ -46,7 +46,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.expect(0, "has subscribed to a topic yet", "lanes")
 	l.await("doctor", "the base biling of the lane gray does not exist")
 
-	l.expect(0, "the group billing_gray gets the messages with WMQ_LANE=gray", "lanes open billing gray --idle 2h")
+	l.expect(0, "the consumer group billing_gray gets the messages with WMQ_LANE=gray", "lanes open billing gray --idle 2h")
 	begin("billing_gray")
 	l.expect(0, "retries: 3 at most", "groups billing_gray")
 	l.expect(0, "lane of billing", "groups")

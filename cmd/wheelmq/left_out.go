@@ -81,7 +81,7 @@ func repeatOnlyFor(brokers []string) string {
 
 // doubt returns the error of a command. What it did not find may be with a group that was left out.
 func (l *leftOut) doubt(err error) error {
-	if exit, ok := errors.AsType[*exitError](err); err != nil && (!ok || exit.code != exitNotFound) {
+	if err != nil && exitCodeOf(err) != exitNotFound {
 		return err
 	}
 	if omitted := l.take(); omitted != nil {

@@ -122,10 +122,7 @@ func (t *table) liteTopics(list []admin.LiteTopic) {
 
 func (f *topicsFlags) liteTopic(ctx context.Context, cmd *cobra.Command, c *admin.Client, parent string) error {
 	d, err := c.LiteTopic(ctx, parent, string(f.lite))
-	if err != nil {
-		return err
-	}
-	return f.print(cmd, &d, func(out *table) {
+	return printAnswer(cmd, &d, err, func(out *table) {
 		out.liteTopics(d.Parts)
 		for _, s := range d.Subscribers {
 			out.row("subscriber:", s.Group+", "+s.ClientID)
@@ -177,10 +174,10 @@ func (l *liteGroupFlags) values(cmd *cobra.Command) attribute.Values {
 		values[subscription.LiteParentAttribute] = l.parent
 	}
 	if changed("lite-exclusive") {
-		values["lite.sub.model"] = map[bool]string{false: "Shared", true: "Exclusive"}[l.exclusive]
+		values["lite.sub.model"] = either(l.exclusive, "Exclusive", "Shared")
 	}
 	if changed("lite-wildcard") {
-		values["lite.sub.wildcard"] = map[bool]string{true: "true"}[l.wildcard] // RocketMQ takes any value for true
+		values["lite.sub.wildcard"] = either(l.wildcard, "true", "") // RocketMQ takes any value for true
 	}
 	return values
 }

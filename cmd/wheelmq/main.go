@@ -19,7 +19,7 @@ func main() { os.Exit(run(translateArgs(os.Args), os.Stdout, os.Stderr)) }
 func run(args []string, stdout, stderr io.Writer) int {
 	cmd := command()
 	if asksForCompletion(args) {
-		addCompletion(cmd)
+		eachCommand(cmd, addCompletion)
 	}
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
@@ -31,11 +31,7 @@ func run(args []string, stdout, stderr io.Writer) int {
 			err = fmt.Errorf("%w; or did you mean %s?", err, verbUsage)
 		}
 		fmt.Fprintln(stderr, "wheelmq: "+oneLine(errorText(err)))
-		var exit *exitError
-		if errors.As(err, &exit) {
-			return exit.code
-		}
-		return 1
+		return exitCodeOf(err)
 	}
 	return 0
 }
@@ -63,9 +59,9 @@ func command() *cobra.Command {
 	)
 	addGroup(root, "Replicas and broker groups:", clusterCommand(), growCommand(), drainCommand(), promoteCommand(), demoteCommand())
 	root.AddCommand(contextCommand(), versionCommand(), manualCommand())
-	showArgs(root)
-	readDecimals(root)
-	acceptSpellings(root)
+	eachCommand(root, showArgs)
+	eachCommand(root, readDecimals)
+	eachCommand(root, acceptSpellings)
 	return root
 }
 
@@ -76,17 +72,22 @@ func wantsCommand(example string) func(*cobra.Command, []string) error {
 	}
 }
 
+// eachCommand visits the subcommands of a command at any depth, and then the command.
+func eachCommand(cmd *cobra.Command, visit func(*cobra.Command)) {
+	for _, sub := range cmd.Commands() {
+		eachCommand(sub, visit)
+	}
+	visit(cmd)
+}
+
 // showArgs appends the usage line to cobra's errors about the number of arguments.
 func showArgs(cmd *cobra.Command) {
-	for _, sub := range cmd.Commands() {
-		showArgs(sub)
-		if args := sub.Args; args != nil && strings.Contains(sub.Use, " ") {
-			sub.Args = func(cmd *cobra.Command, words []string) error {
-				if err := args(cmd, words); err != nil {
-					return fmt.Errorf("%w: want %s", err, cmd.UseLine())
-				}
-				return nil
+	if args := cmd.Args; args != nil && strings.Contains(cmd.Use, " ") {
+		cmd.Args = func(cmd *cobra.Command, words []string) error {
+			if err := args(cmd, words); err != nil {
+				return fmt.Errorf("%w: want %s", err, cmd.UseLine())
 			}
+			return nil
 		}
 	}
 }

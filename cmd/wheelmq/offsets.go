@@ -107,7 +107,7 @@ func (f *resetFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clien
 	if plan.Retries > 0 {
 		fmt.Fprintf(cmd.ErrOrStderr(), "a reset skips no retries: %s will still receive %d that are due\n", group, plan.Retries)
 	}
-	return f.print(cmd, plan, func(out *table) {
+	return printResult(cmd, plan, func(out *table) {
 		out.row("BROKER", "QUEUE", "FROM", "TO")
 		for _, q := range plan.Queues {
 			out.row(q.Broker, number(int64(q.QueueID)), number(q.Committed), number(q.Target))

@@ -147,3 +147,29 @@ func logTo(out io.Writer, level logrus.Level) *logrus.Logger {
 	log.SetLevel(level)
 	return log
 }
+
+func wantsJSON(cmd *cobra.Command) bool { return flagText(cmd, "json") == "true" }
+
+// printResult prints a result as JSON, or as a table for people.
+func printResult(cmd *cobra.Command, result any, people func(out *table)) error {
+	if wantsJSON(cmd) {
+		return indented(cmd.OutOrStdout(), result)
+	}
+	return printTable(cmd.OutOrStdout(), people)
+}
+
+// printAnswer is printResult for a request that may have failed.
+func printAnswer(cmd *cobra.Command, result any, err error, people func(out *table)) error {
+	if err != nil {
+		return err
+	}
+	return printResult(cmd, result, people)
+}
+
+// either chooses between two words.
+func either(first bool, a, b string) string {
+	if first {
+		return a
+	}
+	return b
+}

@@ -155,7 +155,7 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 	if f.json && !alone {
 		return jsonLine(cmd, s)
 	}
-	return f.print(cmd, s, func(out *table) {
+	return printResult(cmd, s, func(out *table) {
 		queue := s.Broker + ", queue " + strconv.Itoa(int(s.QueueID)) + ", offset " + number(s.QueueOffset)
 		if s.waits { // the offset is that of the queue in which it waits
 			queue = s.Broker + ", waits for queue " + strconv.Itoa(int(s.QueueID))

@@ -235,19 +235,14 @@ func eventLoops() int {
 
 // readyLine returns the start-up message with the address that clients need.
 func readyLine(own, external string) string {
-	switch {
-	case own != "":
-		return "boot success, set namesrvAddr to " + own
-	case external != "":
-		return "boot success, set namesrvAddr to " + external
-	default:
-		return "boot success, but no client finds this broker: it has no name server, set namesrvAddr"
+	if addr := cmp.Or(own, external); addr != "" {
+		return "boot success, set namesrvAddr to " + addr
 	}
+	return "boot success, but no client finds this broker: it has no name server, set namesrvAddr"
 }
 
 func newLogger(f *flags, out io.Writer) (*logrus.Logger, error) {
-	log := logrus.New()
-	log.SetOutput(out)
+	log := logTo(out, logrus.InfoLevel)
 	switch f.logFormat {
 	case "text":
 	case "json":

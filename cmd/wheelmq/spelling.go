@@ -15,11 +15,8 @@ import (
 // otherSpellings are the names that stand for a flag in a command that has only the latter.
 var otherSpellings = map[string]string{"tags": "tag", "keys": "key", "delay": "in", "http": "server"}
 
-// acceptSpellings lets a command and its subcommands take otherSpellings.
+// acceptSpellings lets a command take otherSpellings.
 func acceptSpellings(cmd *cobra.Command) {
-	for _, sub := range cmd.Commands() {
-		acceptSpellings(sub)
-	}
 	accepted := make(map[string]string)
 	for other, name := range otherSpellings {
 		if cmd.Flag(other) == nil && cmd.Flag(name) != nil {
@@ -133,10 +130,7 @@ func commandHint(cmd *cobra.Command, word string, names []string) string {
 }
 
 // mayBeMistyped reports whether an error may come from a subcommand that was taken for an argument.
-func mayBeMistyped(err error) bool {
-	exit, ok := errors.AsType[*exitError](err)
-	return !ok || exit.code == exitNotFound
-}
+func mayBeMistyped(err error) bool { return exitCodeOf(err) == 1 || exitCodeOf(err) == exitNotFound }
 
 // withHint replaces the error about a flag, which may be right for the command that was meant.
 func withHint(cmd *cobra.Command, word string, err error, hint string) error {

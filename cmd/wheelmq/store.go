@@ -31,35 +31,25 @@ func storeCommand() *cobra.Command {
 	return cmd
 }
 
-// outputFlags select the format of a report.
-type outputFlags struct {
-	format string
-	json   bool
-}
-
-func (o *outputFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&o.format, "output", "o", "text", "text or json")
-	cmd.Flags().BoolVar(&o.json, "json", false, "print JSON, as -o json")
-}
-
-func (o *outputFlags) asJSON() (bool, error) {
-	if o.format != "text" && o.format != "json" {
-		return false, &exitError{exitNoStore, fmt.Errorf("--output=%q: want text or json", o.format)}
+// addOutputFlags adds the two flags that ask for JSON.
+func addOutputFlags(cmd *cobra.Command) {
+	format := cmd.Flags().StringP("output", "o", "text", "text or json")
+	asJSON := cmd.Flags().Bool("json", false, "print JSON, as -o json")
+	cmd.PreRunE = func(*cobra.Command, []string) error {
+		if *format != "text" && *format != "json" {
+			return &exitError{exitNoStore, fmt.Errorf("--output=%q: want text or json", *format)}
+		}
+		*asJSON = *asJSON || *format == "json"
+		return nil
 	}
-	return o.json || o.format == "json", nil
 }
 
 // storeReader returns a command that calls read on its directory argument.
-func storeReader(use, short string, read func(cmd *cobra.Command, d *offline.Dir, asJSON bool) error) *cobra.Command {
-	var output outputFlags
+func storeReader(use, short string, read func(cmd *cobra.Command, d *offline.Dir) error) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
-		asJSON, err := output.asJSON()
-		if err != nil {
-			return err
-		}
-		return withStore(args[0], func(d *offline.Dir) error { return read(cmd, d, asJSON) })
+		return withStore(args[0], func(d *offline.Dir) error { return read(cmd, d) })
 	}}
-	output.add(cmd)
+	addOutputFlags(cmd)
 	return cmd
 }
 
@@ -85,7 +75,7 @@ func withStore(dir string, read func(*offline.Dir) error) (err error) {
 	return read(d)
 }
 
-func inspectStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
+func inspectStore(cmd *cobra.Command, d *offline.Dir) error {
 	report, err := d.Inspect()
 	if err != nil {
 		return &exitError{exitNoStore, err}
@@ -94,7 +84,7 @@ func inspectStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 		// A damaged store has more to show.
 		report.Unreadable = append(report.Unreadable, err.Error())
 	}
-	if err := show(cmd.OutOrStdout(), report, asJSON); err != nil {
+	if err := show(cmd, report); err != nil {
 		return err
 	}
 	if len(report.Unsupported) > 0 {
@@ -103,7 +93,7 @@ func inspectStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 	return nil
 }
 
-func checkStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
+func checkStore(cmd *cobra.Command, d *offline.Dir) error {
 	bar := newProgress(cmd.ErrOrStderr(), "checked")
 	result, err := d.Check(bar.show)
 	bar.end()
@@ -111,7 +101,7 @@ func checkStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 		return &exitError{exitNoStore, err}
 	}
 	broker.CheckKeyTables(region.OS{Root: cmd.Flags().Arg(0), ReadOnly: true}, result)
-	if err := show(cmd.OutOrStdout(), result, asJSON); err != nil {
+	if err := show(cmd, result); err != nil {
 		return err
 	}
 	switch {
@@ -124,10 +114,10 @@ func checkStore(cmd *cobra.Command, d *offline.Dir, asJSON bool) error {
 }
 
 // show writes a report as text or JSON.
-func show(out io.Writer, report io.WriterTo, asJSON bool) error {
-	if !asJSON {
-		_, err := report.WriteTo(out)
-		return err
+func show(cmd *cobra.Command, report io.WriterTo) error {
+	if wantsJSON(cmd) {
+		return indented(cmd.OutOrStdout(), report)
 	}
-	return indented(out, report)
+	_, err := report.WriteTo(cmd.OutOrStdout())
+	return err
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -19,7 +18,6 @@ import (
 func storeExport() *cobra.Command {
 	var to string
 	var heir broker.Heir
-	var output outputFlags
 	cmd := &cobra.Command{
 		Use: "export --to COPY DIR", Short: "Copy a store so that RocketMQ delivers its pending messages",
 		Long: "Copy the store in DIR, whose server was stopped, to the new directory COPY, so that a RocketMQ 5.5.0\n" +
@@ -29,17 +27,13 @@ func storeExport() *cobra.Command {
 			"Without it, consumer groups that pop restart at their first unacknowledged message.\n\n" +
 			"Put the printed settings into the real broker's broker.conf.",
 		Args: cobra.ExactArgs(1), RunE: func(cmd *cobra.Command, args []string) error {
-			asJSON, err := output.asJSON()
-			if err != nil {
-				return err
-			}
-			return exportStore(cmd, args[0], to, heir, asJSON)
+			return exportStore(cmd, args[0], to, heir)
 		},
 	}
 	cmd.Flags().StringVar(&to, "to", "", "directory of the copy; it must be empty or not exist")
 	cmd.Flags().StringVar(&heir.BrokerName, "broker-name", "", "brokerName of the RocketMQ that opens the copy; needed for popped messages")
 	cmd.Flags().StringVar(&heir.Cluster, "cluster", "DefaultCluster", "its brokerClusterName")
-	output.add(cmd)
+	addOutputFlags(cmd)
 	if err := cmd.MarkFlagRequired("to"); err != nil {
 		panic(err) // the flag is defined above
 	}
@@ -56,7 +50,7 @@ type exportReport struct {
 	BrokerConf map[string]int64 `json:"brokerConf"`
 }
 
-func exportStore(cmd *cobra.Command, dir, to string, heir broker.Heir, asJSON bool) error {
+func exportStore(cmd *cobra.Command, dir, to string, heir broker.Heir) error {
 	if within(dir, to) {
 		return &exitError{exitNoStore, fmt.Errorf("--to=%q: the copy cannot be inside of the store", to)}
 	}
@@ -74,18 +68,14 @@ func exportStore(cmd *cobra.Command, dir, to string, heir broker.Heir, asJSON bo
 		bar.end()
 		return err
 	})
-	var exit *exitError
-	if err != nil && !errors.As(err, &exit) {
-		return &exitError{exitNoStore, err}
-	}
 	if err != nil {
-		return err
+		return &exitError{exitNoStore, err}
 	}
 	report.Messages = done.Messages
 	report.Cancels = done.Cancels
 	report.Lost = done.Lost
 	report.Series, report.Paused = done.Series, done.Paused
-	return printExport(cmd, &report, asJSON)
+	return printExport(cmd, &report)
 }
 
 // within reports whether path is inside dir.
@@ -102,9 +92,9 @@ func within(dir, path string) bool {
 	return err == nil && filepath.IsLocal(rel)
 }
 
-func printExport(cmd *cobra.Command, r *exportReport, asJSON bool) error {
+func printExport(cmd *cobra.Command, r *exportReport) error {
 	out := cmd.OutOrStdout()
-	if asJSON {
+	if wantsJSON(cmd) {
 		return indented(out, r)
 	}
 	fmt.Fprintf(out, "%s: %s for an instant, %s for a message, %s cannot be read\n",

@@ -14,7 +14,6 @@ import (
 )
 
 func storeImport() *cobra.Command {
-	var output outputFlags
 	var levels string
 	var acceptDamage bool
 	cmd := &cobra.Command{
@@ -25,11 +24,7 @@ func storeImport() *cobra.Command {
 			"Of a DLedger group, import the member that was the last leader.\n\n" +
 			"If something cannot be carried over, the command names it, leaves no store in TO, and exits with 2.",
 		Example: "  wheelmq store import /home/rocketmq/store /var/lib/wheelmq\n  wheelmq serve --store /var/lib/wheelmq",
-		Args:    cobra.ExactArgs(2), RunE: func(cmd *cobra.Command, args []string) error {
-			asJSON, err := output.asJSON()
-			if err != nil {
-				return err
-			}
+		Args:    cobra.ExactArgs(2), RunE: func(cmd *cobra.Command, args []string) (err error) {
 			opts := storeimport.Options{From: args[0], To: args[1], AcceptDamage: acceptDamage}
 			if cmd.Flags().Changed("message-delay-level") {
 				if opts.Levels, err = schedule.ParseLevels(levels); err != nil {
@@ -46,12 +41,12 @@ func storeImport() *cobra.Command {
 			if err != nil {
 				return &exitError{exitNoStore, err}
 			}
-			return show(cmd.OutOrStdout(), report, asJSON)
+			return show(cmd, report)
 		},
 	}
 	cmd.Flags().StringVar(&levels, "message-delay-level", "",
 		"messageDelayLevel of a broker that was killed, if it is not the default")
 	cmd.Flags().BoolVar(&acceptDamage, "accept-damage", false, "import what is left of a damaged log or queue")
-	output.add(cmd)
+	addOutputFlags(cmd)
 	return cmd
 }

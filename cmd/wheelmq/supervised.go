@@ -16,6 +16,8 @@ import (
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // superviseFlags are for a program that starts this one.
@@ -59,10 +61,7 @@ func (s *superviseFlags) announce(n readyNotice) error {
 	if s.readyFile == "" {
 		return nil
 	}
-	content, err := json.Marshal(n)
-	if err != nil {
-		return fmt.Errorf("--ready-file: %w", err)
-	}
+	content, _ := json.Marshal(n) // plain data cannot fail
 	staged := s.readyFile + ".tmp"
 	if err := os.WriteFile(staged, append(content, '\n'), 0o644); err != nil {
 		return fmt.Errorf("--ready-file: %w", err)
@@ -107,7 +106,7 @@ func (s *superviseFlags) awaitConfig(file string) error {
 		if bytes.HasSuffix(content, []byte("\n")) {
 			return nil
 		}
-		if !pause(ctx, 5*time.Millisecond) {
+		if !tasks.Pause(ctx, 5*time.Millisecond) {
 			return fmt.Errorf("--await-config=%s: %w", s.configWait, cmp.Or(err, fmt.Errorf("%s lacks a final newline", file)))
 		}
 	}

@@ -111,7 +111,7 @@ func (t *adminClient) count() *cobra.Command {
 			t.pointToNamed(cmd)
 		}
 		return t.show(cmd, body, err, func(out *table) {
-			out.row("MESSAGES", map[bool]string{true: "TOPIC", false: "DUE FROM"}[*step == ""])
+			out.row("MESSAGES", either(*step == "", "TOPIC", "DUE FROM"))
 			for _, c := range counts.Counts {
 				out.row(number(c.Messages), countLabel(c, *step != ""))
 			}

@@ -40,10 +40,7 @@ func (t *table) histogram(h *control.Histogram) {
 			t.row(instantText(h.FromMs+int64(i)*h.StepMs), number(n), strings.Repeat("#", int(max(1, n*width/slices.Max(h.Counts)))))
 		}
 	}
-	total := "in all"
-	if h.Approximate {
-		total = "in all, approximately"
-	}
+	total := either(h.Approximate, "in all, approximately", "in all")
 	t.row(total, number(h.Total), "before "+instantText(h.ToMs))
 }
 

@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"net/url"
-	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -35,11 +33,7 @@ func (t *adminClient) namedList(use, short string) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: short, Args: noArgs}
 	cmd.RunE = performing(t, operations.ListNamed, func(out *table, page *control.NamedPage) {
 		out.named(page.Timers...)
-		if page.TotalCapped {
-			out.row(number(page.Total), "and more")
-		} else {
-			out.row(number(page.Total), "in all")
-		}
+		out.row(number(page.Total), either(page.TotalCapped, "and more", "in all"))
 		out.pageEnd(0, page.Next)
 	})
 	cmd.Flags().String("topic", "", "only those for this topic")
@@ -66,24 +60,21 @@ func (t *adminClient) namedChange(verb, short string, action *operations.Action)
 func (t *table) named(list ...control.NamedTimer) {
 	t.row("TOPIC", "KEY", "NEXT", "REPEAT", "RUNS", "UNTIL", "MISSED", "THEN")
 	for _, n := range list {
-		next, runs, until := "ended", strconv.FormatInt(n.Runs, 10), "-"
+		next, runs := "ended", number(n.Runs)
 		if n.Paused {
 			next = "paused"
 		} else if !n.Due.IsZero() {
 			next = instantText(n.Due.UnixMilli())
 		}
 		if n.Times > 0 {
-			runs += " of " + strconv.FormatInt(n.Times, 10)
-		}
-		if !n.Until.IsZero() {
-			until = instantText(n.Until.UnixMilli())
+			runs += " of " + number(n.Times)
 		}
 		later := n.NextRuns()
 		then := runsText(later[min(1, len(later)):])
 		if n.Orphaned != "" {
 			then = "parked: its topic was deleted"
 		}
-		t.row(n.Topic, n.Key, next, cmp.Or(n.Repeat, "-"), runs, until, cmp.Or(n.Missed, "-"), then)
+		t.row(n.Topic, n.Key, next, orDash(n.Repeat), runs, instantOrDash(n.Until.UnixMilli()), orDash(n.Missed), then)
 	}
 }
 

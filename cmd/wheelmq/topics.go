@@ -51,7 +51,7 @@ func topicsCommand() *cobra.Command {
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
 		switch {
 		case len(args) == 0:
-			return f.topicList(ctx, cmd, c, f.all)
+			return topicList(ctx, cmd, c, f.all)
 		case f.lite != "":
 			return f.liteTopic(ctx, cmd, c, args[0])
 		}
@@ -65,7 +65,7 @@ func topicsCommand() *cobra.Command {
 const askCodes = "Exit codes: 0 done, 3 no such topic, consumer group or message, 5 a server refused, 6 no server answers,\n" +
 	"9 a broker group was left out, 1 anything else."
 
-func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.Client, all bool) error {
+func topicList(ctx context.Context, cmd *cobra.Command, c *admin.Client, all bool) error {
 	bar := asked(cmd)
 	topics, err := c.Topics(ctx, bar.show)
 	bar.end()
@@ -75,7 +75,7 @@ func (f *askFlags) topicList(ctx context.Context, cmd *cobra.Command, c *admin.C
 	if !all {
 		topics = slices.DeleteFunc(topics, func(t admin.Topic) bool { return t.Kind != admin.KindUser })
 	}
-	return f.print(cmd, operations.NonNil(topics), func(out *table) {
+	return printResult(cmd, operations.NonNil(topics), func(out *table) {
 		heads := []string{"TOPIC", "KIND", "QUEUES", "PERM", "TYPE", "MESSAGES", "NEWEST", "BROKERS"}
 		dedups := slices.ContainsFunc(topics, func(t admin.Topic) bool { return t.Dedup != nil })
 		if dedups {
@@ -143,10 +143,7 @@ func (f *topicsFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *ad
 		return err
 	}
 	attributes, err := c.TopicAttributes(ctx, topic)
-	if err != nil {
-		return err
-	}
-	return f.print(cmd, topicDetails{topic, stats.Queues, groups, stats.Dedup, parent, stats.Retention, attributes}, func(out *table) {
+	return printAnswer(cmd, topicDetails{topic, stats.Queues, groups, stats.Dedup, parent, stats.Retention, attributes}, err, func(out *table) {
 		out.row("BROKER", "QUEUE", "MIN", "MAX", "MESSAGES", "NEWEST")
 		for _, q := range stats.Queues {
 			out.row(q.Broker, strconv.Itoa(int(q.ID)), number(q.Min), number(q.Max), number(q.Max-q.Min), instantOrDash(q.LastMs))
@@ -222,7 +219,7 @@ func (f *askFlags) createTopic() *cobra.Command {
 		if err != nil {
 			return nameKnown(err, topic.Attributes())
 		}
-		return f.print(cmd, map[string]any{"created": args[0], "hidden": hidden}, func(out *table) { out.row(args[0], "is there") })
+		return printResult(cmd, map[string]any{"created": args[0], "hidden": hidden}, func(out *table) { out.row(args[0], "is there") })
 	})
 	return cmd
 }
@@ -242,10 +239,8 @@ func (f *askFlags) deleteTopic() *cobra.Command {
 		if !sure {
 			return errors.New("all messages of " + args[0] + " would be lost: pass --yes; its " + pendingAfterDeletion)
 		}
-		if err := c.DeleteTopic(ctx, args[0]); err != nil {
-			return err
-		}
-		return f.print(cmd, map[string]string{"deleted": args[0]}, func(out *table) {
+		err := c.DeleteTopic(ctx, args[0])
+		return printAnswer(cmd, map[string]string{"deleted": args[0]}, err, func(out *table) {
 			out.row(args[0], "is deleted")
 			cmd.PrintErrln("any " + pendingAfterDeletion)
 		})

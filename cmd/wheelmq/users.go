@@ -73,14 +73,14 @@ func (f *userFlags) changing(change usersFunc) usersFunc {
 		if err := change(ctx, cmd, users, args); err != nil {
 			return err
 		}
-		return f.printUser(cmd, users, args[0], "")
+		return printUser(cmd, users, args[0], "")
 	}
 }
 
 func usersCommand() *cobra.Command {
 	var f userFlags
 	cmd := f.command("users [USER]", "List the users, or show one with its permissions",
-		"A user on which the broker groups disagree is listed once for each of its forms.", cobra.MaximumNArgs(1), f.listUsers)
+		"A user on which the broker groups disagree is listed once for each of its forms.", cobra.MaximumNArgs(1), listUsers)
 	f.add(cmd)
 	setDisabled := func(disabled bool) usersFunc {
 		return f.changing(func(ctx context.Context, _ *cobra.Command, users *admin.Users, args []string) error {
@@ -88,8 +88,8 @@ func usersCommand() *cobra.Command {
 		})
 	}
 	cmd.AddCommand(
-		f.command("list", "List the users", "", cobra.NoArgs, f.listUsers),
-		f.command("show USER", "Show a user with its permissions", "", cobra.ExactArgs(1), f.listUsers),
+		f.command("list", "List the users", "", cobra.NoArgs, listUsers),
+		f.command("show USER", "Show a user with its permissions", "", cobra.ExactArgs(1), listUsers),
 		f.createUser(), f.changePassword(),
 		f.command("disable USER", "Refuse the requests of a user, and keep its permissions", "", cobra.ExactArgs(1), setDisabled(true)),
 		f.command("enable USER", "Admit a disabled user again", "", cobra.ExactArgs(1), setDisabled(false)),
@@ -101,12 +101,12 @@ func usersCommand() *cobra.Command {
 	return cmd
 }
 
-func (f *userFlags) listUsers(_ context.Context, cmd *cobra.Command, users *admin.Users, args []string) error {
+func listUsers(_ context.Context, cmd *cobra.Command, users *admin.Users, args []string) error {
 	if len(args) > 0 {
-		return f.printUser(cmd, users, args[0], "")
+		return printUser(cmd, users, args[0], "")
 	}
 	list := users.List()
-	return f.print(cmd, operations.UserList{Users: list}, func(out *table) {
+	return printResult(cmd, operations.UserList{Users: list}, func(out *table) {
 		last := lastColumn(slices.ContainsFunc(list, func(u admin.User) bool { return u.Differs != nil }))
 		out.row(last.after("DIFFERENCE", "USER", "TYPE", "STATUS", "RULES", "SENDS A SECOND")...)
 		for _, u := range list {
@@ -115,12 +115,9 @@ func (f *userFlags) listUsers(_ context.Context, cmd *cobra.Command, users *admi
 	})
 }
 
-func (f *userFlags) printUser(cmd *cobra.Command, users *admin.Users, name, generated string) error {
+func printUser(cmd *cobra.Command, users *admin.Users, name, generated string) error {
 	forms, err := users.Get(name)
-	if err != nil {
-		return err
-	}
-	return f.print(cmd, operations.UserList{Users: forms, Password: generated}, func(out *table) {
+	return printAnswer(cmd, operations.UserList{Users: forms, Password: generated}, err, func(out *table) {
 		for i, u := range forms {
 			if i > 0 {
 				out.row()
@@ -152,19 +149,9 @@ func (t *table) user(u admin.User) {
 	}
 }
 
-func userType(u admin.User) string {
-	if u.Super {
-		return "super"
-	}
-	return "normal"
-}
+func userType(u admin.User) string { return either(u.Super, "super", "normal") }
 
-func userStatus(u admin.User) string {
-	if u.Disabled {
-		return "disabled"
-	}
-	return "enabled"
-}
+func userStatus(u admin.User) string { return either(u.Disabled, "disabled", "enabled") }
 
 func userLimit(u admin.User) string {
 	if u.MaxSendTPS == 0 {
@@ -199,7 +186,7 @@ func (f *userFlags) createUser() *cobra.Command {
 		"  wheelmq users create billing --consumer orders --group billing --password-file billing.txt"
 	cmd.ValidArgsFunction = cobra.NoFileCompletions
 	source.add(cmd)
-	f.addRoles(cmd, &grant)
+	addRoles(cmd, &grant)
 	cmd.Flags().BoolVar(&super, "super", false, "let the user do everything")
 	return cmd
 }
@@ -248,7 +235,7 @@ func (f *userFlags) withPassword(
 		}
 		return err
 	}
-	return f.printUser(cmd, users, name, generated)
+	return printUser(cmd, users, name, generated)
 }
 
 func limitUser(ctx context.Context, _ *cobra.Command, users *admin.Users, args []string) error {
@@ -274,7 +261,7 @@ func (f *userFlags) deleteUser() *cobra.Command {
 				return err
 			}
 			left, _ := users.Get(args[0]) // not finding it is the aim
-			return f.print(cmd, operations.UserList{Users: append([]admin.User{}, left...)}, func(out *table) {
+			return printResult(cmd, operations.UserList{Users: operations.NonNil(left)}, func(out *table) {
 				out.row(args[0] + " is deleted" + f.leftOut.except())
 			})
 		})

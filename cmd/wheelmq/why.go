@@ -26,10 +26,7 @@ func whyCommand() *cobra.Command {
 		bar := asked(cmd)
 		e, err := explain.Explain(ctx, c, explain.Options{ID: args[0], Topic: topic, Clock: clock.Real{}, Show: bar.show})
 		bar.end()
-		if err != nil {
-			return err
-		}
-		return f.print(cmd, &e, func(out *table) { out.explanation(&e) })
+		return printAnswer(cmd, &e, err, func(out *table) { out.explanation(&e) })
 	})
 	return cmd
 }

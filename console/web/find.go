@@ -101,7 +101,7 @@ func (f *results) only(r *request) string {
 	case waits && len(f.Gaps) == 0 && r.Visitor.MayRead(""):
 		return link("delays", "key", f.Text)
 	case !waits && looksLikeID(f.Text): // the page of a message also knows offsets and dropped duplicates
-		_, _, err := findMessageByID(r, f.Text)
+		_, _, err := findMessage(r, f.Text)
 		if !errors.Is(err, admin.ErrNotFound) && !errors.Is(err, errHidden) { // the message's page reports any other failure
 			return link("message", "id", f.Text)
 		}

@@ -30,13 +30,11 @@ func searchKey(r *request, text string) (found keyed, err error) {
 	if err != nil {
 		return found, err
 	}
-	var members []*operations.Member
 	topics := make(map[*operations.Member][]string)
 	for _, part := range holders {
-		members = append(members, part.Member)
 		topics[part.Member] = slices.DeleteFunc(part.Output, func(name string) bool { return !r.Visitor.MayReadSome(name) })
 	}
-	parts, err := readKeyed.Each(r.ctx, r.view, members, func(m *operations.Member) keyQuery {
+	parts, err := readKeyed.Each(r.ctx, r.view, operations.MembersOf(holders), func(m *operations.Member) keyQuery {
 		return keyQuery{Words: words, Topics: union(topics[m], waitingTopics)}
 	})
 	for _, part := range parts {

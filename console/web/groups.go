@@ -126,9 +126,7 @@ func loadGroup(r *request) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	d.Topics = slices.DeleteFunc(operations.Sum(topics, strings.Compare, func(*string, string) {}), func(topic string) bool {
-		return topicname.IsRetry(topic)
-	})
+	d.Topics = slices.DeleteFunc(operations.Sum(topics, strings.Compare, func(*string, string) {}), topicname.IsRetry)
 	dead, err := r.view.DeadLetterGroups(r.ctx)
 	for _, g := range dead {
 		if g.Group == group.Name {

@@ -35,7 +35,7 @@ type event struct {
 }
 
 func loadMessage(r *request) (any, error) {
-	m, records, err := findMessage(r)
+	m, records, err := findMessage(r, r.Get("id"))
 	if err != nil {
 		return nil, err
 	}
@@ -77,13 +77,9 @@ func loadMessage(r *request) (any, error) {
 	return d, err
 }
 
-// findMessage returns the message that the field "id" names, and its records in the log. The fields "topic" and
-// "record", an offset ID, choose among the messages with that ID.
-func findMessage(r *request) (m admin.Message, records []admin.Message, err error) {
-	return findMessageByID(r, r.Get("id"))
-}
-
-func findMessageByID(r *request, id string) (m admin.Message, records []admin.Message, err error) {
+// findMessage returns the message with an ID, and its records in the log. The fields "topic" and "record", an offset ID,
+// choose among the messages with that ID.
+func findMessage(r *request, id string) (m admin.Message, records []admin.Message, err error) {
 	records, err = r.findRecordsOrFirst(id, r.Get("topic"))
 	named := cmp.Or(r.Get("record"), id)
 	isNamed := func(m admin.Message) bool { return message.MeansID(named, m.OffsetMsgID) }

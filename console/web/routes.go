@@ -17,13 +17,11 @@ type screen struct {
 // inTurn makes a screen that reads the bodies of messages wait until the server has memory for them.
 func inTurn(load func(*request) (any, error)) func(*request) (any, error) {
 	return func(r *request) (any, error) {
-		if r.opts.Cluster != nil {
-			endTurn, err := r.opts.Cluster.Lists.Take(r.ctx)
-			if err != nil {
-				return nil, err
-			}
-			defer endTurn()
+		endTurn, err := r.cluster().Lists.Take(r.ctx)
+		if err != nil {
+			return nil, err
 		}
+		defer endTurn()
 		return load(r)
 	}
 }

@@ -39,7 +39,7 @@ func loadSend(r *request) (any, error) {
 	if r.Get("id") == "" {
 		return draftOf(r), nil
 	}
-	m, _, err := findMessage(r)
+	m, _, err := findMessage(r, r.Get("id"))
 	if err != nil {
 		return nil, err
 	}

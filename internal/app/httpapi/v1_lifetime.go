@@ -1,9 +1,9 @@
 package httpapi
 
 import (
-	"encoding/json"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 )
 
@@ -13,16 +13,9 @@ type lifetime string
 
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *lifetime) UnmarshalJSON(b []byte) (err error) {
-	text := string(b)
-	if text == "null" {
-		return nil
+	if string(b) != "null" {
+		*l, err = parseLifetime(operations.TextOf(b))
 	}
-	if b[0] == '"' {
-		if err := json.Unmarshal(b, &text); err != nil {
-			return err
-		}
-	}
-	*l, err = parseLifetime(text)
 	return err
 }
 

@@ -91,26 +91,18 @@ func (v *View) divide(c control.Change) (members []*Member, own func(*Member) co
 	}, nil
 }
 
-// hold keeps messages from passing between the members during a count, and returns the members that have answered.
-func (v *View) hold(ctx context.Context, members []*Member, own func(*Member) control.Change) (held []*Member, err error) {
-	if len(members) < 2 {
-		return members, nil
-	}
-	answers, err := holdMoves.Each(ctx, v, members, own)
-	for _, a := range answers {
-		held = append(held, a.Member)
-	}
-	return held, err
-}
-
 // Preview counts the messages that a change selects.
 func (v *View) Preview(ctx context.Context, c control.Change) (control.Preview, error) {
 	members, own, err := v.divide(c)
 	if err != nil {
 		return control.Preview{}, err
 	}
-	if members, err = v.hold(ctx, members, own); err != nil {
-		return control.Preview{}, err
+	if len(members) > 1 { // messages must not pass between the members during the count
+		held, err := holdMoves.Each(ctx, v, members, own)
+		if err != nil {
+			return control.Preview{}, err
+		}
+		members = MembersOf(held)
 	}
 	parts, err := preview.Each(ctx, v, members, own)
 	if err != nil {

@@ -168,15 +168,13 @@ func (v *View) showJob(ctx context.Context, in jobInput) (control.Job, error) {
 
 // concerned returns the members whose part of a job fits a command. If none does it returns all, which then say why.
 func concerned(parts []Answer[control.Job], fits func(control.Job) bool) (members []*Member) {
-	var all []*Member
 	for _, part := range parts {
-		all = append(all, part.Member)
 		if fits(part.Output) {
 			members = append(members, part.Member)
 		}
 	}
 	if members == nil {
-		return all
+		return MembersOf(parts)
 	}
 	return members
 }

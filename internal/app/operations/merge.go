@@ -63,25 +63,11 @@ func MergePages[Filter, Row any](
 	return mergeParts(v, cursors, parts, q.Limit, order, adopt), err
 }
 
-// mergeParts merges the pages that the groups have sent for their cursors. Rows with a Size may end the page early.
+// mergeParts merges the pages that the groups have sent for their cursors.
 func mergeParts[Row any](
 	v *View, cursors url.Values, parts []Answer[Page[Row]], limit int, order func(a, b *Row) int, adopt func(*Row, *Member),
 ) (page Page[Row]) {
-	page.Rows = []Row{}
-	for size := 0; len(page.Rows) < limit && size < control.MaxPageBytes; {
-		first := firstOf(parts, order)
-		if first == nil {
-			break
-		}
-		if row, ok := any(&first.Output.Rows[0]).(interface{ Size() int }); ok {
-			size += row.Size()
-		}
-		if adopt != nil {
-			adopt(&first.Output.Rows[0], first.Member)
-		}
-		page.Rows = append(page.Rows, first.Output.Rows[0])
-		first.Output.Rows, first.Output.Starts = first.Output.Rows[1:], first.Output.Starts[1:]
-	}
+	page.Rows = takeRows(parts, limit, order, adopt)
 	more := false
 	for _, part := range parts {
 		page.Count += part.Output.Count
@@ -100,6 +86,26 @@ func mergeParts[Row any](
 		page.Next = v.writeCursors(cursors)
 	}
 	return page
+}
+
+// takeRows removes the rows of one page from the groups' pages. Rows with a Size may end the page early.
+func takeRows[Row any](parts []Answer[Page[Row]], limit int, order func(a, b *Row) int, adopt func(*Row, *Member)) []Row {
+	rows := []Row{}
+	for size := 0; len(rows) < limit && size < control.MaxPageBytes; {
+		first := firstOf(parts, order)
+		if first == nil {
+			break
+		}
+		if row, ok := any(&first.Output.Rows[0]).(interface{ Size() int }); ok {
+			size += row.Size()
+		}
+		if adopt != nil {
+			adopt(&first.Output.Rows[0], first.Member)
+		}
+		rows = append(rows, first.Output.Rows[0])
+		first.Output.Rows, first.Output.Starts = first.Output.Rows[1:], first.Output.Starts[1:]
+	}
+	return rows
 }
 
 // firstOf returns the part whose row comes next. The result is nil if a group's next page may hold that row.

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/broker"
@@ -75,18 +76,25 @@ func Define[In, Out any](name string, run func(context.Context, Target, In) (Out
 	if procedures[name] != nil {
 		panic("operations: two operations are named " + name)
 	}
-	procedures[name] = func(ctx context.Context, t Target, input []byte, output io.Writer) error {
-		var in In
-		if err := json.Unmarshal(input, &in); err != nil {
-			return fmt.Errorf("%w: the input of %s: %w", control.ErrInvalid, name, err)
-		}
+	procedures[name] = decoding(name, func(ctx context.Context, t Target, in In, output io.Writer) error {
 		out, err := run(ctx, t, in)
 		if err != nil {
 			return err
 		}
 		return json.NewEncoder(output).Encode(out)
-	}
+	})
 	return Operation[In, Out]{name, run}
+}
+
+// decoding returns the procedure that decodes the input of run.
+func decoding[In any](name string, run func(context.Context, Target, In, io.Writer) error) procedure {
+	return func(ctx context.Context, t Target, input []byte, output io.Writer) error {
+		var in In
+		if err := json.Unmarshal(input, &in); err != nil {
+			return fmt.Errorf("%w: the input of %s: %w", control.ErrInvalid, name, err)
+		}
+		return run(ctx, t, in, output)
+	}
 }
 
 // onControl returns the work of an operation that is one method of a Control. The method may be Optional.
@@ -156,27 +164,35 @@ func (op Operation[In, Out]) Each(ctx context.Context, v *View, members []*Membe
 	}
 	running.Wait()
 	var answers []Answer[Out]
-	var failure, missing error
 	for i, m := range members {
-		switch {
-		case errs[i] == nil:
+		if errs[i] == nil {
 			answers = append(answers, Answer[Out]{m, outputs[i]})
-		case errors.Is(errs[i], control.ErrNotFound):
-			missing = errs[i]
-		case failure == nil:
-			failure = v.blame(m, errs[i])
 		}
 	}
-	if len(answers) == 0 && failure != nil {
-		return nil, failure
-	}
-	if len(answers) == 0 {
-		return nil, v.Doubt(missing)
-	}
-	for i, m := range members {
-		if errs[i] != nil && !errors.Is(errs[i], control.ErrNotFound) {
-			v.leaveOut(m.Name, errs[i])
+	return answers, v.judge(members, errs)
+}
+
+// judge leaves out the members that have failed. If none has succeeded, judge returns an error instead.
+func (v *View) judge(members []*Member, errs []error) error {
+	var missing error
+	succeeded := slices.Contains(errs, nil)
+	for i, err := range errs {
+		switch lacks := errors.Is(err, control.ErrNotFound); {
+		case !succeeded && lacks:
+			missing = err
+		case !succeeded:
+			return v.blame(members[i], err)
+		case err != nil && !lacks:
+			v.leaveOut(members[i].Name, err)
 		}
 	}
-	return answers, nil
+	return v.Doubt(missing)
+}
+
+// MembersOf returns the members that have given some answers.
+func MembersOf[Out any](answers []Answer[Out]) (members []*Member) {
+	for _, a := range answers {
+		members = append(members, a.Member)
+	}
+	return members
 }

@@ -80,18 +80,11 @@ func (v *View) SearchPending(
 		return page, false, err
 	}
 	parts, err := v.followPending(ctx, pendingQuery{Filter: f, Limit: limit}, after)
-	type row struct {
-		control.Pending
-		member *Member
-		cut    bool // the member has more rows, which may be due before the next row
-	}
-	var rows []row
-	more := false
+	var pages []Answer[Page[control.Pending]]
 	for _, part := range parts {
 		own := part.Output.Page
-		for i, p := range own.Pending {
-			rows = append(rows, row{p, part.Member, own.Next != "" && i == len(own.Pending)-1})
-		}
+		starts := make([]string, len(own.Pending)) // not needed, because one cursor serves all groups
+		pages = append(pages, Answer[Page[control.Pending]]{part.Member, Page[control.Pending]{Rows: own.Pending, Starts: starts, Next: own.Next}})
 		page.Total += own.Total
 		page.Unread += own.Unread
 		page.InTransit += own.InTransit
@@ -100,27 +93,19 @@ func (v *View) SearchPending(
 		}
 		page.Scanned = cmp.Or(page.Scanned, own.Scanned)
 		page.AtLeast = page.AtLeast || own.AtLeast || part.Output.Unfinished
-		more = more || own.Next != ""
 		unfinished = unfinished || (part.Output.Unfinished && own.Next == "")
 	}
-	slices.SortStableFunc(rows, func(a, b row) int { return cmp.Compare(a.DueMs, b.DueMs) })
-	if cut := slices.IndexFunc(rows, func(r row) bool { return r.cut }); cut >= 0 {
-		rows = rows[:cut+1]
+	var last string
+	byDueTime := func(a, b *control.Pending) int { return cmp.Compare(a.DueMs, b.DueMs) }
+	page.Pending = takeRows(pages, f.Limit, byDueTime, func(p *control.Pending, m *Member) {
+		last = v.qualify(p.Cursor(), m)
+		p.ID = v.qualify(p.ID, m)
+	})
+	hasMore := func(rest Answer[Page[control.Pending]]) bool {
+		return len(rest.Output.Rows) > 0 || rest.Output.Next != ""
 	}
-	fitting := 0
-	for size := 0; fitting < min(len(rows), f.Limit) && size < control.MaxPageBytes; fitting++ {
-		size += rows[fitting].Size()
-	}
-	if len(rows) > fitting && err == nil {
-		rows, more = rows[:fitting], true
-	}
-	if more && !unfinished && len(rows) > 0 {
-		last := rows[len(rows)-1]
-		page.Next = v.qualify(last.Cursor(), last.member)
-	}
-	for _, r := range rows {
-		r.ID = v.qualify(r.ID, r.member)
-		page.Pending = append(page.Pending, r.Pending)
+	if !unfinished && slices.ContainsFunc(pages, hasMore) {
+		page.Next = last
 	}
 	return page, unfinished, err
 }

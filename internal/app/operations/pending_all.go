@@ -24,7 +24,7 @@ const (
 	sortBytes           = 32 << 20
 )
 
-func init() { procedures[allPendingOperation] = sendAllPending }
+func init() { procedures[allPendingOperation] = decoding(allPendingOperation, sendAllPending) }
 
 // pendingHead is what the reader needs to sort a line. The last line has only Unread.
 type pendingHead struct {
@@ -33,11 +33,7 @@ type pendingHead struct {
 	Unread          *int64 `json:"unread,omitempty"`
 }
 
-func sendAllPending(ctx context.Context, t Target, input []byte, output io.Writer) error {
-	var topic string
-	if err := json.Unmarshal(input, &topic); err != nil {
-		return fmt.Errorf("%w: the topic: %w", control.ErrInvalid, err)
-	}
+func sendAllPending(ctx context.Context, t Target, topic string, output io.Writer) error {
 	end, err := t.Exports.Take(ctx)
 	if err != nil {
 		return err
@@ -75,14 +71,12 @@ func (v *View) watchMoves(ctx context.Context, topic string) (moved func() (bool
 	if err != nil {
 		return nil, err
 	}
-	var members []*Member
 	ends := make(map[*Member]int64)
 	for _, a := range before {
-		members = append(members, a.Member)
 		ends[a.Member] = a.Output.End
 	}
 	return func() (bool, error) {
-		after, err := pendingMoves.Each(ctx, v, members, func(m *Member) movesQuery { return movesQuery{Topic: topic, Since: ends[m]} })
+		after, err := pendingMoves.Each(ctx, v, MembersOf(before), func(m *Member) movesQuery { return movesQuery{Topic: topic, Since: ends[m]} })
 		return slices.ContainsFunc(slices.Concat(before, after), func(a Answer[moves]) bool { return a.Output.Moved }), err
 	}, nil
 }
@@ -105,7 +99,7 @@ func (v *View) EachPending(
 	}
 	sorter := spillsort.Sorter{Memory: sortBytes}
 	defer func() { err = errors.Join(err, sorter.Close()) }()
-	failures := make(map[*Member]error)
+	failures := make([]error, len(v.members))
 	for rank, m := range v.members {
 		var cannotSort error
 		n, err := m.fetchPending(ctx, topic, func(head pendingHead, line []byte) error {
@@ -116,18 +110,11 @@ func (v *View) EachPending(
 		if err := cmp.Or(cannotSort, ctx.Err()); err != nil {
 			return gaps, err
 		}
-		if err != nil {
-			failures[m] = err
-		}
+		failures[rank] = err
 		gaps.Unread += n
 	}
-	if first := v.members[0]; len(failures) == len(v.members) {
-		return gaps, v.blame(first, failures[first])
-	}
-	for _, m := range v.members {
-		if failures[m] != nil {
-			v.leaveOut(m.Name, failures[m])
-		}
+	if err := v.judge(v.members, failures); err != nil {
+		return gaps, err
 	}
 	if gaps.Moved, err = moved(); err != nil {
 		return gaps, err

@@ -106,7 +106,7 @@ func (s *Server) begin(ex *remoting.Exchange, req request) (name string, err err
 	}
 	run := procedures[req.Operation]
 	if ex.Req.Code == remoting.ReadBackup {
-		run = sendBackup
+		run = decoding(backupOperation, sendBackup)
 	}
 	switch {
 	case run == nil:

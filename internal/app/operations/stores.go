@@ -2,15 +2,12 @@ package operations
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
 	"io"
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/control"
 )
 
 // The actions on the server that is asked.
@@ -59,11 +56,7 @@ func changeRole(do func(Control, context.Context, replica.Change) (replica.Statu
 // backupOperation is in no table, because only remoting.ReadBackup may start it.
 const backupOperation = "backup"
 
-func sendBackup(_ context.Context, t Target, input []byte, output io.Writer) error {
-	var known []string
-	if err := json.Unmarshal(input, &known); err != nil {
-		return fmt.Errorf("%w: the known files: %w", control.ErrInvalid, err)
-	}
+func sendBackup(_ context.Context, t Target, known []string, output io.Writer) error {
 	snapshot, err := t.Backup()
 	if err != nil {
 		return err

@@ -1,6 +1,7 @@
 package operations
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -110,12 +111,7 @@ func (v *View) nowMs() (int64, error) {
 }
 
 // Home returns the member of this server's group, or else the first.
-func (v *View) Home() *Member {
-	if own := v.own(); own != nil {
-		return own
-	}
-	return v.members[0]
-}
+func (v *View) Home() *Member { return cmp.Or(v.own(), v.members[0]) }
 
 // own returns the member of this server's group, or nil.
 func (v *View) own() *Member {
