@@ -6,6 +6,10 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestEach(t *testing.T) {
@@ -13,9 +17,8 @@ func TestEach(t *testing.T) {
 	var called [100]atomic.Int32
 	last := int64(0)
 	err := each(len(called), func(done, total int64) {
-		if done < 1 || total != 100 {
-			t.Errorf("shown %d of %d", done, total)
-		}
+		assert.AtLeast(t, done, 1)
+		assert.Equal(t, total, 100)
 		last = max(last, done)
 	}, func(i int) error {
 		called[i].Add(1)
@@ -36,4 +39,16 @@ func TestEach(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 	assert.NoError(t, each(0, noProgress, nil))
+}
+
+func TestRoute_PassesOverANameServerThatIsNotReady(t *testing.T) {
+	notReady := rig.Listen(t, func(*remoting.Exchange) error { return remoting.Errorf(remoting.SystemError, "name server not ready") })
+	ready := rig.Listen(t, func(ex *remoting.Exchange) error {
+		ex.Reply.Body = []byte(`{"queueDatas":[{"brokerName":"broker-a"}]}`)
+		return nil
+	})
+	c := New(Options{NameServers: []string{notReady, ready}, Timeout: await.Patience})
+	defer c.Close()
+	route := require.Value(c.Route(t.Context(), "orders"))(t)
+	assert.Len(t, route.Queues, 1, route)
 }

@@ -39,9 +39,8 @@ func TestMessagesOf(t *testing.T) {
 	if m := list[1]; string(m.Body) != "a long text" || m.Compressed != "" || m.MsgID != m.OffsetMsgID {
 		t.Errorf("got %+v", m)
 	}
-	if m := list[2]; !bytes.Equal(m.Body, kept.Body) || m.Compressed != "LZ4" {
-		t.Errorf("got %+v", m)
-	}
+	m := list[2]
+	assert.True(t, bytes.Equal(m.Body, kept.Body) && m.Compressed == "LZ4", "got %+v", m)
 	assert.Error(t, rig.Err(messagesOf([]byte("no record"), "broker-a")), "nonsense was read")
 }
 

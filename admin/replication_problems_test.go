@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
@@ -54,6 +55,5 @@ func TestAssess_TwoLeadersMatterWithinAGroup(t *testing.T) {
 func TestWithholds_TakesNoSilenceForANo(t *testing.T) {
 	c := New(Options{})
 	defer c.Close()
-	_, err := c.Withholds(t.Context(), Broker{Addr: "no port"})
-	assert.ErrorContains(t, err, "cannot tell whether")
+	assert.ErrorContains(t, rig.Err(c.Withholds(t.Context(), Broker{Addr: "no port"})), "cannot tell whether")
 }

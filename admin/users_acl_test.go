@@ -18,8 +18,7 @@ func TestRules_ChangeOnlyWhatIsNamed(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		var rules []Rule
 		decide := func(action, resource string) auth.Verdict {
-			permissions, err := compileRules(rules)
-			require.NoError(t, err)
+			permissions := require.Value(compileRules(rules))(t)
 			set, _ := auth.ParseAction(action)
 			return permissions.Decide(auth.OnTopic([]byte(resource[len("Topic:"):]), set), inside)
 		}
@@ -28,8 +27,7 @@ func TestRules_ChangeOnlyWhatIsNamed(t *testing.T) {
 				Actions:   rapid.SliceOfN(rapid.SampledFrom(append(actions, "All")), 1, 2).Draw(t, "actions"),
 				Resources: []string{rapid.SampledFrom(resources).Draw(t, "resource")}, Deny: rapid.Bool().Draw(t, "deny"),
 			}
-			named, err := g.rules(false)
-			require.NoError(t, err)
+			named := require.Value(g.rules(false))(t)
 			verdict := map[bool]auth.Verdict{true: auth.Denied, false: auth.Allowed}[g.Deny]
 			revokes := rapid.Bool().Draw(t, "revokes")
 			want := make(map[[2]string]auth.Verdict)

@@ -12,8 +12,7 @@ import (
 
 func read(t *testing.T, path string) string {
 	t.Helper()
-	b, err := os.ReadFile(path)
-	require.NoError(t, err)
+	b := require.Value(os.ReadFile(path))(t)
 	return string(b)
 }
 
@@ -39,7 +38,6 @@ func TestReplace_LeavesNothingBeside(t *testing.T) {
 	path := filepath.Join(dir, "taken")
 	require.NoError(t, os.Mkdir(path, 0o755))
 	require.Error(t, atomicfile.Replace(path, []byte("new")), "a directory was replaced")
-	if names, err := os.ReadDir(dir); err != nil || len(names) != 1 {
-		t.Errorf("%d names are left, want the directory's: %v", len(names), err)
-	}
+	names, err := os.ReadDir(dir)
+	assert.True(t, err == nil && len(names) == 1, "%d names are left, want the directory's: %v", len(names), err)
 }

@@ -3,11 +3,14 @@ package auth
 import (
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
+	logtest "github.com/sirupsen/logrus/hooks/test"
 	"pgregory.net/rapid"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
@@ -48,8 +51,7 @@ func TestIndexDecidesLikeAScan(t *testing.T) {
 	}), 0, 30)
 	rapid.Check(t, func(t *rapid.T) {
 		policies := []Policy{{Entries: entries.Draw(t, "custom")}, {Default: true, Entries: entries.Draw(t, "default")}}
-		permissions, err := Compile(policies)
-		require.NoError(t, err)
+		permissions := require.Value(Compile(policies))(t)
 		from := address.Draw(t, "from")
 		for _, name := range []string{"", "a", "b", "aa", "ab", "aba"} {
 			for _, need := range []Need{OnTopic([]byte(name), Pub), OnTopic([]byte(name), Pub|Sub), OnGroup([]byte(name), Sub)} {
@@ -66,8 +68,7 @@ func TestTheMostSpecificEntryDecides(t *testing.T) {
 		resource, _ := ParseResource(text)
 		allow := i%2 == 0 // each entry contradicts the one before
 		policy.Entries = append(policy.Entries, Entry{Resource: resource, Actions: []Actions{Pub}, Allow: allow})
-		permissions, err := Compile([]Policy{policy})
-		require.NoError(t, err)
+		permissions := require.Value(Compile([]Policy{policy}))(t)
 		got := permissions.Decide(OnTopic([]byte("abc"), Pub), netip.IPv6Loopback())
 		assert.Equal(t, got == Allowed, allow, "a less specific entry overrules %s", text)
 	}
@@ -88,8 +89,40 @@ func TestSourcesMatchEverySpelling(t *testing.T) {
 	for source, client := range map[string]string{
 		"127.0.0.1": "::ffff:127.0.0.1", "0:0:0:0:0:0:0:1": "::1%lo", "::ffff:127.0.0.0/104": "127.1.2.3", "127.0.0.9/8": "127.0.0.1",
 	} {
-		if block, err := ParseSource(source); err != nil || !block.Contains(canonical(netip.MustParseAddr(client))) {
-			t.Errorf("%s does not cover %s: %v", source, client, err)
+		block := require.Value(ParseSource(source))(t)
+		assert.True(t, block.Contains(canonical(netip.MustParseAddr(client))), "%s does not cover %s", source, client)
+	}
+}
+
+func TestRemarksParseBack(t *testing.T) {
+	topic := Resource{Type: Topic, Pattern: Literal, Name: "T"}
+	for _, r := range []Refusal{
+		{Reason: Unsigned}, {Reason: UnknownUser}, {Reason: DisabledUser}, {Reason: WrongSignature},
+		{Reason: NoPermission, Resource: topic}, {Reason: DeniedByPolicy, Resource: topic},
+		{PlainACL: true, Reason: Unsigned}, {PlainACL: true, Reason: UnknownUser}, {PlainACL: true, Reason: WrongSignature},
+		{PlainACL: true, Reason: NotAdmin}, {PlainACL: true, Reason: NoPermission, Resource: topic},
+	} {
+		if got := ParseRefusal(r.Error()); got == nil || got.Reason != r.Reason || got.Resource != r.Resource || got.PlainACL != r.PlainACL {
+			t.Errorf("%s: got %#v", r.Error(), got)
 		}
+	}
+}
+
+func TestAdviceBuildsNoCommandFromOddNames(t *testing.T) {
+	for _, name := range []string{"*", "T,Cluster:*", "T'; echo '", "T\n", "$(T)"} {
+		r := Refusal{Reason: NoPermission, User: "u", Actions: Pub, Resource: Resource{Type: Topic, Pattern: Literal, Name: name}}
+		assert.False(t, strings.Contains(r.Advice(), "acl grant"), "%q: %s", name, r.Advice())
+	}
+}
+
+func TestRefusalLogIsBounded(t *testing.T) {
+	log, lines := logtest.NewNullLogger()
+	l := newRefusalLog(log, clock.NewVirtual(1))
+	for i := range 4 * maxLogged {
+		_ = l.record(&Refusal{Reason: UnknownUser, User: strconv.Itoa(i / 2)})
+	}
+	_ = l.record(&Refusal{Reason: WrongSignature})
+	if got := len(lines.AllEntries()); got != maxLogged+2 || lines.AllEntries()[1].Data["user"] != "1" {
+		t.Errorf("%d lines, want %d distinct refusals, the notice and the other reason", got, maxLogged)
 	}
 }

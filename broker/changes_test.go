@@ -3,10 +3,12 @@ package broker_test
 import (
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,8 +30,7 @@ import (
 
 // newGroup returns a pair whose master logs its changes, and whose slave has its first copy.
 func newGroup(t *testing.T) *pair {
-	t.Parallel()
-	master, slave := newLab(t), newLab(t)
+	master, slave := parallelLab(t), newLab(t)
 	master.grouped, slave.grouped = true, true
 	p := pairOf(t, master, slave)
 	p.sync()
@@ -208,8 +209,7 @@ func TestChanges_AnOlderCopyOverwritesNone(t *testing.T) {
 
 // A slave that has copied the store lacks the users, and must not count as synced on a copy that it had to drop.
 func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
-	t.Parallel()
-	master, slave := newLab(t), newLab(t)
+	master, slave := parallelLab(t), newLab(t)
 	guard := auth.NewGuard(auth.Options{Log: master.log})
 	guard.SetAccounts(&auth.Accounts{Exempt: func(netip.Addr) bool { return true }})
 	for _, l := range []*lab{master, slave} {
@@ -245,9 +245,8 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 	slave.broker.SlaveSync().Follow(p.addr)
 	defer slave.broker.SlaveSync().Follow("")
 	await.Until(t, "the users", func() bool { return len(slave.users.Directory().List()) > 0 })
-	if list := slave.users.Directory().List(); len(list) != 1 || list[0].Name != "kept" {
-		t.Errorf("the slave has the users %+v", list)
-	}
+	list := slave.users.Directory().List()
+	assert.True(t, len(list) == 1 && list[0].Name == "kept", "the slave has the users %+v", list)
 }
 
 // frozen keeps the snapshots from being written.
@@ -271,8 +270,7 @@ func TestChanges_CostTheSameAmongManyTopics(t *testing.T) {
 }
 
 func TestChanges_ALoneBrokerLogsOnlyForLargeTables(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	frozen(l)
 	l.openUntilTheEnd()
 	r := rand.New(rand.NewPCG(1, 0))
@@ -315,8 +313,7 @@ func TestChanges_YieldToAnotherWriterOfTheFiles(t *testing.T) {
 }
 
 func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.grouped = true
 	frozen(l)
 	l.openUntilTheEnd()
@@ -329,8 +326,7 @@ func TestChanges_PinTheLogUntilTheyAreSaved(t *testing.T) {
 }
 
 func TestChanges_AreAcknowledgedLikeSends(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.grouped, l.config.SlaveTimeout = true, 10
 	l.openUntilTheEnd()
 	replica := new(slowReplica)
@@ -378,8 +374,98 @@ func TestChanges_CannotBeForged(t *testing.T) {
 
 // Forwarded to a master that logs no changes, a setting would never reach the slave.
 func TestChanges_ASlaveKeepsItsSettingsBehindAnOlderMaster(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.asRocketMQ(nil)
 	p.during(func(*slavesync.Client) { p.slave.mustConfigure("fileReservedTime=100") })
+}
+
+// twoQueues holds the messages of the topic T by queue.
+type twoQueues [2][]string
+
+// changeT deletes, creates or sends to the topic T, and returns what it holds then.
+func (l *lab) changeT(r *rand.Rand, held twoQueues) twoQueues {
+	switch n := r.IntN(6); n {
+	case 0, 1:
+		l.removeTopic("T")
+		return twoQueues{}
+	case 2:
+		l.setQueues("T", 2, 2)
+	default:
+		body := fmt.Sprint(r.Uint32())
+		l.send("T", int32(n%2), body, 0)
+		held[n%2] = append(slices.Clone(held[n%2]), body)
+	}
+	return held
+}
+
+func (l *lab) wantQueues(held twoQueues) {
+	l.t.Helper()
+	for id, bodies := range held {
+		var end int64
+		if q := l.broker.Store().Queue([]byte("T"), int32(id)); q != nil {
+			end = q.Max()
+		}
+		require.Equal(l.t, end, int64(len(bodies)), id)
+	}
+	l.want("T", slices.Concat(held[0], held[1])...)
+}
+
+// Whatever a master did in the part of its log that is cut, both brokers hold what the rest of the log says.
+func TestChanges_ACutLeavesNoTraceInTheQueues(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(8) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			p, r := newGroup(t), rand.New(rand.NewPCG(seed, 1))
+			p.failover()
+			var held twoQueues
+			for range 10 {
+				for range r.IntN(7) {
+					held = p.master.changeT(r, held)
+				}
+				p.ship()
+				for range r.IntN(5) {
+					p.master.changeT(r, held)
+				}
+				if r.IntN(3) == 0 {
+					p.locked(p.master.kill)
+				}
+				p.failover().wantQueues(held)
+				p.slave.wantQueues(held)
+				p.sync()
+				if r.IntN(3) == 0 {
+					p.slave.kill()
+				}
+				p.slave.wantQueues(held)
+			}
+		})
+	}
+}
+
+// A slave has applied a deletion that the next master, which was forced, never had.
+func TestChanges_ASlaveUndoesACutDeletion(t *testing.T) {
+	p := newGroup(t)
+	p.master.sendAll("T", "a", "b")
+	p.sync()
+	end := p.master.broker.Store().LogEnd()
+	p.master.removeTopic("T")
+	p.master.sendAll("T", "anew")
+	p.sync()
+	p.reopenFor(p.slave.broker.Store().Cut(end))
+	p.slave.want("T", "a", "b")
+}
+
+func TestChanges_AFencedMasterMakesNone(t *testing.T) {
+	p := newGroup(t)
+	l := p.master
+	l.sendAll("T", "a")
+	l.broker.Store().SetFence(func() error { return errors.New("no lease") })
+	reply := l.ask(remoting.UpdateAndCreateSubscriptionGroup, nil, []byte(`{"groupName":"G"}`))
+	assert.Equal(t, reply.Code, remoting.ServiceNotAvailable, "a new group: code")
+	// The fence may also close after a request was let in.
+	deleted, err := l.broker.Topics().Delete("T")
+	assert.True(t, !deleted && err != nil, "a deletion without a record: %v, %v", deleted, err)
+	require.True(t, l.broker.Topics().GetString("T") != nil, "T counts as deleted")
+	assert.False(t, l.broker.Topics().DeletedSince([]byte("T"), 0), "T counts as deleted")
+	l.configure("fileReservedTime=100")
+	assert.Equal(t, l.broker.Config().FileReservedTime, 100, "a setting was refused")
 }

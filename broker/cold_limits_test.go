@@ -38,8 +38,7 @@ func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
 }
 
 func TestColdThresholds_RefuseBadInput(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	for _, body := range []string{"A=1\nB=3M", "A=-1", "A;B=1", "A="} {
 		require.Equal(l.t, l.ask(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte(body)).Code, remoting.InvalidParameter)
 	}

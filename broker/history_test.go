@@ -84,9 +84,8 @@ func (l *lab) progressOfG() (standing history.Standing, body string) {
 	l.t.Helper()
 	body = string(l.request(remoting.GetConsumeStats, &remoting.GetConsumeStatsRequest{ConsumerGroup: "G", Waiting: true}).Body)
 	_, member, _ := strings.Cut(body, `"standing":`)
-	if err := json.NewDecoder(strings.NewReader(member)).Decode(&standing); err != nil {
-		l.t.Fatalf("%v: %s", err, body)
-	}
+	err := json.NewDecoder(strings.NewReader(member)).Decode(&standing)
+	require.NoError(l.t, err, body)
 	return standing, body
 }
 
@@ -147,9 +146,8 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	snapshot := rig.Made(l.broker.Snapshot())
 	defer snapshot.Close()
 	var backup strings.Builder
-	if err := snapshot.Send(&backup, nil); err != nil || strings.Contains(backup.String(), history.Dir+"/") {
-		t.Errorf("the backup fails, or has the history: %v", err)
-	}
+	require.NoError(t, snapshot.Send(&backup, nil), "the backup fails, or has the history")
+	assert.False(t, strings.Contains(backup.String(), history.Dir+"/"), "the backup fails, or has the history")
 }
 
 func TestHistory_SamplesByItself(t *testing.T) {
@@ -272,9 +270,8 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	l.mustEditGroup("G")
 	l.commitFor("G", 0)
 	l.passMinutes(2)
-	if h := l.hourOf(ofT); len(h.Points) > 0 || h.Unrecorded[0].Cause != history.CauseOff {
-		t.Errorf("%+v", h)
-	}
+	h := l.hourOf(ofT)
+	assert.True(t, len(h.Points) <= 0 && h.Unrecorded[0].Cause == history.CauseOff, "%+v", h)
 	standing, body := l.progressOfG()
 	assert.Equal(t, standing.SinceMs, historyStartMs, "the oldest message still tells since when: %s", body)
 	l.mustEditGroup("New")

@@ -17,8 +17,7 @@ import (
 )
 
 func openedLab(t *testing.T) *lab {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.openUntilTheEnd()
 	return l
 }
@@ -47,8 +46,7 @@ func (l *lab) removeGroup(group string, cleanOffset bool) {
 func bodiesIn(l *lab, reply *remoting.Command) (bodies []string) {
 	l.t.Helper()
 	for rest := reply.Body; len(rest) > 0; {
-		v, err := message.Parse(rest)
-		require.NoError(l.t, err)
+		v := require.Value(message.Parse(rest))(l.t)
 		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
 	}
 	slices.Sort(bodies)
@@ -106,8 +104,7 @@ func (l *lab) parkedBodies() string {
 
 // A deletion that lies beyond the end of a cut log must not take new messages for old ones.
 func TestDeletedTopic_AfterACutNewMessagesAreDelivered(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.send("T", 0, "kept", 0)
 	p.sync()
 	p.master.send("T", 0, "cut", 0)

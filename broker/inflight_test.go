@@ -21,6 +21,12 @@ func opened(t *testing.T) *lab {
 	return l
 }
 
+// parallelOpened is opened for a test that runs beside others.
+func parallelOpened(t *testing.T) *lab {
+	t.Parallel()
+	return opened(t)
+}
+
 func (l *lab) busy() []inflight.Work {
 	l.t.Helper()
 	ctx, cancel := await.Context()
@@ -37,8 +43,7 @@ func (l *lab) consumed(group string) int64 {
 
 // TestInFlight follows three messages from unread to pulled to committed.
 func TestInFlight(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendMany(3)
 	if work := l.busy(); work != nil {
 		t.Fatalf("nobody is online, and busy is %v", work)
@@ -91,8 +96,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := opened(t)
+			l := parallelOpened(t)
 			l.sendMany(3)
 			m := join(l)
 			defer m.leave()
@@ -104,8 +108,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 
 // A sent-back message is not a success, and its retry counts as a separate message.
 func TestInFlight_SentBack(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.send("T", 0, "x", 0)
 	m := l.passively("G", "T", "%RETRY%G")
 	defer m.leave()
@@ -120,9 +123,8 @@ func TestInFlight_SentBack(t *testing.T) {
 	ctx, cancel := await.Context()
 	defer cancel()
 	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)))
-	if work := l.busy(); len(work) != 1 || work[0].Topic != "%RETRY%G" {
-		t.Fatalf("when the retry is due %v", work)
-	}
+	work := l.busy()
+	require.True(t, len(work) == 1 && work[0].Topic == "%RETRY%G", "when the retry is due %v", work)
 	m.consume("%RETRY%G", 0, 0)
 	await.Until(t, "the retry", func() bool { return m.took("%RETRY%G", 0) == 1 })
 	m.finish("%RETRY%G", 0, 1)
@@ -131,8 +133,7 @@ func TestInFlight_SentBack(t *testing.T) {
 
 // After a rebalance, redelivered messages are counted once.
 func TestInFlight_Rebalance(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendMany(4)
 	first := l.passively("G", "T")
 	first.consume("T", 0, 0)
@@ -153,8 +154,7 @@ func TestInFlight_Rebalance(t *testing.T) {
 // Each broadcasting member is awaited. A Java client reports its backlog; a Go client is idle once it has received
 // everything.
 func TestInFlight_Broadcast(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.send("T", 0, "x", 0)
 	java := l.join("G", client.ConsumePassively, client.Broadcasting, "*", "T")
 	defer java.leave()
@@ -166,9 +166,8 @@ func TestInFlight_Broadcast(t *testing.T) {
 	java.consume("T", 0, 0)
 	golang.consume("T", 0, 0)
 	await.Until(t, "the deliveries", func() bool { return java.took("T", 0) == 1 && golang.took("T", 0) == 1 })
-	if work := l.busy(); len(work) == 0 || work[0].ClientID != java.clientID {
-		t.Fatalf("while a client holds a message %v", work)
-	}
+	work := l.busy()
+	require.True(t, len(work) != 0 && work[0].ClientID == java.clientID, "while a client holds a message %v", work)
 	java.holds.Store(0)
 	await.Until(t, "nothing is in flight", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 2, "consumed")
@@ -176,8 +175,7 @@ func TestInFlight_Broadcast(t *testing.T) {
 
 // A recreated topic starts with fresh state.
 func TestInFlight_DeletedTopic(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.send("T", 0, "x", 0)
 	m := l.passively("G", "T")
 	m.consume("T", 0, 0)
@@ -199,8 +197,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 // A popped message blocks the clock until it is acknowledged, postponed or visible again. A redelivery blocks it
 // until it is popped.
 func TestInFlight_Pops(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendMany(4)
 	m := l.passively("G", "T")
 	busy := func(want string) {
@@ -233,8 +230,7 @@ func TestInFlight_Pops(t *testing.T) {
 
 // A disconnected member and its popped messages do not block the clock.
 func TestInFlight_PopsOfTheGone(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.send("T", 0, "x", 0)
 	first, second := l.passively("G", "T"), l.passively("G", "T")
 	defer second.leave()

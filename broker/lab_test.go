@@ -89,6 +89,12 @@ func newLab(t reporter) *lab {
 	return l
 }
 
+// parallelLab is newLab for a test that runs beside others.
+func parallelLab(t *testing.T) *lab {
+	t.Parallel()
+	return newLab(t)
+}
+
 // open starts the broker at a virtual time.
 func (l *lab) open(at int64) {
 	l.t.Helper()

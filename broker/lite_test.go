@@ -567,8 +567,7 @@ func TestLite_InFlightTracking(t *testing.T) {
 }
 
 func TestLite_FaultRules(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: l.log})
 	defer l.faults.Close()
 	l.openUntilTheEnd()

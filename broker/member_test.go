@@ -7,12 +7,15 @@ import (
 	"net/netip"
 	"sync"
 	"sync/atomic"
+	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 // pullCommit and pullSuspend are bits of a pull's sysFlag.
@@ -61,9 +64,8 @@ func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expr
 		data.SubscriptionDataSet = append(data.SubscriptionDataSet, remoting.SubscriptionData{Topic: topic, SubString: expression, SubVersion: 1, ExpressionType: expressionType})
 	}
 	body := rig.Made(json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}}))
-	if reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body); reply == nil || reply.Code != remoting.Success {
-		l.t.Fatalf("heartbeat: %+v", reply)
-	}
+	reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body)
+	require.True(l.t, reply != nil && reply.Code == remoting.Success, "heartbeat: %+v", reply)
 	return m
 }
 
@@ -241,4 +243,51 @@ func (m *member) SendParts(head []byte, parts [][]byte, release func()) error {
 // passively joins a clustering push-consumer group.
 func (l *lab) passively(group string, topics ...string) *member {
 	return l.join(group, client.ConsumePassively, client.Clustering, "*", topics...)
+}
+
+// After a restart, the member list is complete before the first heartbeats.
+func TestMembersOverARestart(t *testing.T) {
+	l := parallelLab(t)
+	l.open(startMs)
+	for range 2 {
+		l.passively("G", "T")
+	}
+	before := l.members("G")
+	require.Len(t, before, 2, "members")
+	l.broker.StopHolding()
+	l.close()
+	l.openUntilTheEnd()
+	assert.EqualSlices(t, l.members("G"), before, "members")
+}
+
+// members asks for a group's client IDs.
+func (l *lab) members(group string) []string {
+	l.t.Helper()
+	var ext remoting.ExtWriter
+	req := remoting.GetConsumerListByGroupRequest{ConsumerGroup: group}
+	remoting.EncodeHeader(&ext, &req)
+	var body remoting.ConsumerListBody
+	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, &ext, nil).Body, &body))
+	return body.ConsumerIDList
+}
+
+// After a restart, members can pull before their first heartbeat.
+func TestPullAfterARestart(t *testing.T) {
+	l := parallelLab(t)
+	l.open(startMs)
+	l.send("T", 0, "a", 0)
+	l.passively("G", "T").leave()
+	l.close()
+	l.openUntilTheEnd()
+	for _, version := range []int64{1, 0} { // as Java clients name it, and as the Go client does
+		o := &orderly{m: &sharing{lab: l, t: t}, conn: &wireConn{id: 1<<40 + l.conns.Add(1)}}
+		var ext remoting.ExtWriter
+		req := remoting.PullMessageRequest{
+			ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 32, SubVersion: version, ExpressionType: []byte("TAG"),
+		}
+		req.Encode(&ext)
+		if reply := o.do(remoting.PullMessage, &ext, nil); reply.Code != remoting.Success || count(reply.Body) != 1 {
+			t.Errorf("version %d: code %d: %s, %d messages", version, reply.Code, reply.Remark, count(reply.Body))
+		}
+	}
 }

@@ -47,8 +47,7 @@ func TestNamed_WithoutADelay_CancelsOnlyIfItIsStored(t *testing.T) {
 
 // While the timers are behind, a send with a key is stored and its answer is held, but not for ever.
 func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.assemble(startMs) // without its start nothing is enqueued
 	t.Cleanup(func() { l.close() })
 	l.setQueues("T", 2, 2)

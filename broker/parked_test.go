@@ -17,8 +17,7 @@ import (
 
 // A message parked for a deleted topic survives the deletion of its log file.
 func TestParked_OutlivesTheLog(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.config.FlushCommitLogThoroughInterval, l.config.FileReservedTime = 50, 1
 	l.open(startMs)
 	l.send("gone", 0, "x", 3)

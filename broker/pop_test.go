@@ -27,8 +27,7 @@ func (l *lab) pop(group string, most int32, order bool) (head remoting.PopMessag
 
 // TestPop_Lag checks the lag, in-flight and ready metrics of pop groups.
 func TestPop_Lag(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendMany(5)
 	for group, order := range map[string]bool{"free": false, "ordered": true} {
 		head := l.pop(group, 3, order)

@@ -10,8 +10,7 @@ import (
 
 // The wire clock stands still, so nothing but the stop can release an answer.
 func TestStopHolding_AnswersTheSlowedSends(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.wireClock = clock.NewVirtual(startMs)
 	l.openUntilTheEnd()
 	l.editTopic("T", "+max.send.tps=10")

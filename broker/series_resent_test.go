@@ -24,8 +24,7 @@ func (l *lab) changeSeries(c timer.NamedChange) {
 	l.t.Helper()
 	ctx, cancel := await.Context()
 	defer cancel()
-	_, err := l.broker.NamedTimers().ChangeNamed(ctx, "T", "A", c)
-	require.NoError(l.t, err)
+	require.Value(l.broker.NamedTimers().ChangeNamed(ctx, "T", "A", c))(l.t)
 }
 
 // Each case acts a minute after the first match, while the run waits for its spread.
@@ -77,8 +76,7 @@ func TestSeries_KeepsTheRunThatItOwes(t *testing.T) {
 }
 
 func TestSeries_KeepRenewsOnlyTheBody(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	start := func(body string) {
 		p.master.declare(body, "@every 6s", keep, "true", "WMQ_REPEAT_TIMES", "3")
 		p.master.advance(4 * time.Second)

@@ -176,14 +176,11 @@ func TestServices_TellTheVirtualClockWhenTheyAreDue(t *testing.T) {
 }
 
 func TestServices_JobsOutliveAPromotion(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendTimer("T", "m", "TIMER_DELAY_SEC", "60")
-	job, err := p.master.broker.Jobs().Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, "")
-	require.NoError(p.t, err)
+	job := require.Value(p.master.broker.Jobs().Submit(t.Context(), bulk.Change{Action: bulk.Cancel, All: true}, ""))(p.t)
 	await.Until(t, "the end of the job", func() bool {
-		job, err = p.master.broker.Jobs().Job(job.ID)
-		require.NoError(p.t, err)
+		job = require.Value(p.master.broker.Jobs().Job(job.ID))(p.t)
 		return job.State != bulk.Running
 	})
 	p.sync()
@@ -195,8 +192,7 @@ func TestServices_JobsOutliveAPromotion(t *testing.T) {
 }
 
 func TestServices_HaveASample(t *testing.T) {
-	t.Parallel()
-	all, _ := newPair(t).slave.broker.Services()
+	all, _ := parallelPair(t).slave.broker.Services()
 	named := slices.Clone(keepNoMessages)
 	for _, s := range samples {
 		named = append(named, s.service)
@@ -205,14 +201,12 @@ func TestServices_HaveASample(t *testing.T) {
 }
 
 func TestServices_HaveTheirPlaceInAPromotion(t *testing.T) {
-	t.Parallel()
-	_, promoted := newPair(t).slave.broker.Services()
+	_, promoted := parallelPair(t).slave.broker.Services()
 	wantSameNames(t, promoted, broker.PromotionOrder, "promotionOrder in services.go")
 }
 
 func TestServices_OwnWhatIsDeclared(t *testing.T) {
-	t.Parallel()
-	all, _ := newPair(t).slave.broker.Services()
+	all, _ := parallelPair(t).slave.broker.Services()
 	for _, f := range declared.Files {
 		assert.True(t, f.Service == "server" || slices.Contains(all, f.Service), "%s belongs to no service", f.Name)
 	}

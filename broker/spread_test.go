@@ -20,8 +20,7 @@ import (
 
 // labWithT returns a running lab with the topic T.
 func labWithT(t *testing.T) *lab {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.setQueues("T", 2, 2)
 	return l
 }

@@ -52,8 +52,7 @@ func missingMembers(path string, got, want any) (list []string) {
 }
 
 func TestSlaveSync_AnswersLikeRocketMQ(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendAll("HaT", "x")
 	requests, answers := recordedSync(t)
 	for code, req := range requests {
@@ -93,8 +92,7 @@ func (p *pair) asRocketMQ(bodies map[int32]string, unknown ...int32) {
 }
 
 func TestSlaveSync_ReadsRocketMQsAnswers(t *testing.T) {
-	t.Parallel()
-	p, bodies := newPair(t), map[int32]string{}
+	p, bodies := parallelPair(t), map[int32]string{}
 	_, answers := recordedSync(t)
 	for code, a := range answers {
 		bodies[code] = string(a.Body)
@@ -108,8 +106,7 @@ func TestSlaveSync_ReadsRocketMQsAnswers(t *testing.T) {
 
 // The table changes after the first page, and the last page has one row, which a RocketMQ slave misses.
 func TestSlaveSync_Pages(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	topics := p.master.broker.Topics()
 	p.master.addTopics(4000 - len(topics.All()))
 	p.asRocketMQ(nil)
@@ -150,8 +147,7 @@ func TestSlaveSync_Pages(t *testing.T) {
 }
 
 func TestSlaveSync_OffsetsReturnToRocketMQ4(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.asRocketMQ(nil, remoting.GetBrokerHAStatus, remoting.GetAllMessageRequestMode, remoting.GetTimerCheckPoint)
 	p.master.sendAll("T", "a", "b", "c", "d", "e")
 	p.master.commitOffset(2)
@@ -183,8 +179,7 @@ func (l *lab) forge(topic, body string, times int32, properties string) half {
 }
 
 func TestBehindRocketMQ_Levels(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.asRocketMQ(map[int32]string{remoting.GetAllDelayOffset: `{"offsetTable":{1:1}}`})
 	const properties = "DELAY=1 REAL_TOPIC=T REAL_QID=0"
 	p.master.sendAll("T", "plain")
@@ -200,8 +195,7 @@ func TestBehindRocketMQ_Levels(t *testing.T) {
 }
 
 func TestBehindRocketMQ_Transactions(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	const properties = "PGROUP=P REAL_TOPIC=T REAL_QID=0"
 	first := map[string]half{}
 	for _, key := range []string{"ended", "late", "open"} {
@@ -223,8 +217,7 @@ func TestBehindRocketMQ_Transactions(t *testing.T) {
 }
 
 func TestBehindRocketMQ_Pops(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.asRocketMQ(map[int32]string{remoting.GetAllConsumerOffset: `{"offsetTable":{"T@G":{0:3}}}`})
 	p.master.broker.Topics().CreateRetry("T", 1, topic.PermRead)
 	for _, body := range []string{"acked", "retried", "in flight"} {

@@ -24,8 +24,7 @@ import (
 )
 
 func TestStandby_Levels(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	for level, body := range []string{"told", "in the log", "waits"} {
 		p.master.send("T", 0, body, level+1)
 	}
@@ -41,8 +40,7 @@ func TestStandby_Levels(t *testing.T) {
 }
 
 func TestStandby_Pops(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "revived")
 	p.master.wantReceived("G", false, "revived")
 	p.master.advance(30 * time.Second)
@@ -65,8 +63,7 @@ func TestStandby_Pops(t *testing.T) {
 }
 
 func TestStandby_OrderedPops(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "a", "b")
 	p.master.wantReceived("G", true, "a", "b")
 	p.master.advance(time.Minute)
@@ -82,8 +79,7 @@ func TestStandby_OrderedPops(t *testing.T) {
 }
 
 func TestStandby_LocksAndTables(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	locks := func(clientID string) bool {
 		body := fmt.Appendf(nil, `{"consumerGroup":"G","clientId":%q,"mqSet":[{"topic":"T","queueId":0}]}`, clientID)
 		return bytes.Contains(p.master.call(remoting.LockBatchMQ, nil, body).Body, []byte(`"T"`))
@@ -124,8 +120,7 @@ func TestStandby_LocksAndTables(t *testing.T) {
 
 // An offset past a message that was sent back is valid only with the retry.
 func TestStandby_ProgressWaitsForTheLog(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "failed")
 	p.master.commitOffset(0)
 	p.during(func(c *slavesync.Client) {
@@ -143,8 +138,7 @@ func TestStandby_ProgressWaitsForTheLog(t *testing.T) {
 }
 
 func TestStandby_OffsetsReturn(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "a", "b", "c", "d", "e")
 	p.master.commitOffset(1)
 	p.sync()
@@ -165,8 +159,7 @@ func TestStandby_OffsetsReturn(t *testing.T) {
 }
 
 func TestStandby_LargeTables(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.addTopics(5000)
 	p.during(func(c *slavesync.Client) {
 		require.NoError(p.t, c.Sync(t.Context()))
@@ -186,8 +179,7 @@ func (l *lab) addTopics(n int) {
 }
 
 func TestStandby_EmptyMasterChangesNothing(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "a")
 	p.sync()
 	p.locked(func() { p.master = opened(t) })
@@ -201,8 +193,7 @@ func TestStandby_EmptyMasterChangesNothing(t *testing.T) {
 
 // A former master has saved progress for copies that are cut, and is promoted without hearing from anybody.
 func TestStandby_AheadOfACut(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "popped")
 	p.master.wantReceived("G", false, "popped")
 	p.master.send("D", 0, "kept", 1)
@@ -230,8 +221,7 @@ func TestStandby_AheadOfACut(t *testing.T) {
 }
 
 func TestStandby_Parked(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.send("Gone", 0, "dropped", 1)
 	p.master.send("Gone", 0, "stays", 1)
 	p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "Gone"})
@@ -252,8 +242,7 @@ func (r *slowReplica) Confirm(end int64) int64 { return min(end, r.has.Load()) }
 
 // The broker's own records wait for the replicas beyond any timeout, and nothing counts them as stored meanwhile.
 func TestMaster_OwnRecordsWait(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.sendAll("T", "failed")
 	h := l.produce("P").prepare("X", "half")
 	s, replica := l.broker.Store(), new(slowReplica)
@@ -276,17 +265,15 @@ func TestMaster_OwnRecordsWait(t *testing.T) {
 	}
 	replica.has.Store(math.MaxInt64)
 	s.Reconfirm()
-	if a, b := <-answered, <-answered; a != remoting.Success || b != remoting.Success {
-		t.Errorf("codes %d and %d", a, b)
-	}
+	a, b := <-answered, <-answered
+	assert.True(t, a == remoting.Success && b == remoting.Success, "codes %d and %d", a, b)
 	l.advance(time.Minute)
 	l.want("X", "half")
 	l.want("%RETRY%G", "failed")
 }
 
 func TestStandby_Users(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	directory := rig.Made(users.Open(region.NewMemory(), func(*auth.Accounts) {}))
 	require.NoError(p.t, rig.Err(directory.AddMissing([]users.User{{Name: "deleted", Password: "p"}})))
 	p.slave.users.Directory = func() *users.Directory { return directory }
@@ -304,8 +291,7 @@ func TestStandby_Users(t *testing.T) {
 
 // After a restart a replica does not know how old its topic table is.
 func TestStandby_TopicFromTheLogAfterARestart(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "x")
 	p.master.advance(time.Hour)
 	p.master.sendAll("Later", "x")
@@ -316,8 +302,7 @@ func TestStandby_TopicFromTheLogAfterARestart(t *testing.T) {
 
 // A former master has saved an offset past a pop that the new master never heard of.
 func TestStandby_KilledAfterItsCursorWentBack(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "known", "unknown")
 	p.master.acknowledge(p.master.receive("G", 1, false)...)
 	p.sync()
@@ -330,8 +315,7 @@ func TestStandby_KilledAfterItsCursorWentBack(t *testing.T) {
 
 // A pull that precedes the group's first heartbeat to the new master is filtered as before.
 func TestStandby_Subscriptions(t *testing.T) {
-	t.Parallel()
-	p := newPair(t)
+	p := parallelPair(t)
 	p.master.sendAll("T", "untagged")
 	p.master.forge("T", "wanted", 0, "TAGS=A")
 	p.master.connect("G", 1).do(remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G",`+

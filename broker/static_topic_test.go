@@ -11,8 +11,7 @@ import (
 )
 
 func TestStaticTopic_PrunesEmptySegments(t *testing.T) {
-	t.Parallel()
-	l, wire := newLab(t), clock.NewVirtual(startMs)
+	l, wire := parallelLab(t), clock.NewVirtual(startMs)
 	l.wireClock = wire
 	l.open(startMs)
 	defer l.broker.Close()

@@ -1,22 +1,24 @@
 package broker_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // The log and health report a fallback to .bak until a start reads all tables.
 func TestTables_ReadFromTheirBackup(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.open(startMs)
 	for _, topic := range []string{"A", "B"} {
 		l.send(topic, 0, "x", 0)
@@ -45,8 +47,7 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 
 // A table read from its .bak is rewritten even if it never changes.
 func TestTables_AreRestored(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.open(startMs)
 	l.mustConfigure("traceOn=false")
 	l.mustConfigure("fileReservedTime=48")
@@ -62,8 +63,7 @@ func TestTables_AreRestored(t *testing.T) {
 }
 
 func TestTables_AnIntactTableKeepsATopicDeleted(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.open(startMs)
 	l.send("Deleted", 1, "x", 0)
 	l.close()
@@ -82,8 +82,7 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 		"both are gone":    {"topics.json": removed, "topics.json.bak": removed},
 	} {
 		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t)
+			l := parallelLab(t)
 			l.open(startMs)
 			l.send("Deleted", 0, "x", 0)
 			var ext remoting.ExtWriter
@@ -117,4 +116,25 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 			assert.True(t, l.broker.Topics().GetString("Last") != nil, "the next start does not know the topic that was made anew")
 		})
 	}
+}
+
+func TestChange_KeepsWhatAnotherHasChangedSinceItsRead(t *testing.T) {
+	b, ctx := labWithT(t).broker, t.Context()
+	other := admin.New(admin.Options{Local: &admin.Local{Call: b.Call}})
+	overtaken := func(ctx context.Context, code int32, ext *remoting.ExtWriter, body []byte) (*remoting.Command, error) {
+		switch code {
+		case remoting.UpdateAndCreateSubscriptionGroup:
+			assert.NoError(t, other.PutGroup(ctx, "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable = false }))
+		case remoting.UpdateAndCreateTopic:
+			rig.Made(other.ChangeTopic(ctx, "T", admin.TopicChange{Perm: "r"}))
+		}
+		return b.Call(ctx, code, ext, body)
+	}
+	slow := admin.New(admin.Options{Local: &admin.Local{Call: overtaken}})
+	assert.NoError(t, slow.PutGroup(ctx, "G", func(g *remoting.SubscriptionGroupConfig) { g.RetryMaxTimes = 3 }))
+	assert.NoError(t, slow.CreateTopic(ctx, "T", 9, ""))
+	assert.Equal(t, b.GroupConfig("G").RetryMaxTimes, 3)
+	assert.False(t, b.GroupConfig("G").ConsumeEnable)
+	assert.Equal(t, b.TopicConfig("T").ReadQueueNums, 9)
+	assert.Equal(t, b.TopicConfig("T").Perm, 4)
 }

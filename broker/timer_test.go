@@ -64,8 +64,7 @@ func (l *lab) pending() string {
 // TestVirtualTime_Timers has delay levels and timers in one order, levels first at the same instant,
 // over a restart and for months.
 func TestVirtualTime_Timers(t *testing.T) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.config.TimerMaxDelaySec = 366 * 86_400
 	l.openUntilTheEnd()
 	l.sendTimer("T", "timer", "TIMER_DELAY_MS", "10000")

@@ -111,9 +111,8 @@ func (m *deals) answer(rt *rapid.T) {
 		if d == nil {
 			continue // lost in a power cut
 		}
-		if last, ok := m.lastSeen[q.body]; ok && q.at < last {
-			rt.Fatalf("asked about %s at %d after %d", q.body, q.at, last)
-		}
+		last, ok := m.lastSeen[q.body]
+		require.False(rt, ok && q.at < last, "asked about %s at %d after %d", q.body, q.at, last)
 		m.lastSeen[q.body] = q.at
 		if d.fate == undecided && rapid.Bool().Draw(rt, "decides") {
 			d.fate = rapid.SampledFrom([]fate{committed, rolledBack}).Draw(rt, "fate")

@@ -298,8 +298,7 @@ func TestTransaction_Delays(t *testing.T) {
 
 // producerLab begins a parallel test with a producer of the group P.
 func producerLab(t *testing.T, settings ...string) (*lab, *producer) {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	for _, setting := range settings {
 		require.Equal(t, rig.Made(l.config.Set(setting)), "")
 	}

@@ -104,8 +104,7 @@ func TestCounts_IncludeWhatIsAcknowledgedButNotEnqueued(t *testing.T) {
 }
 
 func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
-	t.Parallel()
-	l := opened(t)
+	l := parallelOpened(t)
 	l.setQueues("T", 1, 1)
 	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")
 	var refused atomic.Bool
@@ -133,8 +132,7 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 
 // The target's slave takes over after each record of a batch, and the source repeats the batch.
 func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
-	t.Parallel()
-	source := opened(t)
+	source := parallelOpened(t)
 	source.setQueues("T", 1, 1)
 	for _, body := range []string{"a", "b", "c"} {
 		source.sendTimer("T", body, "TIMER_DELAY_SEC", "60")
@@ -160,8 +158,7 @@ func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
 
 // The wall clocks agree, and each broker's message clock is behind by another step.
 func TestTransfer_KeepsDueTimesAfterStepsOfTheWallClocks(t *testing.T) {
-	t.Parallel()
-	source, target := newLab(t), newLab(t)
+	source, target := parallelLab(t), newLab(t)
 	source.steppedMs, target.steppedMs = 20_000, 7_000
 	for _, l := range []*lab{source, target} {
 		l.open(startMs - l.steppedMs)

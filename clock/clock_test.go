@@ -22,9 +22,7 @@ func TestRealTimer_NeverFiresBeforeItsInstant(t *testing.T) {
 		case <-time.After(await.Patience):
 			t.Fatal("the timer did not fire")
 		}
-		if now := c.NowMillis(); now < at {
-			t.Fatalf("fired at %d, before %d", now, at)
-		}
+		require.AtLeast(t, c.NowMillis(), at)
 	}
 }
 
@@ -34,9 +32,8 @@ func TestVirtualTimer_FiresOnlyWhenTheClockIsMoved(t *testing.T) {
 	timer := v.NewTimer()
 
 	timer.Arm(1_500)
-	if at, armed := v.Next(); !armed || at != 1_500 {
-		t.Fatalf("Next() = %d, %v, want 1500, true", at, armed)
-	}
+	at, armed := v.Next()
+	require.True(t, armed && at == 1_500, "Next() = %d, %v, want 1500, true", at, armed)
 	v.Set(1_499)
 	require.False(t, fired(timer), "fired one millisecond early")
 	v.Set(1_500)

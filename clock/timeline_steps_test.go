@@ -23,9 +23,8 @@ func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
 			{500 * time.Millisecond, 500 * time.Millisecond},
 		} {
 			r.wallOff.add(c.step)
-			if got := WallOffsetMillis(l); got != c.want.Milliseconds() {
-				t.Errorf("after a step of %v the offset is %d ms, want %v", c.step, got, c.want)
-			}
+			got := WallOffsetMillis(l)
+			assert.Equal(t, got, c.want.Milliseconds(), "after a step of %v the offset is %d ms, want %v", c.step, got, c.want)
 		}
 		r.close(l)
 	})
@@ -98,9 +97,8 @@ func TestTimeline_NotBeforeTrustsItsFile(t *testing.T) {
 			r.wallOff.add(c.set)
 			l = openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
 			l.NotBefore(wall + c.stamp.Milliseconds())
-			if got := time.Duration(l.NowMillis()-last) * time.Millisecond; (got - c.want).Abs() > time.Millisecond {
-				t.Errorf("%s: the clock went %v, want %v", name, got, c.want)
-			}
+			got := time.Duration(l.NowMillis()-last) * time.Millisecond
+			assert.AtMost(t, (got - c.want).Abs(), time.Millisecond, "%s: the clock went %v, want %v", name, got, c.want)
 		})
 	}
 }
@@ -113,8 +111,7 @@ func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 		r.wallOff.add(2 * time.Hour)
 		time.Sleep(2 * time.Second)
 		r.close(l)
-		saved, err := os.ReadFile(r.file)
-		require.NoError(t, err)
+		saved := require.Value(os.ReadFile(r.file))(t)
 		for bit := range 8 * len(saved) {
 			damaged := slices.Clone(saved)
 			damaged[bit/8] ^= 1 << (bit % 8)
@@ -125,4 +122,37 @@ func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestTimeline_Follow(t *testing.T) {
+	const way = 5 * time.Millisecond
+	for offset, behind := range map[time.Duration]time.Duration{time.Hour: way, -time.Hour: way, 0: 0} {
+		synctest.Test(t, func(t *testing.T) {
+			r := newRig(t)
+			l := r.open()
+			master := func() int64 { return time.Now().Add(offset).UnixNano() }
+			check := func(when string) {
+				got := time.Duration(master() - l.NowNanos())
+				assert.Equal(t, got, behind, "offset %v, %s: behind the master", offset, when)
+			}
+			if err := l.Follow(func() (int64, error) {
+				time.Sleep(way)
+				defer time.Sleep(way)
+				return master(), nil
+			}); err != nil {
+				t.Fatal(err)
+			}
+			check("at once")
+			r.wallOff.add(7 * time.Minute)
+			time.Sleep(time.Minute)
+			check("after a step of the wall")
+			r.close(l)
+			r.boot = "boot-2"
+			l = r.open()
+			defer r.close(l)
+			check("after a reboot")
+			l.FollowWall()
+			assert.Equal(t, l.WallOffset(), 0, "from the wall clock")
+		})
+	}
 }

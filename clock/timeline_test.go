@@ -102,9 +102,7 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 				went := l.NowMillis() - before
 				assert.Equal(t, went, 10_000, "step %v, restart %v: the timeline went this many ms in 10 s", step, restart)
 				want := r.wallOff.get()
-				if got := l.WallOffset(); got != want {
-					t.Errorf("the wall is %v ahead, want %v", got, want)
-				}
+				assert.Equal(t, l.WallOffset(), want)
 				steps := 1
 				if restart {
 					steps = 2
@@ -153,9 +151,8 @@ func TestTimeline_FollowsDriftByAtMost500PPM(t *testing.T) {
 			for range 10_000 {
 				time.Sleep(100 * time.Millisecond)
 				now := l.nanos()
-				if went := now - last; went > 100_050_000 || went < 99_950_000 {
-					t.Fatalf("100 ms of the machine were %d ns of the timeline", went)
-				}
+				went := now - last
+				require.True(t, went <= 100_050_000 && went >= 99_950_000, "100 ms of the machine were %d ns of the timeline", went)
 				last = now
 			}
 			if off := l.WallOffset(); off > 3*time.Millisecond || off < -3*time.Millisecond {
@@ -237,8 +234,7 @@ func TestTimeline_AfterAKill(t *testing.T) {
 		time.Sleep(90 * time.Second)
 		r.wallOff.set(-24 * time.Hour)
 		// Never closed properly: only its goroutine ends, with the file as it was.
-		left, err := os.ReadFile(r.file)
-		require.NoError(t, err)
+		left := require.Value(os.ReadFile(r.file))(t)
 		r.close(killed)
 		require.NoError(t, os.WriteFile(r.file, left, 0o600))
 		l := r.open()
@@ -264,9 +260,8 @@ func TestTimeline_UnreadableFileIsSaidAndReplaced(t *testing.T) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
 		require.NoError(t, os.WriteFile(r.file, make([]byte, 100), 0o600))
 		l := r.open()
-		if got, want := l.NowMillis(), time.Now().UnixMilli(); got != want {
-			t.Errorf("the timeline begins at %d, want the wall's %d", got, want)
-		}
+		got, want := l.NowMillis(), time.Now().UnixMilli()
+		assert.Equal(t, got, want, "the timeline begins at %d, want the wall's %d", got, want)
 		if e := r.log.LastEntry(); e == nil || e.Level != logrus.ErrorLevel {
 			t.Errorf("logged %v, want an error", e)
 		}
@@ -283,9 +278,8 @@ func TestOpenTimeline_WritesNothing(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
 	openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
-	if _, err := os.Stat(filepath.Dir(r.file)); !os.IsNotExist(err) {
-		t.Errorf("there is a file: %v", err)
-	}
+	_, err := os.Stat(filepath.Dir(r.file))
+	assert.True(t, os.IsNotExist(err), "there is a file: %v", err)
 }
 
 func TestWallMillis(t *testing.T) {
@@ -294,9 +288,8 @@ func TestWallMillis(t *testing.T) {
 		r := newRig(t)
 		l := r.open()
 		r.wallOff.set(time.Minute)
-		if got := WallMillis(l) - l.NowMillis(); got != time.Minute.Milliseconds() {
-			t.Errorf("the wall is %d ms ahead, want a minute", got)
-		}
+		got := WallMillis(l) - l.NowMillis()
+		assert.Equal(t, got, time.Minute.Milliseconds(), "the wall is %d ms ahead, want a minute", got)
 		r.close(l)
 		v := NewVirtual(5)
 		assert.Equal(t, WallMillis(v), 5, "a virtual clock has another wall than itself")
@@ -319,18 +312,15 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 		timer.Arm(at)
 		<-timer.C()
 		now := l.NowMillis()
-		if now < at || now < last {
-			t.Fatalf("fired at %d, armed for %d, was at %d before", now, at, last)
-		}
+		require.True(t, now >= at && now >= last, "fired at %d, armed for %d, was at %d before", now, at, last)
 		last = now
 	}
 	timer.Arm(last + 3_600_000)
 	timer.Disarm()
 	require.NoError(t, l.Close())
 	again := OpenTimeline(l.opts)
-	if now := again.NowMillis(); now < last {
-		t.Errorf("opened again it reads %d, before %d", now, last)
-	}
+	now := again.NowMillis()
+	assert.AtLeast(t, now, last, "opened again it reads %d, before %d", now, last)
 }
 
 // A store that was ahead takes the timeline along; delays from there have their length.
@@ -344,12 +334,10 @@ func TestTimeline_NotBefore(t *testing.T) {
 			{-time.Hour, 0}, {time.Hour, time.Hour}, {time.Minute, time.Hour}, {1000 * 24 * time.Hour, time.Hour},
 		} {
 			l.NotBefore(now + c.reached.Milliseconds())
-			if got := l.NowMillis() - now; got != c.want.Milliseconds() {
-				t.Errorf("not before %v: the timeline is %d ms ahead, want %v", c.reached, got, c.want)
-			}
+			got := l.NowMillis() - now
+			assert.Equal(t, got, c.want.Milliseconds(), "not before %v: the timeline is %d ms ahead, want %v", c.reached, got, c.want)
 		}
-		if got := l.WallOffset(); got > -time.Hour+time.Second || got < -time.Hour-time.Second {
-			t.Errorf("the wall is %v ahead", got)
-		}
+		got := l.WallOffset()
+		assert.True(t, got <= -time.Hour+time.Second && got >= -time.Hour-time.Second, "the wall is %v ahead", got)
 	})
 }

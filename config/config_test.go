@@ -26,8 +26,7 @@ func TestLoad(t *testing.T) {
 	path := write(t, "# a comment\n! another\nbrokerName = broker-\\\n   b\nlistenPort:20911 \r\nautoCreateTopicEnable false\n"+
 		"brokerClusterName=\\u4e2d\\uD83D\\ude00\n")
 	c := config.Default()
-	warnings, err := c.Load(path)
-	require.NoError(t, err)
+	warnings := require.Value(c.Load(path))(t)
 	assert.Len(t, warnings, 0, "warnings")
 	if c.BrokerName != "broker-b" || c.ListenPort != 20911 || c.AutoCreateTopicEnable || c.BrokerClusterName != "中😀" {
 		t.Errorf("loaded %+v", c)
@@ -49,9 +48,8 @@ func TestLoad_NamesFileAndKey(t *testing.T) {
 	t.Parallel()
 	path := write(t, "listenPort=many\n")
 	_, err := config.Default().Load(path)
-	if err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), `listenPort="many"`) {
-		t.Errorf("error %v", err)
-	}
+	assert.ErrorContains(t, err, path)
+	assert.ErrorContains(t, err, `listenPort="many"`)
 	assert.Error(t, rig.Err(config.Default().Load(path+".none")), "a file that is not there was read")
 }
 
@@ -78,9 +76,8 @@ func TestSet_RefusesWhatDoesNotFit(t *testing.T) {
 		"profile=4":                   "want 5.5.0 or nothing",
 	} {
 		c := config.Default()
-		if _, err := c.Set(assignment); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("Set(%q): %v, want an error with %q", assignment, err, want)
-		}
+		_, err := c.Set(assignment)
+		assert.ErrorContains(t, err, want, "Set(%q)", assignment)
 		assert.Len(t, c.Changed(), 0, "Set(%q) refused and changed", assignment)
 	}
 }
@@ -124,9 +121,7 @@ func TestCheck_HoldsFieldsToTheSameLimits(t *testing.T) {
 		c := config.Default()
 		require.NoError(t, c.Check())
 		change(c)
-		if err := c.Check(); err == nil || !strings.Contains(err.Error(), name) {
-			t.Errorf("Check: %v, want an error with %s", err, name)
-		}
+		assert.ErrorContains(t, c.Check(), name, "Check")
 	}
 }
 
@@ -138,8 +133,7 @@ func TestProperties_ReadBack(t *testing.T) {
 	for _, line := range []string{"listenPort=20911\n", "profile=\n", "brokerClusterName=\\u4e2d\\ud83d\\ude00\n", "bindAddress=0.0.0.0\n"} {
 		assert.Contains(t, text, line)
 	}
-	pairs, err := config.ParseProperties(text)
-	require.NoError(t, err)
+	pairs := require.Value(config.ParseProperties(text))(t)
 	assert.AtLeast(t, len(pairs), len(config.Keys()))
 	again := config.Default()
 	for _, p := range pairs {
@@ -174,9 +168,8 @@ func TestParseProperties(t *testing.T) {
 		assert.EqualSlices(t, got, c.want, name)
 	}
 	for _, text := range []string{`a=\u12`, `a=\uzzzz`, `a=\u+123`} {
-		if pairs, err := config.ParseProperties("b=1\n" + text); err == nil || !strings.Contains(err.Error(), "line 2") {
-			t.Errorf("%q: %q, %v, want an error that names line 2", text, pairs, err)
-		}
+		pairs, err := config.ParseProperties("b=1\n" + text)
+		assert.ErrorContains(t, err, "line 2", "%q: %q, %v, want an error that names line 2", text, pairs, err)
 	}
 }
 
@@ -192,8 +185,7 @@ func FuzzParseProperties(f *testing.F) {
 		for _, p := range pairs[:min(len(pairs), 4)] {
 			c := config.Default()
 			c.BrokerName = p.Value
-			again, err := config.ParseProperties(c.Properties())
-			require.NoError(t, err)
+			again := require.Value(config.ParseProperties(c.Properties()))(t)
 			i := slices.IndexFunc(again, func(q config.Pair) bool { return q.Key == "brokerName" })
 			if want := strings.ToValidUTF8(p.Value, "\uFFFD"); i < 0 || strings.ToValidUTF8(again[i].Value, "\uFFFD") != want && !strings.Contains(want, "\uFFFD") {
 				t.Fatalf("%q came back as %q", p.Value, again)
@@ -208,9 +200,8 @@ func TestUserLimits_ReadAsPeopleTypeThem(t *testing.T) {
 		"a:0": "want 1 to", "a:5;a:6": "repeats a user", "a:5 b:7": "is not a user", "a:1k": "is not a user", "5": "is not a user",
 	} {
 		limits, err := (&config.SendLimits{UserMaxSendTps: typed}).UserLimits()
-		if got := fmt.Sprint(limits, err); !strings.Contains(got, want) || strings.HasPrefix(want, "map") != (err == nil) {
-			t.Errorf("%q reads as %s, want %s", typed, got, want)
-		}
+		assert.Contains(t, fmt.Sprint(limits, err), want, typed)
+		assert.Equal(t, strings.HasPrefix(want, "map"), err == nil, typed)
 	}
 }
 
@@ -225,5 +216,18 @@ func TestMetricsExport_WarnsOfWhatHasNoEffect(t *testing.T) {
 	} {
 		c.MetricsExporterType = exporter
 		assert.Contains(t, fmt.Sprint(c.Warnings()), want, "%s warns", exporter)
+	}
+}
+
+func TestNearest(t *testing.T) {
+	t.Parallel()
+	names := []string{"ab", "listenPort"}
+	for word, want := range map[string]string{
+		"listenport": "listenPort", "listnPort": "listenPort", "listenPortss": "listenPort", "listenPortsss": "", "istenPor": "listenPort",
+		"isenPor": "", "": "ab", "a": "ab", "abcd": "ab", "abcde": "", "xyz": "",
+		// A word as long as a frame: compared byte by byte it would take minutes.
+		strings.Repeat("[", 16<<20): "",
+	} {
+		assert.Equal(t, config.Nearest(word, names), want, "%.20q of %d bytes", word, len(word))
 	}
 }

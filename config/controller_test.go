@@ -29,8 +29,7 @@ func TestControllerGroup(t *testing.T) {
 	} {
 		c := Default()
 		for assignment := range strings.SplitSeq(settings, "|") {
-			_, err := c.Set(assignment)
-			require.NoError(t, err)
+			require.Value(c.Set(assignment))(t)
 		}
 		assert.Contains(t, fmt.Sprint(c.ControllerGroup()), want, settings)
 	}

@@ -173,8 +173,7 @@ func FuzzLoad(f *testing.F) {
 func TestEntries(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	_, err := c.Set("brokerName=b")
-	require.NoError(t, err)
+	require.Value(c.Set("brokerName=b"))(t)
 	list := c.Entries()
 	assert.Equal(t, len(list), len(config.Keys()))
 	for _, e := range list {

@@ -108,12 +108,8 @@ func TestLive_OverRestarts(t *testing.T) {
 func TestKeys_OfPlacesAreLocal(t *testing.T) {
 	t.Parallel()
 	for _, k := range config.Keys() {
-		if k.Local && k.Live {
-			t.Errorf("%s is local and live", k.Name)
-		}
-		if strings.HasPrefix(k.Name, "storePath") && !k.Local {
-			t.Errorf("%s names a place and is not marked", k.Name)
-		}
+		assert.False(t, k.Local && k.Live, "%s is local and live", k.Name)
+		assert.False(t, strings.HasPrefix(k.Name, "storePath") && !k.Local, "%s names a place and is not marked", k.Name)
 	}
 	assert.True(t, slices.ContainsFunc(config.Keys(), func(k config.Key) bool { return k.Live }), "no key is live")
 }
@@ -124,12 +120,10 @@ func TestLive_AcceptsWhatRocketMQAccepts(t *testing.T) {
 	l, _ := config.NewLive(config.Default(), nil, func(o map[string]config.Override) error { saved = o; return nil })
 	pairs := []config.Pair{{"regionId", "east"}, {"sendMessageThreadPoolNums", "64"}, {"enableLmq", "false"}}
 	for _, change := range [][]config.Pair{pairs, {{"slaveReadEnable", "true"}}} {
-		_, err := l.Change(change)
-		require.NoError(t, err)
+		require.Value(l.Change(change))(t)
 	}
-	if got := config.Caveats(pairs); len(got) != 2 || !strings.Contains(got[0], "next start") {
-		t.Errorf("caveats %q", got)
-	}
+	got := config.Caveats(pairs)
+	assert.True(t, len(got) == 2 && strings.Contains(got[0], "next start"), "caveats %q", got)
 	for _, line := range []string{
 		"regionId=DefaultRegion", "slaveReadEnable=true", "brokerRole=ASYNC_MASTER", "useTLS=false",
 		"msgTraceTopicName=RMQ_SYS_TRACE_TOPIC",

@@ -13,8 +13,7 @@ func TestMissingProtections_StopTheStart(t *testing.T) {
 	for _, p := range missingProtections {
 		c := Default()
 		for _, value := range append(p.off, "true") {
-			_, err := c.SetFrom("test", p.key, value)
-			require.NoError(t, err)
+			require.Value(c.SetFrom("test", p.key, value))(t)
 			assert.Equal(t, c.Check() != nil, value == "true", "%s=%s", p.key, value)
 		}
 		c.AllowUnprotected = true

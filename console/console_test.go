@@ -46,11 +46,9 @@ func start(t *testing.T) *fixture {
 
 func (f *fixture) get(t *testing.T, path string) (status int, body string) {
 	t.Helper()
-	reply, err := f.client.Get("http://" + f.console.Addr() + path)
-	require.NoError(t, err)
+	reply := require.Value(f.client.Get("http://" + f.console.Addr() + path))(t)
 	defer reply.Body.Close()
-	b, err := io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	b := require.Value(io.ReadAll(reply.Body))(t)
 	return reply.StatusCode, string(b)
 }
 
@@ -120,8 +118,7 @@ func TestHandlers_EndWithTheConsole(t *testing.T) {
 
 func TestStart_PortTaken(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer l.Close()
 	f := build(l.Addr().String())
 	assert.ErrorContains(t, f.console.Start(), l.Addr().String())
@@ -149,4 +146,39 @@ func TestClose_CutsWhatDoesNotEnd(t *testing.T) {
 	assert.Error(t, f.console.Close(ctx), "a request was cut and Close did not say so")
 	assert.Error(t, <-answered, "the request was answered after Close")
 	close(leave)
+}
+
+func TestProbes(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.health.RegisterServing("store", func() health.Result { return health.Result{State: health.Up} })
+	f.health.Register("schedule", func() health.Result { return health.Result{State: health.Down, Reason: "it hangs", Restart: true} })
+	for path, want := range map[string]int{"/health": 503, "/actuator/health": 503, "/ready": 200, "/live": 503} {
+		status, body := f.get(t, path)
+		assert.Equal(t, status, want, "%s: %s", path, body)
+	}
+}
+
+// TestActuator is what a tool for Spring Boot reads.
+func TestActuator(t *testing.T) {
+	t.Parallel()
+	f := start(t)
+	f.health.Register("index", func() health.Result { return health.Result{State: health.Degraded, Reason: "it is built"} })
+	f.health.Register("store", func() health.Result { return health.Result{State: health.Up} })
+	var got struct {
+		Status     string
+		Components map[string]struct {
+			Status  string
+			Details struct{ State, Reason string }
+		}
+	}
+	status, body := f.get(t, "/actuator/health")
+	require.NoError(t, json.Unmarshal([]byte(body), &got), body)
+	require.Equal(t, status, http.StatusOK, body)
+	index := got.Components["index"]
+	if got.Status != "UP" || index.Status != "UP" || index.Details.Reason != "it is built" || index.Details.State != "degraded" {
+		t.Errorf("%+v", got)
+	}
+	store := got.Components["store"]
+	assert.True(t, store.Status == "UP" && store.Details.Reason == "", "store %+v", store)
 }

@@ -42,8 +42,7 @@ func TestImport_ContinuesAnotherControllersGroup(t *testing.T) {
 	t.Parallel()
 	old, l := newLab(t, 1), newLab(t, 1)
 	broker := old.join(2)[0]
-	groups, err := broker.SyncStateData(l.ctx)
-	require.NoError(l, err)
+	groups := require.Value(broker.SyncStateData(l.ctx))(l)
 	c := l.client(client.Options{})
 	l.refused(c.ImportGroup(l.ctx, "empty", remoting.ReplicasInfo{}), "want a master epoch")
 	require.NoError(l, c.ImportGroup(l.ctx, groupA.BrokerName, groups[groupA.BrokerName]))
@@ -64,14 +63,12 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	l.awaitState(brokers[0].Client, masterIs(election.NoMaster))
 	reason := l.running[0].health().Reason
 	assert.Contains(t, reason, brokers[1].port.Addr().String(), "health does not name the broker to start")
-	conn, err := wire.Dial(l.ctx, l.addrs[0])
-	require.NoError(l, err)
+	conn := require.Value(wire.Dial(l.ctx, l.addrs[0]))(l)
 	defer conn.Close()
 	var none remoting.ExtWriter
 	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true\ncontrollerStorePath=x"))
 	l.refused(err, "nothing is changed")
-	reply, err := conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil)
-	require.NoError(l, err)
+	reply := require.Value(conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil))(l)
 	assert.Contains(t, string(reply.Body), "enableElectUncleanMaster=false\n")
 	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
 	require.NoError(l, err)

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
@@ -28,9 +29,8 @@ func TestLeaderAndMasterDieTogether(t *testing.T) {
 	brokers[0].Close()
 	state := l.awaitState(brokers[1].Client, masterIs(2))
 	t.Log("a new master after", time.Since(start))
-	if state.MasterEpoch != 2 || len(state.SyncStateSet) != 1 {
-		t.Errorf("%+v", state)
-	}
+	assert.Equal(t, state.MasterEpoch, 2, state)
+	assert.Len(t, state.SyncStateSet, 1, state)
 	await.Until(t, "the broker notices the closed connection", func() bool { return brokers[1].closes.Load() > 0 })
 
 	// The last controller grants no lease; with the first one back, it does.
@@ -78,9 +78,8 @@ func TestRestart_KeepsTheMaster(t *testing.T) {
 	brokers := l.join(2)
 	l.stops[0]()
 	l.start(0)
-	if s := l.awaitState(brokers[1].Client, masterIs(1)); s.MasterEpoch != 1 || s.SyncStateSetEpoch != 2 {
-		t.Errorf("%+v", s)
-	}
+	s := l.awaitState(brokers[1].Client, masterIs(1))
+	assert.True(t, s.MasterEpoch == 1 && s.SyncStateSetEpoch == 2, "%+v", s)
 	l.refused(New(l.running[0].opts).Start(), "another controller uses the directory")
 }
 
@@ -93,7 +92,6 @@ func TestClient_FindsAnUnlistedLeaderOrSaysWhyNot(t *testing.T) {
 	}
 	ended, cancel := context.WithCancel(l.ctx)
 	cancel()
-	if _, err := c.NextBrokerID(ended, groupA); !errors.Is(err, client.ErrNoLeader) || !client.Refused(err) {
-		t.Fatal(err)
-	}
+	_, err := c.NextBrokerID(ended, groupA)
+	require.True(t, errors.Is(err, client.ErrNoLeader) && client.Refused(err), err)
 }

@@ -54,8 +54,7 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 	l := newLab(t, 1)
 	l.leader()
 	first, second := l.newReplica(), l.newReplica()
-	data, err := os.ReadFile("testdata/dledger-5.5.0.jsonl")
-	require.NoError(l, err)
+	data := require.Value(os.ReadFile("testdata/dledger-5.5.0.jsonl"))(l)
 	text := strings.NewReplacer("127.0.0.1:29878", l.addrs[0], `"10000"`, `"3600000"`,
 		"127.0.0.1:20911", first.port.Addr().String(), "127.0.0.1:20921", second.port.Addr().String()).Replace(string(data))
 
@@ -66,8 +65,7 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 		var r recorded
 		require.NoError(l, json.Unmarshal([]byte(line), &r))
 		if conns[r.Conn] == nil {
-			conns[r.Conn], err = client.Dial(l.ctx, l.addrs[0])
-			require.NoError(l, err)
+			conns[r.Conn] = require.Value(client.Dial(l.ctx, l.addrs[0]))(l)
 			defer conns[r.Conn].Close()
 		}
 		switch {
@@ -84,10 +82,8 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 			continue
 		case r.Header.Code == remoting.ControllerGetSyncStateData: // the recording omits the second broker's heartbeats
 			heartbeat.Header.ExtFields["brokerId"] = "2"
-			_, err = conns[2].Call(l.ctx, remoting.BrokerHeartbeat, heartbeat.ext(), nil)
-			require.NoError(l, err)
+			require.Value(conns[2].Call(l.ctx, remoting.BrokerHeartbeat, heartbeat.ext(), nil))(l)
 		}
-		reply, err = conns[r.Conn].Exchange(l.ctx, r.Header.Code, r.ext(), []byte(r.Body))
-		require.NoError(l, err)
+		reply = require.Value(conns[r.Conn].Exchange(l.ctx, r.Header.Code, r.ext(), []byte(r.Body)))(l)
 	}
 }

@@ -96,9 +96,8 @@ func TestAnswers_OfHeldPull(t *testing.T) {
 	f := r.add(fault.Rule{Code: remoting.PullMessage, DropReply: true, Count: 1})
 	r.pending.Send()
 	r.noFrame()
-	if err := f.Wait(t.Context(), 1); err != nil || !f.Spent() {
-		t.Fatal(err)
-	}
+	require.NoError(t, f.Wait(t.Context(), 1))
+	require.True(t, f.Spent())
 	r.serve(remoting.PullMessage, "T", "g")
 	r.pending.Send()
 	r.frame()

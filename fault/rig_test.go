@@ -82,9 +82,7 @@ func newRig(t *testing.T) *rig {
 
 func (r *rig) add(rule fault.Rule) *fault.Fault {
 	r.t.Helper()
-	f, err := r.rules.Add(rule)
-	require.NoError(r.t, err)
-	return f
+	return require.Value(r.rules.Add(rule))(r.t)
 }
 
 // serve is one request; the answer is in the exchange unless it is Deferred.

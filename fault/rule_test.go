@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -62,9 +64,8 @@ func TestRule_JSON(t *testing.T) {
 		`{"schedulerStalled":true}`:                        {SchedulerStalled: true},
 	} {
 		var got fault.Rule
-		if err := json.Unmarshal([]byte(text), &got); err != nil || !reflect.DeepEqual(got, want) {
-			t.Errorf("%s: %+v, %v", text, got, err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(text), &got), text)
+		assert.DeepEqual(t, got, want, text)
 		again, err := json.Marshal(got)
 		var back fault.Rule
 		if err != nil || json.Unmarshal(again, &back) != nil || !reflect.DeepEqual(back, want) {
@@ -82,8 +83,7 @@ func TestRule_JSON(t *testing.T) {
 		`[]`:                               "invalid",
 	} {
 		var got fault.Rule
-		if err := json.Unmarshal([]byte(text), &got); !errors.Is(err, fault.ErrInvalid) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
-		}
+		err := json.Unmarshal([]byte(text), &got)
+		assert.True(t, errors.Is(err, fault.ErrInvalid) && strings.Contains(err.Error(), want), "%s: %v, want %q", text, err, want)
 	}
 }

@@ -25,9 +25,8 @@ func TestDiskFull_CountsRefusals(t *testing.T) {
 	require.Equal(t, f.Hits(), 1, "hits")
 	f.Remove()
 	r.serve(remoting.SendMessageV2, "T", "p")
-	if r.rules.NoSpace() != nil || f.Hits() != 1 {
-		t.Fatalf("%d hits", f.Hits())
-	}
+	require.NoError(t, r.rules.NoSpace())
+	require.Equal(t, f.Hits(), 1)
 }
 
 func TestStates(t *testing.T) {
@@ -39,22 +38,18 @@ func TestStates(t *testing.T) {
 	sync := r.add(fault.Rule{FsyncFails: true})
 	err := r.rules.NoSync()
 	r.rules.Broken()
-	if err == nil || !strings.Contains(err.Error(), "fault rule f1") || sync.Hits() != 1 {
-		t.Errorf("%v, %d hits", err, sync.Hits())
-	}
+	assert.ErrorContains(t, err, "fault rule f1")
+	assert.Equal(t, sync.Hits(), 1)
 	missing := r.add(fault.Rule{BrokerMissing: true, Topic: "T"})
 	if r.rules.BrokerMissing("") || r.rules.BrokerMissing("U") || !r.rules.BrokerMissing("T") || missing.Hits() != 1 {
 		t.Errorf("%d hits", missing.Hits())
 	}
 	stall := r.add(fault.Rule{SchedulerStalled: true})
 	r.rules.Withheld()
-	if r.rules.Stalled() != "by fault rule f3" || stall.Hits() != 1 {
-		t.Errorf("%q, %d hits", r.rules.Stalled(), stall.Hits())
-	}
+	assert.Equal(t, r.rules.Stalled(), "by fault rule f3")
+	assert.Equal(t, stall.Hits(), 1)
 	r.rules.Clear()
-	if len(r.rules.Faults()) != 0 || r.rules.Stalled() != "" {
-		t.Error("not cleared")
-	}
+	assert.True(t, len(r.rules.Faults()) == 0 && r.rules.Stalled() == "", "not cleared")
 }
 
 func TestRules_IDs(t *testing.T) {
@@ -98,9 +93,8 @@ func TestFault_WaitFails(t *testing.T) {
 	assert.ErrorContains(t, f.Wait(t.Context(), 3), "applies 2 times, not 3")
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := f.Wait(ctx, 1); !errors.Is(err, context.Canceled) || !strings.Contains(err.Error(), "f1 applied 0 times of 1") {
-		t.Error(err)
-	}
+	err := f.Wait(ctx, 1)
+	assert.True(t, errors.Is(err, context.Canceled) && strings.Contains(err.Error(), "f1 applied 0 times of 1"), err)
 	done := make(chan error)
 	go func() { done <- f.Wait(t.Context(), 1) }()
 	f.Remove()
@@ -127,9 +121,8 @@ func TestFault_Concurrency(t *testing.T) {
 	}
 	for n := int64(1); n <= count; n += 7 {
 		all.Go(func() {
-			if err := f.Wait(t.Context(), n); err != nil || f.Hits() < n {
-				t.Errorf("%d hits of %d, %v", f.Hits(), n, err)
-			}
+			require.NoError(t, f.Wait(t.Context(), n))
+			assert.AtLeast(t, f.Hits(), n)
 		})
 	}
 	all.Wait()
@@ -169,7 +162,5 @@ func TestFault_RemoveUnderConcurrency(t *testing.T) {
 	}
 	close(stop)
 	all.Wait()
-	if f.Hits() != hits {
-		t.Errorf("%d hits became %d", hits, f.Hits())
-	}
+	assert.Equal(t, f.Hits(), hits)
 }

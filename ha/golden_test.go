@@ -24,16 +24,13 @@ const recordedFileSize = 64 << 10
 
 // recording returns the TCP segments of each side.
 func recording(t testing.TB, name string) (slave, master [][]byte) {
-	b, err := os.ReadFile("testdata/" + name + ".jsonl.gz")
-	require.NoError(t, err)
-	text, err := gzip.NewReader(bytes.NewReader(b))
-	require.NoError(t, err)
+	b := require.Value(os.ReadFile("testdata/" + name + ".jsonl.gz"))(t)
+	text := require.Value(gzip.NewReader(bytes.NewReader(b)))(t)
 	sides := map[string][][]byte{}
 	for lines := json.NewDecoder(text); lines.More(); {
 		var segment struct{ From, Hex string }
 		require.NoError(t, lines.Decode(&segment))
-		b, err := hex.DecodeString(segment.Hex)
-		require.NoError(t, err)
+		b := require.Value(hex.DecodeString(segment.Hex))(t)
 		sides[segment.From] = append(sides[segment.From], b)
 	}
 	return sides["client"], sides["server"]
@@ -135,7 +132,6 @@ func TestRecordings_FormerMaster(t *testing.T) {
 	n.send(cut-92).want(t, store.PutOK)
 	n.reopen()
 	require.NoError(t, n.epochs.begin(2))
-	_, err = n.store.Append(cut, master[4])
-	require.NoError(t, err)
+	require.Value(n.store.Append(cut, master[4]))(t)
 	n.lead(a.elect(2, Settings{})).answers(slices.Concat(slave[:2]...), slices.Concat(master[:5]...))
 }

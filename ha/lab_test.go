@@ -75,8 +75,7 @@ func (n *node) open() {
 	n.store, err = store.Open(n.opts)
 	require.NoError(n.t, err)
 	require.NoError(n.t, n.store.Start())
-	n.epochs, err = OpenEpochs(n.store)
-	require.NoError(n.t, err)
+	n.epochs = require.Value(OpenEpochs(n.store))(n.t)
 }
 
 // stop ends the node's role and returns the result of its Client.
@@ -103,9 +102,7 @@ func (n *node) reopen() {
 }
 
 func listen(t testing.TB) net.Listener {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	return l
+	return require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 }
 
 // lead makes the node a master. Nothing times out unless opts says so.
@@ -215,8 +212,7 @@ func (n *node) expire() {
 
 func (n *node) log() (b []byte) {
 	for at := n.store.MinCommitLogOffset(); at+int64(len(b)) < n.store.HeldEnd(); {
-		slice, err := n.store.ReadLog(at+int64(len(b)), fileSize)
-		require.NoError(n.t, err)
+		slice := require.Value(n.store.ReadLog(at+int64(len(b)), fileSize))(n.t)
 		b = append(b, slice.Bytes...)
 		slice.Release()
 	}
@@ -256,8 +252,7 @@ func (n *node) holdsBack(s sent) {
 
 // dial connects to the node's Server the way a RocketMQ slave does.
 func (n *node) dial() *wire {
-	conn, err := net.Dial("tcp", n.master.Addr)
-	require.NoError(n.t, err)
+	conn := require.Value(net.Dial("tcp", n.master.Addr))(n.t)
 	n.t.Cleanup(func() { conn.Close() })
 	w := newWire(conn, await.Patience)
 	w.plain = n.master.Epoch == 0

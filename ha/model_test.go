@@ -93,8 +93,7 @@ func (m *model) crash(n *node) {
 	} else {
 		// All that was written, under the last checkpoint.
 		for _, name := range []string{store.MetaFile, store.CheckpointFile, store.AbortFile} {
-			b, err := left.ReadFile(name)
-			require.NoError(m.t, err)
+			b := require.Value(left.ReadFile(name))(m.t)
 			require.NoError(m.t, n.opts.Memory.WriteFile(name, b))
 		}
 	}

@@ -153,8 +153,7 @@ func TestServer_ImpossibleReport_AcknowledgesNothing(t *testing.T) {
 		for _, offset := range reports {
 			require.NoError(t, w.writeReport(offset))
 		}
-		_, err := io.ReadAll(w.in)
-		require.NoError(t, err)
+		require.Value(io.ReadAll(w.in))(t)
 		master.holdsBack(put)
 	}
 	assert.Contains(t, master.server.Status().Refused, "outside of this master's", "Refused")

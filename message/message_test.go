@@ -1,9 +1,16 @@
 package message_test
 
 import (
+	"bufio"
 	"bytes"
+	"compress/gzip"
+	"encoding/binary"
+	"encoding/hex"
+	"encoding/json"
 	"net/netip"
 	"os"
+	"path/filepath"
+	"reflect"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -68,8 +75,7 @@ func TestEncodeParse(t *testing.T) {
 			b := make([]byte, size+3)
 			n := message.Encode(b, &r)
 			require.Equal(t, n, size, "Encode")
-			v, err := message.ParseVerify(b)
-			require.NoError(t, err)
+			v := require.Value(message.ParseVerify(b))(t)
 			wantView(t, &v, &r, size)
 		})
 	}
@@ -105,8 +111,7 @@ func TestPatch(t *testing.T) {
 		b := encode(r)
 		message.Patch(b, 11, 1<<40, 1_800_000_000_000)
 		r.QueueOffset, r.CommitLogOffset, r.StoreTimestamp = 11, 1<<40, 1_800_000_000_000
-		v, err := message.ParseVerify(b)
-		require.NoError(t, err)
+		v := require.Value(message.ParseVerify(b))(t)
 		wantView(t, &v, &r, len(b))
 	}
 }
@@ -251,8 +256,7 @@ func TestInterruptedWrite_LeavesNoValidRecord(t *testing.T) {
 func interrupted(t *testing.T, writable int, write func(dst []byte)) []byte {
 	t.Helper()
 	page := os.Getpagesize()
-	b, err := unix.Mmap(-1, 0, 2*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
-	require.NoError(t, err)
+	b := require.Value(unix.Mmap(-1, 0, 2*page, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE))(t)
 	defer func() { require.NoError(t, unix.Munmap(b)) }()
 	require.NoError(t, unix.Mprotect(b[page:], unix.PROT_READ))
 	func() {
@@ -261,4 +265,110 @@ func interrupted(t *testing.T, writable int, write func(dst []byte)) []byte {
 		write(b[page-writable:])
 	}()
 	return bytes.Clone(b[page-writable:])
+}
+
+// goldenRecords are the bodies of the recorded pulls: records as the real 5.5.0 stored them.
+func goldenRecords(tb testing.TB) [][]byte {
+	tb.Helper()
+	files, err := filepath.Glob("../test/golden/frames/*.jsonl.gz")
+	require.True(tb, err == nil && len(files) != 0, "golden frames: %v, %v", files, err)
+	var all [][]byte
+	for _, file := range files {
+		f := require.Value(os.Open(file))(tb)
+		defer f.Close()
+		unzipped := require.Value(gzip.NewReader(f))(tb)
+		lines := bufio.NewScanner(unzipped)
+		lines.Buffer(nil, 16<<20)
+		for lines.Scan() {
+			var row struct {
+				Kind                   string
+				Code, ReqCode, BodyLen int
+				RawHex                 string
+				RawTruncated           bool
+			}
+			require.NoError(tb, json.Unmarshal(lines.Bytes(), &row))
+			if row.Kind != "response" || row.ReqCode != 11 || row.Code != 0 || row.RawTruncated {
+				continue
+			}
+			raw := require.Value(hex.DecodeString(row.RawHex))(tb)
+			for rest := raw[len(raw)-row.BodyLen:]; len(rest) > 0; {
+				n := int(binary.BigEndian.Uint32(rest))
+				require.True(tb, n > 0 && n <= len(rest), "%s: a record of %d bytes in %d", file, n, len(rest))
+				all = append(all, rest[:n])
+				rest = rest[n:]
+			}
+		}
+	}
+	return all
+}
+
+// RocketMQ's records parse and encode to the same bytes.
+func TestEncode_Golden(t *testing.T) {
+	t.Parallel()
+	records := goldenRecords(t)
+	require.AtLeast(t, len(records), 50, "golden records")
+	for i, b := range records {
+		v, err := message.ParseVerify(b)
+		require.NoError(t, err, "record %d", i)
+		out := encode(recordOf(&v))
+		assert.True(t, bytes.Equal(out, b), "record %d:\n got %x\nwant %x", i, out, b)
+	}
+}
+
+// FuzzParse checks that accepted records survive a round trip.
+func FuzzParse(f *testing.F) {
+	for i, b := range goldenRecords(f) {
+		if i%20 == 0 {
+			f.Add(b)
+		}
+	}
+	r := record()
+	f.Add(encode(r))
+	r.StoreHost = addr("[::1]:1")
+	f.Add(encode(r))
+	f.Fuzz(func(t *testing.T, b []byte) {
+		parsed, err := message.Parse(b)
+		var outline message.Outline
+		if ok := outline.Parse(b); ok != (err == nil) || ok && !reflect.DeepEqual(outline, message.Outline{
+			Size: parsed.Size, SysFlag: parsed.SysFlag, CommitLogOffset: parsed.CommitLogOffset,
+			StoreTimestamp: parsed.StoreTimestamp, Topic: parsed.Topic, Properties: parsed.Properties,
+		}) {
+			t.Fatalf("%v: the outline is %+v, %v, want that of %+v", err, outline, ok, parsed)
+		}
+		v, err := message.ParseVerify(b)
+		if err != nil {
+			return
+		}
+		out := encode(recordOf(&v))
+		w, err := message.ParseVerify(out)
+		if err != nil || !bytes.Equal(w.Body, v.Body) || !bytes.Equal(w.Properties, v.Properties) || !bytes.Equal(w.Topic, v.Topic) ||
+			w.StoreTimestamp != v.StoreTimestamp || w.BornHost.Port() != v.BornHost.Port() {
+			t.Fatalf("%v: got %+v, want %+v", err, w, v)
+		}
+	})
+}
+
+// FuzzNextInBatch: a batch body is cut into items or refused.
+func FuzzNextInBatch(f *testing.F) {
+	f.Add(append(batchItem(1, "one", "K\x01v\x02"), batchItem(2, "", "")...))
+	f.Fuzz(func(t *testing.T, body []byte) {
+		for len(body) > 0 {
+			item, rest, err := message.NextInBatch(body)
+			if err != nil {
+				return
+			}
+			require.Equal(t, len(body)-len(rest), 22+len(item.Body)+len(item.Properties), "cut this many bytes off for %+v", item)
+			body = rest
+		}
+	})
+}
+
+func BenchmarkEncode(b *testing.B) {
+	r := record()
+	r.Body = make([]byte, 1024)
+	dst := make([]byte, message.EncodedLen(&r))
+	b.ReportAllocs()
+	for b.Loop() {
+		message.Encode(dst, &r)
+	}
 }

@@ -12,9 +12,8 @@ func TestRecallHandle(t *testing.T) {
 	const want = "djEgR1RfRGVsYXkgYnJva2VyLWEgMTc5NjAwMzIxNDAwMSBGRDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMjY4NDIzMDk0NkUwOTk1Qjg3OTczMDAwRA=="
 	assert.Equal(t, string(text), want, "the handle")
 	h, ok := ParseRecallHandle(want)
-	if wantHandle := (RecallHandle{"GT_Delay", "broker-a", 1796003214001, "FD000000000000000000000000000002684230946E0995B87973000D"}); !ok || h != wantHandle {
-		t.Errorf("read %+v, %v, want %+v", h, ok, wantHandle)
-	}
+	wantHandle := (RecallHandle{"GT_Delay", "broker-a", 1796003214001, "FD000000000000000000000000000002684230946E0995B87973000D"})
+	assert.True(t, ok && h == wantHandle, "read %+v, %v, want %+v", h, ok, wantHandle)
 	if _, ok := ParseRecallHandle("djEgR1RfRGVsYXkgYnJva2VyLWEgMTc5NjAwMzIxNDAwMSBGRDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMjY4NDIzMDk0NkUwOTk1Qjg3OTczMDAwRA"); !ok {
 		t.Error("a handle without padding is not read")
 	}

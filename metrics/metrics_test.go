@@ -25,8 +25,7 @@ func TestRegister(t *testing.T) {
 	require.NoError(t, metrics.Register(registry, "part", part...))
 	sent.Add(5)
 	held, up = 1, true
-	families, err := registry.Gather()
-	require.NoError(t, err)
+	families := require.Value(registry.Gather())(t)
 	got := make(map[string]float64)
 	for _, f := range families {
 		m := f.GetMetric()[0]
@@ -35,8 +34,7 @@ func TestRegister(t *testing.T) {
 	if len(got) != 3 || got["sent_total"] != 5 || got["held"] != 1 || got["up"] != 1 {
 		t.Errorf("gathered %v", got)
 	}
-	if err := metrics.Register(registry, "twice", part...); err == nil || !strings.HasPrefix(err.Error(), "twice: register metrics: ") {
-		t.Errorf("a name that is taken: %v", err)
-	}
+	err := metrics.Register(registry, "twice", part...)
+	assert.True(t, err != nil && strings.HasPrefix(err.Error(), "twice: register metrics: "), "a name that is taken: %v", err)
 	assert.NoError(t, metrics.Register(nil, "part", part...), "without a registry")
 }

@@ -41,8 +41,7 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 }
 
 func TestConfig_OrderedTopics(t *testing.T) {
-	t.Parallel()
-	p := start(t, "", nil).dial("127.0.0.1")
+	p := startParallel(t, "", nil).dial("127.0.0.1")
 	p.must(remoting.PutKVConfig, []string{"namespace", orderNamespace, "key", "T", "value", "broker-a:2"}, nil)
 	assert.Equal(t, string(brokerA.register(p).Body), `{"table":{"T":"broker-a:2"}}`)
 	route, _ := p.route("T")

@@ -49,8 +49,7 @@ func (p *peer) wantClosed() {
 }
 
 func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	a, b := f.join(brokerA), f.join(masterB)
 	client := f.wantRoute()
 
@@ -75,8 +74,7 @@ func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
 }
 
 func TestRoute_MasterWithoutHeartbeats_IsNeverSilent(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	brokerA.register(f.dial("127.0.0.1"))
 	f.advance(100_000)
 	f.ns.reviewDoubt()
@@ -84,8 +82,7 @@ func TestRoute_MasterWithoutHeartbeats_IsNeverSilent(t *testing.T) {
 }
 
 func TestRoute_OwnBrokerCutOff_RefusedUntilItsSuccessorRegisters(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	own := remoting.BrokerIdentity{ClusterName: "C", BrokerName: "broker-a", BrokerAddr: "127.0.0.2:10911"}
 	f.ns.RegisterLocal(Registration{BrokerIdentity: own, Topics: brokerA.wrapper()})
 	f.join(masterB)
@@ -108,16 +105,14 @@ func TestRoute_OwnBrokerCutOff_RefusedUntilItsSuccessorRegisters(t *testing.T) {
 }
 
 func TestRoute_CutOffMasterRegistersOverTheNetwork_Refused(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	f.join(brokerA)
 	f.ns.SetCutOff(remoting.BrokerIdentity{BrokerName: brokerA.name, BrokerAddr: brokerA.addr}, true)
 	f.wantRefusal("neither its broker group nor the controllers")
 }
 
 func TestRoute_AfterTheStart_WaitsForTheMaster(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	f.join(slaveOfA)
 	f.wantRefusal("the master of broker-a has not registered")
 	f.advance(registrationRoundMs)
@@ -125,16 +120,14 @@ func TestRoute_AfterTheStart_WaitsForTheMaster(t *testing.T) {
 }
 
 func TestRoute_MasterThatLeft_IsKnownToBeMissing(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	f.join(slaveOfA)
 	f.join(brokerA).must(remoting.UnregisterBroker, brokerA.identity(), nil)
 	f.wantRoute()
 }
 
 func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	f.join(slaveOfA)
 	request := remoting.Command{Code: remoting.GetRouteInfoByTopic, Language: remoting.LanguageGo, Version: 317}
 	request.Ext.Set("topic", "T")
@@ -145,8 +138,7 @@ func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
 }
 
 func TestRoute_RocketMQProfile_HasNoDoubt(t *testing.T) {
-	t.Parallel()
-	f := start(t, "5.5.0", nil)
+	f := startParallel(t, "5.5.0", nil)
 	f.join(slaveOfA)
 	f.ns.SetCutOff(remoting.BrokerIdentity{BrokerName: "broker-a"}, true)
 	f.wantRoute()

@@ -11,8 +11,7 @@ import (
 )
 
 func TestLiveness_ExpiresAtItsDeadline(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	broker, client := f.dial("127.0.0.1"), f.dial("127.0.0.1")
 	b := brokerA
 	b.timeout = "10000"
@@ -31,8 +30,7 @@ func TestLiveness_ExpiresAtItsDeadline(t *testing.T) {
 
 // BROKER_HEARTBEAT (904) renews a registration.
 func TestHeartbeat(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	p := f.dial("127.0.0.1")
 	b := brokerA
 	b.timeout = "10000"
@@ -49,8 +47,7 @@ func TestHeartbeat(t *testing.T) {
 }
 
 func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	client := f.dial("127.0.0.1")
 	first, second := f.dial("127.0.0.1"), f.dial("127.0.0.1")
 	other := testBroker{name: "broker-b", addr: "127.0.0.7:10911", topics: []string{"U"}}
@@ -65,8 +62,7 @@ func TestConnClosed_RouteGoneAtOnce_UnlessRegisteredAnew(t *testing.T) {
 }
 
 func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	old, fresh := f.dial("127.0.0.1"), f.dial("127.0.0.1")
 	brokerA.register(old)
 	brokerA.register(fresh)
@@ -77,8 +73,7 @@ func TestUnregister_LateFarewell_KeepsFreshRegistration(t *testing.T) {
 }
 
 func TestDataVersion(t *testing.T) {
-	t.Parallel()
-	p := start(t, "", nil).dial("127.0.0.1")
+	p := startParallel(t, "", nil).dial("127.0.0.1")
 	ask := func(version string) (changedAndBody []string) {
 		reply := p.must(remoting.QueryDataVersion, brokerA.identity(), []byte(version))
 		v, _ := reply.Ext.Get("changed")

@@ -30,8 +30,7 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
-			f := start(t, tc.profile, nil)
+			f := startParallel(t, tc.profile, nil)
 			f.ns.RegisterLocal(localBroker(tc.port))
 			p := f.dial(tc.reach)
 			for _, code := range []int32{105, 106, 901, 304} {
@@ -51,8 +50,7 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 // TestLocalBroker_AdvertisedTo: a configured address comes before the one that was reached, where there
 // is one for the client.
 func TestLocalBroker_AdvertisedTo(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	r := localBroker(20911)
 	var told atomic.Value
 	told.Store("mapped.example.org:31011")
@@ -84,8 +82,7 @@ func TestRoute_RetryTopic_EnsuredAtFirstQuery(t *testing.T) {
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
-			t.Parallel()
-			f := start(t, tc.profile, func(ns *Server) {
+			f := startParallel(t, tc.profile, func(ns *Server) {
 				ns.SetTopicEnsurer(func(topic string) bool {
 					if !tc.allow {
 						return false

@@ -66,6 +66,12 @@ func start(t *testing.T, profile string, prepare func(*Server)) *fixture {
 	return f
 }
 
+// startParallel is start for a test that runs beside others.
+func startParallel(t *testing.T, profile string, prepare func(*Server)) *fixture {
+	t.Parallel()
+	return start(t, profile, prepare)
+}
+
 // peer is a client or broker of the fixture.
 type peer struct {
 	t    *testing.T
@@ -76,8 +82,7 @@ type peer struct {
 
 func (f *fixture) dial(ip string) *peer {
 	f.t.Helper()
-	conn, err := net.Dial("tcp", net.JoinHostPort(ip, itoa(int(f.sock.Addr().Port()))))
-	require.NoError(f.t, err)
+	conn := require.Value(net.Dial("tcp", net.JoinHostPort(ip, itoa(int(f.sock.Addr().Port())))))(f.t)
 	f.t.Cleanup(func() { _ = conn.Close() })
 	_ = conn.SetDeadline(time.Now().Add(deadline))
 	p := &peer{t: f.t, conn: conn, in: bufio.NewReader(conn)}
@@ -103,11 +108,9 @@ func (p *peer) callAs(version, code int32, fields []string, body []byte) *remoti
 	_, err := p.conn.Write(remoting.AppendCommand(nil, &req))
 	require.NoError(p.t, err)
 	head := make([]byte, 4)
-	_, err = io.ReadFull(p.in, head)
-	require.NoError(p.t, err)
+	require.Value(io.ReadFull(p.in, head))(p.t)
 	frame := append(head, make([]byte, binary.BigEndian.Uint32(head))...)
-	_, err = io.ReadFull(p.in, frame[4:])
-	require.NoError(p.t, err)
+	require.Value(io.ReadFull(p.in, frame[4:]))(p.t)
 	reply := new(remoting.Command)
 	err = remoting.Decode(frame, reply)
 	require.True(p.t, err == nil && reply.Opaque == p.next, "reply %d to %d: %v", reply.Opaque, p.next, err)

@@ -23,8 +23,7 @@ const routeOfT = `{"brokerDatas":[{"brokerAddrs":{%s:"127.0.0.9:10911"},"brokerN
 	`"filterServerTable":{},"queueDatas":[{"brokerName":"broker-a","perm":6,"readQueueNums":4,"topicSysFlag":0,"writeQueueNums":4}]}`
 
 func TestRoute_DialectFollowsClient(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	brokerA.register(f.dial("127.0.0.1"))
 	cases := []struct {
 		name    string
@@ -47,15 +46,13 @@ func TestRoute_DialectFollowsClient(t *testing.T) {
 }
 
 func TestRoute_Unknown_17WithHint(t *testing.T) {
-	t.Parallel()
-	reply := start(t, "", nil).dial("127.0.0.1").call(remoting.GetRouteInfoByTopic, []string{"topic", "GT_Nope"}, nil)
+	reply := startParallel(t, "", nil).dial("127.0.0.1").call(remoting.GetRouteInfoByTopic, []string{"topic", "GT_Nope"}, nil)
 	const want = "No topic route info in name server for the topic: GT_Nope\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details."
 	require.True(t, reply.Code == 17 && reply.Remark == want, "got %d %q", reply.Code, reply.Remark)
 }
 
 func TestRegister_RefusesBrokenRegistrations(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	p := f.dial("127.0.0.1")
 	cases := []struct {
 		name, remark string
@@ -101,8 +98,7 @@ func TestRegister_CompressedBody(t *testing.T) {
 }
 
 func TestRegister_Slave_ToldItsMaster(t *testing.T) {
-	t.Parallel()
-	f := start(t, "", nil)
+	f := startParallel(t, "", nil)
 	master := f.dial("127.0.0.1")
 	slave := brokerA
 	slave.id, slave.addr, slave.topics = "1", "127.0.0.8:10911", []string{"OfSlaveOnly"}

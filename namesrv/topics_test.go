@@ -9,8 +9,7 @@ import (
 )
 
 func TestWritePerm_OutlivesRenewal(t *testing.T) {
-	t.Parallel()
-	p := start(t, "", nil).dial("127.0.0.1")
+	p := startParallel(t, "", nil).dial("127.0.0.1")
 	brokerA.register(p)
 	count := func(code int32, field, broker string) string {
 		v, _ := p.must(code, []string{"brokerName", broker}, nil).Ext.Get(field)
@@ -36,8 +35,7 @@ func TestWritePerm_OutlivesRenewal(t *testing.T) {
 }
 
 func TestLists(t *testing.T) {
-	t.Parallel()
-	p := start(t, "", nil).dial("127.0.0.1")
+	p := startParallel(t, "", nil).dial("127.0.0.1")
 	brokerA.register(p)
 	cases := []struct {
 		name   string

@@ -1,16 +1,23 @@
 package remoting_test
 
 import (
+	"bufio"
 	"bytes"
+	"compress/gzip"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"os"
+	"path/filepath"
 	"sort"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 // Every recorded frame decodes to its recorded fields, also after a round trip in either encoding.
@@ -146,4 +153,187 @@ func value[T any](v *T) (zero T) {
 		return zero
 	}
 	return *v
+}
+
+// goldenFrame is one frame recorded between RocketMQ 5.5.0 clients and servers.
+type goldenFrame struct {
+	Scenario  string       `json:"scenario"`
+	Peer      string       `json:"peer"` // who spoke to RocketMQ
+	Dir       string       `json:"dir"`  // c2s or s2c
+	Kind      string       `json:"kind"` // request or response
+	Code      int32        `json:"code"`
+	Opaque    int32        `json:"opaque"`
+	ReqCode   int32        `json:"reqCode"` // of the request that a response answers
+	Serialize string       `json:"serialize"`
+	Header    goldenHeader `json:"header"`
+	BodyLen   int          `json:"bodyLen"`
+	BodyUTF8  string       `json:"bodyUtf8"`
+	RawHex    string       `json:"rawHex"`
+	// RawTruncated frames are recorded by their beginning only.
+	RawTruncated bool `json:"rawTruncated"`
+
+	file string
+	line int
+	raw  []byte
+}
+
+func (g *goldenFrame) String() string { return fmt.Sprintf("%s:%d", g.file, g.line) }
+
+type goldenHeader struct {
+	Code      json.RawMessage            `json:"code"`
+	Language  *string                    `json:"language"`
+	Version   *int32                     `json:"version"`
+	Opaque    *int32                     `json:"opaque"`
+	Flag      *int32                     `json:"flag"`
+	Remark    *string                    `json:"remark"`
+	ExtFields map[string]json.RawMessage `json:"extFields"`
+}
+
+const goldenFramesDir = "../test/golden/frames"
+
+var goldenOnce = sync.OnceValues(readGoldenFrames)
+
+// goldenFrames are all frames that are recorded whole.
+func goldenFrames(tb testing.TB) []*goldenFrame {
+	tb.Helper()
+	frames, err := goldenOnce()
+	require.NoError(tb, err, "golden frames")
+	require.AtLeast(tb, len(frames), 2800, "%d golden frames, want the recorded 2807", len(frames))
+	return frames
+}
+
+func readGoldenFrames() ([]*goldenFrame, error) {
+	files, err := filepath.Glob(goldenFramesDir + "/*.jsonl.gz")
+	if err != nil {
+		return nil, err
+	}
+	var all []*goldenFrame
+	for _, file := range files {
+		frames, err := readGoldenFile(file)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, frames...)
+	}
+	return all, nil
+}
+
+func readGoldenFile(file string) (frames []*goldenFrame, err error) {
+	f, err := os.Open(file)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	unzipped, err := gzip.NewReader(f)
+	if err != nil {
+		return nil, err
+	}
+	lines := bufio.NewScanner(unzipped)
+	lines.Buffer(nil, 16<<20)
+	for n := 1; lines.Scan(); n++ {
+		g := &goldenFrame{file: filepath.Base(file), line: n}
+		if err := json.Unmarshal(lines.Bytes(), g); err != nil {
+			return nil, err
+		}
+		if g.RawTruncated {
+			continue
+		}
+		if g.raw, err = hex.DecodeString(g.RawHex); err != nil {
+			return nil, err
+		}
+		frames = append(frames, g)
+	}
+	return frames, lines.Err()
+}
+
+// requestBodies and responseBodies make the body struct of a request code.
+var requestBodies = map[int32]func() any{
+	remoting.HeartBeat:                        func() any { return new(remoting.HeartbeatData) },
+	remoting.LockBatchMQ:                      func() any { return new(remoting.LockBatchBody) },
+	remoting.UnlockBatchMQ:                    func() any { return new(remoting.LockBatchBody) },
+	remoting.RegisterBroker:                   func() any { return new(remoting.RegisterBrokerBody) },
+	remoting.QueryDataVersion:                 func() any { return new(remoting.DataVersion) },
+	remoting.UpdateAndCreateSubscriptionGroup: func() any { return new(remoting.SubscriptionGroupConfig) },
+}
+
+var responseBodies = map[int32]func() any{
+	remoting.GetRouteInfoByTopic:           func() any { return new(remoting.TopicRouteData) },
+	remoting.GetBrokerClusterInfo:          func() any { return new(remoting.ClusterInfo) },
+	remoting.GetAllTopicListFromNameserver: func() any { return new(remoting.TopicList) },
+	remoting.GetTopicsByCluster:            func() any { return new(remoting.TopicList) },
+	remoting.GetSystemTopicListFromNS:      func() any { return new(remoting.TopicList) },
+	remoting.GetSystemTopicListFromBroker:  func() any { return new(remoting.TopicList) },
+	remoting.QueryTopicsByConsumer:         func() any { return new(remoting.TopicList) },
+	remoting.GetKVListByNamespace:          func() any { return new(remoting.KVTable) },
+	remoting.RegisterBroker:                func() any { return new(remoting.KVTable) },
+	remoting.GetBrokerRuntimeInfo:          func() any { return new(remoting.KVTable) },
+	remoting.GetAllTopicConfig:             func() any { return new(remoting.TopicConfigWrapper) },
+	remoting.GetAllSubscriptionGroupConfig: func() any { return new(remoting.SubscriptionGroupWrapper) },
+	remoting.GetSubscriptionGroupConfig:    func() any { return new(remoting.SubscriptionGroupConfig) },
+	remoting.GetConsumerConnectionList:     func() any { return new(remoting.ConsumerConnection) },
+	remoting.GetProducerConnectionList:     func() any { return new(remoting.ProducerConnection) },
+	remoting.GetConsumerListByGroup:        func() any { return new(remoting.ConsumerListBody) },
+	remoting.LockBatchMQ:                   func() any { return new(remoting.LockBatchResponseBody) },
+}
+
+// Every recorded body reads into its struct, and the struct writes all that was recorded.
+func TestBodies_Golden(t *testing.T) {
+	t.Parallel()
+	seen := map[string]int{}
+	for _, g := range goldenFrames(t) {
+		var cmd remoting.Command
+		require.NoError(t, remoting.Decode(g.raw, &cmd))
+		newBody := requestBodies[g.Code]
+		if g.Kind == "response" {
+			newBody = responseBodies[g.ReqCode]
+		}
+		if newBody == nil || len(cmd.Body) == 0 || g.Peer == "raw" || cmd.Code != 0 && g.Kind == "response" || cmd.Body[0] != '{' {
+			continue
+		}
+		body := newBody()
+		require.NoError(t, fastjson.Unmarshal(cmd.Body, body), g)
+		written, err := fastjson.Marshal(body)
+		require.NoError(t, err, g)
+		var got, want any
+		assert.NoError(t, json.Unmarshal(written, &got), g)
+		assert.NoError(t, fastjson.Unmarshal(cmd.Body, &want), g)
+		assert.Equal(t, firstLost("", want, got), "", "%v: %T", g, body)
+		seen[fmt.Sprintf("%T", body)]++
+	}
+	assert.AtLeast(t, len(seen), 14, "compared %v", seen)
+}
+
+// firstLost returns the first member of want that is missing or different in got.
+func firstLost(path string, want, got any) string {
+	switch w := want.(type) {
+	case map[string]any:
+		g, ok := got.(map[string]any)
+		if !ok {
+			return fmt.Sprintf("%s is %v, want an object", path, got)
+		}
+		for key, value := range w {
+			have, ok := g[key]
+			if !ok {
+				return fmt.Sprintf("%s.%s is lost", path, key)
+			}
+			if lost := firstLost(path+"."+key, value, have); lost != "" {
+				return lost
+			}
+		}
+	case []any:
+		g, _ := got.([]any)
+		if len(g) != len(w) {
+			return fmt.Sprintf("%s has %d elements, want %d", path, len(g), len(w))
+		}
+		for i := range w {
+			if lost := firstLost(fmt.Sprintf("%s[%d]", path, i), w[i], g[i]); lost != "" {
+				return lost
+			}
+		}
+	default:
+		if fmt.Sprint(want) != fmt.Sprint(got) {
+			return fmt.Sprintf("%s is %v, want %v", path, got, want)
+		}
+	}
+	return ""
 }

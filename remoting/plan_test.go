@@ -168,9 +168,8 @@ func TestTarget(t *testing.T) {
 		for key, value := range c.fields {
 			cmd.Ext.Set(key, value)
 		}
-		if topic, group := remoting.Target(&cmd); string(topic) != c.topic || string(group) != c.group {
-			t.Errorf("code %d: topic %q, group %q", c.code, topic, group)
-		}
+		topic, group := remoting.Target(&cmd)
+		assert.True(t, string(topic) == c.topic && string(group) == c.group, "code %d: topic %q, group %q", c.code, topic, group)
 	}
 }
 

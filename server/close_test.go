@@ -62,9 +62,7 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 	}
 	c.mustEnd()
 	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
-	if families, err := registry.Gather(); err != nil || len(families) != 0 {
-		t.Errorf("metrics are left: %d, %v", len(families), err)
-	}
+	assert.Len(t, require.Value(registry.Gather())(t), 0, "metrics are left")
 }
 
 // TestClose_AnswersWhatIsDeferred: an answer that a handler sends later is waited for, and meanwhile
@@ -180,8 +178,7 @@ func TestServer_IsFreedAfterClose(t *testing.T) {
 func usedServer(t *testing.T) weak.Pointer[Server] {
 	t.Helper()
 	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: testlog.Quiet()})
-	s, err := New(Options{Addr: freeport.Addr(t), Router: router, Log: testlog.Quiet()})
-	require.NoError(t, err)
+	s := require.Value(New(Options{Addr: freeport.Addr(t), Router: router, Log: testlog.Quiet()}))(t)
 	require.NoError(t, s.Start())
 	c := dial(t, s)
 	c.send(request(codeWorker, 1, 0, []byte("body")))

@@ -145,8 +145,7 @@ func TestConnection_LocalAddr_IsTheOneReached(t *testing.T) {
 	}}}
 	s := start(t, Options{Addr: ":0"}, routes)
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2"} {
-		raw, err := net.Dial("tcp", netip.AddrPortFrom(netip.MustParseAddr(ip), s.Addr().Port()).String())
-		require.NoError(t, err)
+		raw := require.Value(net.Dial("tcp", netip.AddrPortFrom(netip.MustParseAddr(ip), s.Addr().Port()).String()))(t)
 		t.Cleanup(func() { _ = raw.Close() })
 		c := &client{t: t, Conn: raw}
 		c.in = dial(t, s).in

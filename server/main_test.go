@@ -82,8 +82,7 @@ func start(t testing.TB, opts Options, routes []remoting.Route) *Server {
 		opts.Addr = "127.0.0.1:0"
 	}
 	opts.Router = remoting.NewRouter(routes, remoting.RouterOptions{Log: opts.Log})
-	s, err := New(opts)
-	require.NoError(t, err)
+	s := require.Value(New(opts))(t)
 	require.NoError(t, s.Start())
 	t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), deadline)
@@ -101,8 +100,7 @@ type client struct {
 
 func dial(t testing.TB, s *Server) *client {
 	t.Helper()
-	raw, err := net.Dial("tcp", s.Addr().String())
-	require.NoError(t, err)
+	raw := require.Value(net.Dial("tcp", s.Addr().String()))(t)
 	t.Cleanup(func() { _ = raw.Close() })
 	_ = raw.SetDeadline(time.Now().Add(deadline))
 	return &client{t: t, Conn: raw, in: bufio.NewReaderSize(raw, 1<<16)}

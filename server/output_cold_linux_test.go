@@ -19,14 +19,11 @@ import (
 
 // mapFile returns a mapped file with some content, and a function that takes it out of memory.
 func mapFile(t *testing.T, content []byte) (mapped []byte, leaveMemory func()) {
-	f, err := os.Create(filepath.Join(t.TempDir(), "log"))
-	require.NoError(t, err)
+	f := require.Value(os.Create(filepath.Join(t.TempDir(), "log")))(t)
 	t.Cleanup(func() { _ = f.Close() })
-	_, err = f.Write(content)
-	require.NoError(t, err)
+	require.Value(f.Write(content))(t)
 	require.NoError(t, f.Sync())
-	mapped, err = unix.Mmap(int(f.Fd()), 0, len(content), unix.PROT_READ, unix.MAP_SHARED)
-	require.NoError(t, err)
+	mapped = require.Value(unix.Mmap(int(f.Fd()), 0, len(content), unix.PROT_READ, unix.MAP_SHARED))(t)
 	t.Cleanup(func() { require.NoError(t, unix.Munmap(mapped)) })
 	return mapped, func() { evict.Below(t, f.Name()) }
 }
@@ -34,8 +31,7 @@ func mapFile(t *testing.T, content []byte) (mapped []byte, leaveMemory func()) {
 func TestBacklog_HoldsBackPartsThatHaveLeftMemory(t *testing.T) {
 	t.Parallel()
 	mapped, leaveMemory := mapFile(t, make([]byte, 256<<10))
-	fds, err := unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0)
-	require.NoError(t, err)
+	fds := require.Value(unix.Socketpair(unix.AF_UNIX, unix.SOCK_STREAM|unix.SOCK_CLOEXEC, 0))(t)
 	defer unix.Close(fds[0])
 	defer unix.Close(fds[1])
 	o, long := &output{fd: fds[0]}, time.Now().Add(-time.Minute)

@@ -165,8 +165,7 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 	c.send(append(request(codeEcho, 1, 0, nil), request(codeEcho, 2, 0, nil)...))
 	c.mustReceive()
 	c.mustReceive()
-	families, err := registry.Gather()
-	require.NoError(t, err)
+	families := require.Value(registry.Gather())(t)
 	got := map[string]float64{}
 	for _, f := range families {
 		m := f.GetMetric()[0]
@@ -186,8 +185,7 @@ func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
 	restore := func() { require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
 	defer restore()
-	fd, err := unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0)
-	require.NoError(t, err)
+	fd := require.Value(unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0))(t)
 	defer unix.Close(fd)
 	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
 	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // a signal may interrupt it

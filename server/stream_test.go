@@ -22,8 +22,7 @@ const codeConn = 907 // inline: passes its connection to the test
 // startTLS starts a server with a self-signed certificate that trusts PROXY headers from this machine.
 func startTLS(t *testing.T, mode transport.Mode, opts Options) (*Server, <-chan remoting.Conn) {
 	t.Helper()
-	keys, err := transport.OpenKeyStore(transport.Files{}, testlog.Quiet())
-	require.NoError(t, err)
+	keys := require.Value(transport.OpenKeyStore(transport.Files{}, testlog.Quiet()))(t)
 	opts.Acceptor = &transport.Acceptor{
 		Mode: mode, TLS: transport.ServerTLS(keys, new(tls.Config)), Log: testlog.Quiet(),
 		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},

@@ -27,8 +27,7 @@ func quietOptions(dir string) Options {
 
 func started(t testing.TB, opts Options) *Store {
 	t.Helper()
-	s, err := Open(opts)
-	require.NoError(t, err)
+	s := require.Value(Open(opts))(t)
 	require.NoError(t, s.Start())
 	return s
 }

@@ -94,8 +94,7 @@ func (a *archive) query(key string) (offsets []int64) {
 	found := a.s.Query(store.KeyQuery{Topic: "audit", Key: key, MaxNum: 64, End: math.MaxInt64})
 	defer found.Release()
 	for _, r := range found.Records {
-		v, err := message.Parse(r.Bytes)
-		require.NoError(a, err)
+		v := require.Value(message.Parse(r.Bytes))(a)
 		offsets = append(offsets, v.CommitLogOffset)
 	}
 	return offsets
@@ -116,9 +115,7 @@ func (a *archive) holds(first int) {
 			continue
 		}
 		v, slice, err := a.s.ReadMessage(q, put.QueueOffset, u)
-		if err != nil || string(v.Body) != string(record(n).Body) {
-			a.Fatalf("record %d: %.20q, %v", n, v.Body, err)
-		}
+		require.True(a, err == nil && string(v.Body) == string(record(n).Body), "record %d: %.20q, %v", n, v.Body, err)
 		slice.Release()
 		require.NoError(a, a.s.With(put.CommitLogOffset, 0, &v, func() {}))
 		stamp, _ := a.s.StoreTimestamp(q, a.s.OffsetByTime(q, put.StoreTimestamp, false))
@@ -140,8 +137,7 @@ func (a *archive) scrub() []store.Damage {
 }
 
 func (a *archive) carriedNames() (names []string) {
-	entries, err := a.fs.List(carried.Dir)
-	require.NoError(a, err)
+	entries := require.Value(a.fs.List(carried.Dir))(a)
 	for _, e := range entries {
 		names = append(names, carried.Dir+"/"+e.Name)
 	}
@@ -151,8 +147,7 @@ func (a *archive) carriedNames() (names []string) {
 // flip damages the byte of the first carried file at a place.
 func (a *archive) flip(place func(b []byte) int) {
 	name := a.carriedNames()[0]
-	b, err := a.fs.ReadFile(name)
-	require.NoError(a, err)
+	b := require.Value(a.fs.ReadFile(name))(a)
 	b[place(b)] ^= 1
 	require.NoError(a, a.fs.WriteFile(name, b))
 }

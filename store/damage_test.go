@@ -228,9 +228,7 @@ func (r result) PutDone(res store.PutResult) { r <- res }
 
 func overwrite(t *testing.T, path string, at int64, b []byte) {
 	t.Helper()
-	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	require.NoError(t, err)
-	_, err = f.WriteAt(b, at)
-	require.NoError(t, err)
+	f := require.Value(os.OpenFile(path, os.O_RDWR, 0))(t)
+	require.Value(f.WriteAt(b, at))(t)
 	require.NoError(t, f.Close())
 }

@@ -133,9 +133,8 @@ func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 	killed := d.disk.Memory.Crash()
 	require.NoError(t, d.goOn())
 	d.holds(d.s, 1, 0, 2, 0)
-	if res := d.put("T", 3); !res.OK() || res.QueueOffset != 0 {
-		t.Errorf("a queue made anew: %+v", res)
-	}
+	res := d.put("T", 3)
+	assert.True(t, res.OK() && res.QueueOffset == 0, "a queue made anew: %+v", res)
 	mustClose(t, d.s)
 	d.s = d.open(d.disk)
 	d.holds(d.s, 1, 0, 2, 1)
@@ -152,9 +151,8 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 	for _, fails := range []bool{false, true} {
 		d := beginDeletion(t, "config/wheelmqStore.json", fails)
 		assert.Equal(t, d.put("other", 0).Status, store.PutOK, "another topic")
-		if res := d.put("T", 0); res.Status != store.TopicLeaving || !strings.Contains(res.Reason, "being deleted") {
-			t.Errorf("the topic: %+v", res)
-		}
+		res := d.put("T", 0)
+		assert.True(t, res.Status == store.TopicLeaving && strings.Contains(res.Reason, "being deleted"), "the topic: %+v", res)
 		d.holds(d.s, 1, 1, 1, 1)
 		err := d.goOn()
 		assert.Equal(t, err != nil, fails, err)
@@ -176,8 +174,7 @@ func TestDeleteTopic_LeavesNoDirectory(t *testing.T) {
 	t.Parallel()
 	d := beginDeletion(t, "consumequeue/T/1", false)
 	require.NoError(t, d.goOn())
-	entries, err := d.disk.List("consumequeue")
-	require.NoError(t, err)
+	entries := require.Value(d.disk.List("consumequeue"))(t)
 	for _, e := range entries {
 		assert.NotEqual(t, e.Name, "T", "the topic's directory is left")
 	}

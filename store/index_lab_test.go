@@ -51,8 +51,7 @@ func copyRecorded(t *testing.T, withIndex bool) (dir string) {
 // readIndexFiles returns the index files of a directory by name.
 func readIndexFiles(t *testing.T, dir string) map[string][]byte {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(dir, strings.Repeat("[0-9]", 17)))
-	require.NoError(t, err)
+	names := require.Value(filepath.Glob(filepath.Join(dir, strings.Repeat("[0-9]", 17))))(t)
 	files := make(map[string][]byte)
 	for _, name := range names {
 		files[filepath.Base(name)] = readFile(t, name)

@@ -164,11 +164,9 @@ func TestIndex_OfTheRealBrokersDefaultSize(t *testing.T) {
 	putKeyed(t, s, 20, 20)
 	verifyIndex(t, s)
 	mustClose(t, s)
-	files, err := filepath.Glob(filepath.Join(opts.Dir, "index", "*"))
-	require.NoError(t, err)
+	files := require.Value(filepath.Glob(filepath.Join(opts.Dir, "index", "*")))(t)
 	require.Equal(t, len(files), 1)
-	info, err := os.Stat(files[0])
-	require.NoError(t, err)
+	info := require.Value(os.Stat(files[0]))(t)
 	assert.Equal(t, info.Size(), 420_000_040, "bytes")
 	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Blocks*512 > 64<<20 {
 		t.Errorf("%d bytes of the disk", st.Blocks*512)
@@ -280,12 +278,10 @@ func FuzzIndexRecovery(f *testing.F) {
 		if !keepMeta {
 			require.NoError(t, disk.Remove("config/wheelmqStore.json"))
 		}
-		files, err := disk.List("index")
-		require.NoError(t, err)
+		files := require.Value(disk.List("index"))(t)
 		require.AtLeast(t, len(files), 4)
 		hurt := int(file) % len(files)
-		r, err := disk.Open("index/"+files[hurt].Name, 0)
-		require.NoError(t, err)
+		r := require.Value(disk.Open("index/"+files[hurt].Name, 0))(t)
 		from := int(at) % len(r.Bytes())
 		to := from + copy(r.Bytes()[from:], damage)
 
@@ -309,8 +305,7 @@ func findsNothingFalse(t *testing.T, s *store.Store, n int) {
 		key := fmt.Sprintf("k%d", i)
 		result := s.Query(store.KeyQuery{Topic: "T", Key: key, MaxNum: 64, End: math.MaxInt64})
 		for _, r := range result.Records {
-			v, err := message.ParseVerify(r.Bytes)
-			require.NoError(t, err)
+			v := require.Value(message.ParseVerify(r.Bytes))(t)
 			keys := message.PropertyIndexKeys(v.Properties)
 			assert.Equal(t, string(keys.Keys), fmt.Sprintf("k%d shared%d", i, i/3), "%s finds", key)
 		}

@@ -20,8 +20,7 @@ import (
 // memoryIndexFile is a new file whose bytes can be looked at.
 func memoryIndexFile(tb testing.TB, g indexGeometry) *indexFile {
 	tb.Helper()
-	r, err := region.NewMemory().Open("f", int(g.size()))
-	require.NoError(tb, err)
+	r := require.Value(region.NewMemory().Open("f", int(g.size())))(tb)
 	f := &indexFile{name: "f", region: r, b: r.Bytes(), indexGeometry: g, head: indexHeader{next: 1}}
 	require.NoError(tb, f.reserve(g.units-1))
 	return f
@@ -110,8 +109,7 @@ func FuzzIndexFile(f *testing.F) {
 		if !g.valid() {
 			return
 		}
-		r, err := region.NewMemory().Open("f", int(g.size()))
-		require.NoError(t, err)
+		r := require.Value(region.NewMemory().Open("f", int(g.size())))(t)
 		copy(r.Bytes(), b)
 		file := &indexFile{region: r, b: r.Bytes(), indexGeometry: g}
 		file.readHeader()

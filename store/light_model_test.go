@@ -266,8 +266,7 @@ func (w *lightWorld) delete() {
 	if len(want) == 0 {
 		return
 	}
-	at, err := w.s.RecordStart(w.s.LogEnd() - 1)
-	require.NoError(w.t, err)
+	at := require.Value(w.s.RecordStart(w.s.LogEnd() - 1))(w.t)
 	w.stored(lightEvent{names: want}, at)
 	require.Equal(w.t, w.s.FlushedOffset(), w.s.LogEnd(), "the deletion is not durable")
 }

@@ -37,8 +37,7 @@ func lightBodies(t *testing.T, s *store.Store, name string) string {
 	list := []string{fmt.Sprint(q.Min(), ":")}
 	for at := q.Min(); at < q.Max(); at++ {
 		var units [1]store.Unit
-		_, err := q.Units(at, units[:])
-		require.NoError(t, err)
+		require.Value(q.Units(at, units[:]))(t)
 		if units[0].Size == store.FillerSize {
 			list = append(list, "-")
 			continue
@@ -77,8 +76,7 @@ func expireAll(t *testing.T, s *store.Store) {
 
 func wantSoundStore(t *testing.T, dir string, sound bool) {
 	t.Helper()
-	d, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
-	require.NoError(t, err)
+	d := require.Value(offline.Open(region.OS{Root: dir, ReadOnly: true}))(t)
 	defer d.Close()
 	result, err := d.Check(nil)
 	assert.True(t, err == nil && result.Damaged != sound, "the check: %+v, %v", result, err)
@@ -246,8 +244,7 @@ func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
 	for range 500 {
 		putRecord(t, s, lightRecord("P", "old", "%LMQ%a", "%LMQ%b"))
 	}
-	_, err := s.DeleteLight([]string{"%LMQ%b"}, math.MaxInt64)
-	require.NoError(t, err)
+	require.Value(s.DeleteLight([]string{"%LMQ%b"}, math.MaxInt64))(t)
 	before, _ := s.Light("%LMQ%a")
 	expireAll(t, s)
 	require.NoError(t, s.LightStep())
@@ -269,8 +266,7 @@ func lightStore(t *testing.T) (dir string, born int64) {
 	born = putRecord(t, s, lightRecord("P", "expired", "%LMQ%a", "%LMQ%gone")).CommitLogOffset
 	expireAll(t, s)
 	putRecord(t, s, lightRecord("P", "one", "%LMQ%a", "%LMQ%b", "%LMQ%deleted"))
-	_, err := s.DeleteLight([]string{"%LMQ%b", "%LMQ%deleted"}, math.MaxInt64)
-	require.NoError(t, err)
+	require.Value(s.DeleteLight([]string{"%LMQ%b", "%LMQ%deleted"}, math.MaxInt64))(t)
 	putRecord(t, s, lightRecord("P", "two", "%LMQ%a", "%LMQ%b"))
 	for range 300 { // the last blocks of the table hold only units
 		putRecord(t, s, lightRecord("P", "x", "%LMQ%long"))
@@ -288,8 +284,7 @@ func wantLightStore(t *testing.T, s *store.Store, gone string) {
 func TestLight_DamagedTableIsRebuilt(t *testing.T) {
 	t.Parallel()
 	dir, born := lightStore(t)
-	files, err := filepath.Glob(filepath.Join(dir, store.LightDir, "*"))
-	require.NoError(t, err)
+	files := require.Value(filepath.Glob(filepath.Join(dir, store.LightDir, "*")))(t)
 	for _, name := range files {
 		if b, _ := os.ReadFile(name); len(b) > 3000 {
 			b[2500] ^= 1
@@ -344,8 +339,7 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 	}
 	s := unstarted(t, opts)
 	putRecord(t, s, lightRecord("P", "unsaved", "%LMQ%new"))
-	snapshot, err := source.Snapshot(s, 1)
-	require.NoError(t, err)
+	snapshot := require.Value(source.Snapshot(s, 1))(t)
 	defer snapshot.Close()
 	for range 700 { // merges replace the files
 		putRecord(t, s, lightRecord("P", "later", "%LMQ%new"))
@@ -356,8 +350,7 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 	restored := t.TempDir()
 	selection := backup.Selection{Names: []string{store.ConsumeQueueDir, store.IndexDir, store.LightDir, "config", "checkpoint", "abort"}}
 	require.NoError(t, backup.StageSeed(restored, selection, strings.NewReader(stream.String()), func(_, _ int64) {}))
-	_, err = backup.InstallSeed(restored)
-	require.NoError(t, err)
+	require.Value(backup.InstallSeed(restored))(t)
 	s = unstarted(t, options(restored))
 	wantLightStore(t, s, "1:")
 	wantLight(t, s, "%LMQ%new", "0: unsaved")
@@ -417,8 +410,7 @@ func TestLight_RepairGivesTheUnitBack(t *testing.T) {
 			lost = res
 		}
 	}
-	piece, err := master.ReadLog(0, followedFileSize)
-	require.NoError(t, err)
+	piece := require.Value(master.ReadLog(0, followedFileSize))(t)
 	defer piece.Release()
 	damaged := slices.Clone(piece.Bytes)
 	damaged[lost.CommitLogOffset+5] ^= 1

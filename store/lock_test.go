@@ -24,8 +24,7 @@ func TestLockShared(t *testing.T) {
 	_, err = store.LockShared(dir)
 	assert.ErrorIs(t, err, store.ErrLocked, "beside a server")
 	mustClose(t, s)
-	unlock, err = store.LockShared(dir)
-	require.NoError(t, err)
+	unlock = require.Value(store.LockShared(dir))(t)
 	if s, err := store.Open(options(dir)); !errors.Is(err, store.ErrLocked) {
 		t.Errorf("a server beside a reader: %v", err)
 		if err == nil {

@@ -56,9 +56,7 @@ func opened(t testing.TB, disk region.FS, mappedFiles int) *Store {
 	t.Helper()
 	opts := quietOptions("")
 	opts.FS, opts.MappedFiles = disk, mappedFiles
-	s, err := Open(opts)
-	require.NoError(t, err)
-	return s
+	return require.Value(Open(opts))(t)
 }
 
 // putRounds puts a record into each queue, several times.
@@ -87,8 +85,7 @@ func readQueues(t testing.TB, s *Store, queues int, each int64) {
 
 func queueDirs(t testing.TB, disk region.FS) int {
 	t.Helper()
-	dirs, err := disk.List(ConsumeQueueDir + "/T")
-	require.NoError(t, err)
+	dirs := require.Value(disk.List(ConsumeQueueDir + "/T"))(t)
 	return len(dirs)
 }
 
@@ -160,8 +157,7 @@ func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 	t.Parallel()
 	s, disk := withTails(t, 10, 1)
 	assert.False(t, s.tailsOverdue(), "overdue after one record each")
-	space, err := disk.Space()
-	require.NoError(t, err)
+	space := require.Value(disk.Space())(t)
 	disk.SetLimit(space.Used + 1)
 	assert.True(t, s.tailsOverdue(), "not overdue on a disk that will soon have no room for them")
 	disk.SetLimit(0)
@@ -227,8 +223,7 @@ func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
 	require.NoError(t, s.Flush())
 	u, _ := s.Queue([]byte("T"), 0).Unit(5)
 	killed := disk.Killed()
-	log, err := killed.Open(logFileName(0), 0)
-	require.NoError(t, err)
+	log := require.Value(killed.Open(logFileName(0), 0))(t)
 	clear(log.Bytes()[u.CommitLogOffset:][:2*sector])
 	if after := opened(t, killed, 1); after.LogEnd() != s.LogEnd() || after.Queue([]byte("T"), 0).Max() != 20 || after.Damages().Found == 0 {
 		t.Errorf("the log ends at %d, not %d; damage: %+v", after.LogEnd(), s.LogEnd(), after.Damages())
@@ -287,8 +282,7 @@ func TestTails_AQuietStoreAsksAgainAfterAWriteThatBeganTooEarly(t *testing.T) {
 	t.Parallel()
 	opts := quietOptions("")
 	opts.Memory, opts.MappedFiles, opts.FlushIntervalMs, opts.FlushThoroughMs = region.NewMemory(), 1, 1, 2
-	s, err := Open(opts)
-	require.NoError(t, err)
+	s := require.Value(Open(opts))(t)
 	putRounds(t, s, 1, 500)
 	require.NoError(t, s.Flush()) // the log is durable, and nobody wants the tails
 	require.True(t, s.tailsOverdue(), "the tails are not overdue")

@@ -17,8 +17,7 @@ func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
 	var want []byte
 	for i := range 5 {
 		res, _ := s.Put(record(0), nil)
-		one, err := s.Record(res.CommitLogOffset, res.Size)
-		require.NoError(t, err)
+		one := require.Value(s.Record(res.CommitLogOffset, res.Size))(t)
 		if i != 2 {
 			units = append(units, store.Unit{CommitLogOffset: res.CommitLogOffset, Size: res.Size})
 			want = append(want, one.Bytes...)
@@ -36,4 +35,20 @@ func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
 		}
 		held.Release()
 	}
+}
+
+// Fetch accepts ranges across files and outside the log.
+func TestStore_Fetch(t *testing.T) {
+	t.Parallel()
+	opts := options(t.TempDir())
+	s := mustOpen(t, opts)
+	fill(t, s, 0, 1000)
+	end := s.MaxCommitLogOffset()
+	require.AtLeast(t, end, 3*int64(opts.CommitLogFileSize), "only this many bytes")
+	for _, c := range [][2]int64{{0, end}, {100, 101}, {int64(opts.CommitLogFileSize) - 1, end + 1<<40}, {end, end + 1}, {7, 7}, {9, 8}, {1 << 40, 1 << 41}} {
+		s.Fetch(c[0], c[1])
+	}
+	verify(t, s, 1000)
+	mustClose(t, s)
+	s.Fetch(0, end)
 }

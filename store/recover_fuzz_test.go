@@ -3,6 +3,7 @@ package store_test
 import (
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
@@ -31,8 +32,7 @@ func fuzzedStore(f *testing.F) (*region.Memory, store.Options) {
 // filesBelow names the files of a disk, sorted.
 func filesBelow(t testing.TB, disk *region.Memory, dir string) (names []string) {
 	t.Helper()
-	entries, err := disk.List(dir)
-	require.NoError(t, err)
+	entries := require.Value(disk.List(dir))(t)
 	for _, e := range entries {
 		name := strings.TrimPrefix(dir+"/"+e.Name, "./")
 		if e.Dir {
@@ -56,8 +56,7 @@ func damage(t *testing.T, disk *region.Memory, script []byte) {
 		name, op := files[int(script[0])%len(files)], script[1]%4
 		at, n := int(script[2])<<16|int(script[3])<<8|int(script[4]), int(script[5])
 		script = script[6:]
-		b, err := disk.ReadFile(name)
-		require.NoError(t, err)
+		b := require.Value(disk.ReadFile(name))(t)
 		at = min(at%(len(b)+1), len(b))
 		switch op {
 		case 0:
@@ -187,4 +186,62 @@ func FuzzQueue(f *testing.F) {
 			at += int64(n)
 		}
 	})
+}
+
+// countedDisk counts the syncs of one file or directory.
+type countedDisk struct {
+	region.FS
+	syncs atomic.Int64
+}
+
+type countedRegion struct {
+	region.Region
+	disk *countedDisk
+}
+
+func (d *countedDisk) Open(name string, size int) (region.Region, error) {
+	r, err := d.FS.Open(name, size)
+	return countedRegion{r, d}, err
+}
+
+func (r countedRegion) Sync(from, to int) error {
+	r.disk.syncs.Add(1)
+	return r.Region.Sync(from, to)
+}
+
+func (d *countedDisk) SyncDir(dir string) error {
+	d.syncs.Add(1)
+	return d.FS.SyncDir(dir)
+}
+
+// A sync may take 10 ms, so recovery must not sync thousands of queues one by one.
+func TestRecovery_OfManyQueues_DoesNotSyncEach(t *testing.T) {
+	t.Parallel()
+	const queues = 400
+	memory := region.NewMemory()
+	opts := memoryOptions(memory)
+	s := openIdle(t, opts) // nothing may write while Killed copies the files
+	put := func(n int) {
+		for i := range n {
+			rec := record(0)
+			rec.QueueID = int32(i)
+			putOK(t, s, rec)
+		}
+	}
+	put(queues / 2)
+	require.NoError(t, s.Flush())
+	put(queues) // half of them have files that the checkpoint knows nothing of
+	disk := &countedDisk{FS: memory.Killed()}
+	mustClose(t, s)
+	opts.Memory, opts.FS = nil, disk
+	s = keepOpen(t, opts)
+	assert.Equal(t, len(s.Queues("T")), queues, "queues are there")
+	for _, q := range s.Queues("T") {
+		want := int64(1)
+		if q.QueueID() < queues/2 {
+			want = 2
+		}
+		require.Equal(t, q.Max(), want, "queue %d", q.QueueID())
+	}
+	assert.AtMost(t, disk.syncs.Load(), queues/4, "a start with %d queues took this many syncs", queues)
 }

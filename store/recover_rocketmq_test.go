@@ -47,10 +47,8 @@ func bodies(t *testing.T, s *store.Store, topic string) (list []string) {
 	}
 	for at := q.Min(); at < q.Max(); at++ {
 		u, _ := q.Unit(at)
-		slice, err := s.Record(u.CommitLogOffset, u.Size)
-		require.NoError(t, err)
-		v, err := message.Parse(slice.Bytes)
-		require.NoError(t, err)
+		slice := require.Value(s.Record(u.CommitLogOffset, u.Size))(t)
+		v := require.Value(message.Parse(slice.Bytes))(t)
 		list = append(list, string(v.Body))
 		slice.Release()
 	}
@@ -185,11 +183,9 @@ func TestOpen_ForeignDirectory_IndexKeepsItsSizes(t *testing.T) {
 	mustClose(t, s)
 	asForeign(t, dir, false, 0, 0)
 	mustClose(t, mustOpen(t, options(dir)))
-	files, err := filepath.Glob(filepath.Join(dir, "index", "*"))
-	require.NoError(t, err)
+	files := require.Value(filepath.Glob(filepath.Join(dir, "index", "*")))(t)
 	require.Len(t, files, 1)
-	info, err := os.Stat(files[0])
-	require.NoError(t, err)
+	info := require.Value(os.Stat(files[0]))(t)
 	assert.Equal(t, info.Size(), 40+100*4+400*20, "bytes of the index file")
 }
 

@@ -21,8 +21,7 @@ func TestStore_Scan_VisitsEveryRecordAcrossFiles(t *testing.T) {
 	require.Equal(t, len(offsets), n)
 	require.Equal(t, offsets[0], 0)
 	assert.EqualSlices(t, scan(t, s, offsets[400]), offsets[400:])
-	err := s.Scan(offsets[400]+1, func(*message.View) error { return nil })
-	assert.Error(t, err, "a scan from within a record found one")
+	assert.Error(t, s.Scan(offsets[400]+1, func(*message.View) error { return nil }), "a scan from within a record found one")
 	stop := errors.New("enough")
 	assert.ErrorIs(t, s.Scan(0, func(*message.View) error { return stop }), stop, "the callback's error became")
 }

@@ -43,9 +43,7 @@ func memoryOptions(disk *region.Memory) store.Options {
 // openIdle opens a store without its goroutines.
 func openIdle(t require.T, opts store.Options) *store.Store {
 	t.Helper()
-	s, err := store.Open(opts)
-	require.NoError(t, err)
-	return s
+	return require.Value(store.Open(opts))(t)
 }
 
 func mustOpen(t testing.TB, opts store.Options) *store.Store {
@@ -108,10 +106,8 @@ func verify(t testing.TB, s *store.Store, n int) {
 		if !ok {
 			t.Fatalf("unit %d of queue %d is missing, queue holds [%d, %d)", i/2, i%2, q.Min(), q.Max())
 		}
-		slice, err := s.Record(u.CommitLogOffset, u.Size)
-		require.NoError(t, err)
-		v, err := message.ParseVerify(slice.Bytes)
-		require.NoError(t, err)
+		slice := require.Value(s.Record(u.CommitLogOffset, u.Size))(t)
+		v := require.Value(message.ParseVerify(slice.Bytes))(t)
 		if want := string(record(i).Body); string(v.Body) != want || u.TagsCode != message.TagsHash([]byte("TagA")) {
 			t.Fatalf("record %d: body %.20q, tagsCode %d", i, v.Body, u.TagsCode)
 		}
@@ -246,8 +242,7 @@ func TestStore_View_RefusesWhatIsNoRecord(t *testing.T) {
 		_, err := s.Record(offset, 0)
 		assert.Error(t, err, offset)
 	}
-	slice, err := s.Record(second.CommitLogOffset, 0)
-	require.NoError(t, err)
+	slice := require.Value(s.Record(second.CommitLogOffset, 0))(t)
 	slice.Release()
 }
 
@@ -296,9 +291,7 @@ func remove(t *testing.T, dir, name string) {
 }
 
 func readFile(t testing.TB, path string) []byte {
-	content, err := os.ReadFile(path)
-	require.NoError(t, err)
-	return content
+	return require.Value(os.ReadFile(path))(t)
 }
 
 func write(t *testing.T, dir, name, content string) {

@@ -41,8 +41,7 @@ func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
 	}
 	defer os.RemoveAll(volume)
 	require.NoError(t, os.Symlink(volume, filepath.Join(dir, "commitlog")))
-	want, err := region.OS{Root: volume}.Space()
-	require.NoError(t, err)
+	want := require.Value(region.OS{Root: volume}.Space())(t)
 	s := keepOpen(t, options(dir))
 	// A tmpfs has a fixed size, whatever other tests write.
 	got, err := s.LogSpace()

@@ -53,8 +53,7 @@ func inRole(t *testing.T, disk *region.Memory, following bool) *store.Store {
 
 func flipIn(t *testing.T, disk *region.Memory, name string, at int64, mask byte) {
 	t.Helper()
-	r, err := disk.Open(name, 0)
-	require.NoError(t, err)
+	r := require.Value(disk.Open(name, 0))(t)
 	r.Bytes()[at] ^= mask
 }
 
@@ -153,8 +152,7 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 	base := stoppedStore(t)
 	const name = "consumequeue/T/0/00000000000000000000" // recovery does not read its records
 	damages := []func(*region.Memory){func(disk *region.Memory) {
-		r, err := disk.Open(name, 0)
-		require.NoError(t, err)
+		r := require.Value(disk.Open(name, 0))(t)
 		copy(r.Bytes()[2*store.UnitSize:], unit(base.units[5].CommitLogOffset, base.units[5].Size))
 	}}
 	for bit := range 8 * store.UnitSize {
@@ -181,8 +179,7 @@ func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
 		master, slave := onDisk(t, disk), inRole(t, region.NewMemory(), true)
 		for slave.LogEnd() < master.LogEnd() {
 			from := slave.LogEnd()
-			log, err := master.ReadLog(from, withheldFileSize)
-			require.NoError(t, err)
+			log := require.Value(master.ReadLog(from, withheldFileSize))(t)
 			next, err := slave.Append(from, log.Bytes)
 			require.True(t, err == nil && next != from, "byte %d: the slave stops at %d: %v", at, next, err)
 		}
@@ -261,8 +258,7 @@ func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
 	} {
 		disk := base.disk.Killed()
 		flipLog(t, disk, c.at, 1)
-		files, err := disk.List("consumequeue/T/1")
-		require.NoError(t, err)
+		files := require.Value(disk.List("consumequeue/T/1"))(t)
 		for _, f := range files {
 			require.NoError(t, disk.Remove("consumequeue/T/1/"+f.Name))
 		}
@@ -293,8 +289,7 @@ func TestGapAfterTheCheckpoint_IsCutAndReported(t *testing.T) {
 	t.Parallel()
 	base := killedStore(t)
 	const from, to = 4096, 4096 + 512
-	log, err := base.disk.Open("commitlog/00000000000000000000", 0)
-	require.NoError(t, err)
+	log := require.Value(base.disk.Open("commitlog/00000000000000000000", 0))(t)
 	clear(log.Bytes()[from:to])
 	behind := withheldOf - slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset >= to })
 	s := onDisk(t, base.disk)

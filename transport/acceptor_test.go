@@ -53,8 +53,7 @@ func TestInspect(t *testing.T) {
 		{Disabled, "*", "PROXY TCP4 here there 1 2\r\n", frame, "read the PROXY header"},
 		{Disabled, "*", "", "PROXY " + strings.Repeat("x", 200), "no line end"},
 	} {
-		trusted, err := ParseNetworks(c.trusted)
-		require.NoError(t, err)
+		trusted := require.Value(ParseNetworks(c.trusted))(t)
 		a := &Acceptor{Mode: c.mode, TrustedProxies: trusted}
 		first := []byte(c.header + c.rest)
 		for n := range len(c.header) + 1 {
@@ -67,9 +66,8 @@ func TestInspect(t *testing.T) {
 		if err != nil {
 			got = err.Error()
 		}
-		if !strings.Contains(got, c.want) || p.HeaderLen != len(c.header) {
-			t.Errorf("%s, %q: got %s after %d bytes, want %s", c.mode, first, got, p.HeaderLen, c.want)
-		}
+		assert.Contains(t, got, c.want, "%s, %q", c.mode, first)
+		assert.Equal(t, p.HeaderLen, len(c.header), "%s, %q", c.mode, first)
 	}
 }
 
@@ -80,9 +78,7 @@ func FuzzInspect(f *testing.F) {
 	a := &Acceptor{Mode: Enforcing, TrustedProxies: []netip.Prefix{netip.PrefixFrom(peer.Addr(), 8)}}
 	f.Fuzz(func(t *testing.T, first []byte) {
 		p, err := a.Inspect(peer, first)
-		if err == nil && (!p.TLS || !p.Client.IsValid() || first[p.HeaderLen] != tlsHandshakeRecord) {
-			t.Fatalf("accepted %+v", p)
-		}
+		require.False(t, err == nil && (!p.TLS || !p.Client.IsValid() || first[p.HeaderLen] != tlsHandshakeRecord), "accepted %+v", p)
 	})
 }
 
@@ -132,8 +128,7 @@ func TestUnshared_NeitherForwardsNorReceives(t *testing.T) {
 	assert.True(t, all.http.receiver.Load() == nil, "the further port gets the HTTP connections of the shared ones")
 	frame := []byte{0, 0, 0, 99, 0, 0, 0, 95, '{', '"', 'c', 'o', 'd', 'e', '"', ':'}
 	for a, want := range map[*Acceptor]bool{all.http: true, further: false} {
-		if got, err := a.Inspect(netip.MustParseAddrPort("127.0.0.1:1"), frame); err != nil || got.Foreign != want {
-			t.Errorf("got %+v, %v; want it to be forwarded: %v", got, err, want)
-		}
+		got, err := a.Inspect(netip.MustParseAddrPort("127.0.0.1:1"), frame)
+		assert.True(t, err == nil && got.Foreign == want, "got %+v, %v; want it to be forwarded: %v", got, err, want)
 	}
 }

@@ -35,9 +35,8 @@ func TestStart_StoresAndLooks(t *testing.T) {
 	mq.Restart()
 	assert.Equal(t, len(mq.Messages("orders")), 3, "messages after a restart")
 	mq.Reset()
-	if got := mq.Messages("orders"); len(got) != 0 || len(mq.Control().Topics()) == 0 {
-		t.Errorf("%d messages after a reset", len(got))
-	}
+	require.Len(t, mq.Messages("orders"), 0)
+	assert.NotEqual(t, len(mq.Control().Topics()), 0)
 }
 
 func TestDir_KeepsTheStore(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -20,9 +21,7 @@ func rssAnon(t *testing.T) int {
 	}
 	for line := range strings.Lines(string(status)) {
 		if rest, ok := strings.CutPrefix(line, "RssAnon:"); ok {
-			n, err := strconv.Atoi(strings.Fields(rest)[0])
-			require.NoError(t, err)
-			return n
+			return require.Value(strconv.Atoi(strings.Fields(rest)[0]))(t)
 		}
 	}
 	t.Skip("this kernel does not tell RssAnon")
@@ -43,7 +42,5 @@ func TestManyInstances(t *testing.T) {
 	each := (rssAnon(t) - before) / instances
 	slices.Sort(ms)
 	t.Logf("%d instances: start to ready median %d ms, slowest %d ms; %d KiB of RssAnon each", instances, ms[instances/2], ms[instances-1], each)
-	if each > 15<<10 {
-		t.Errorf("an instance takes %d KiB of RssAnon, want at most 15 MiB", each)
-	}
+	assert.AtMost(t, each, 15<<10, "an instance takes %d KiB of RssAnon, want at most 15 MiB", each)
 }

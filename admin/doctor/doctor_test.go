@@ -2,6 +2,7 @@ package doctor
 
 import (
 	"context"
+	"crypto/tls"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -13,11 +14,14 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testcert"
+	"github.com/wheelmq/wheelmq/transport"
 )
 
 // start runs a server in memory on free ports; change may alter its configuration.
@@ -31,8 +35,7 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 	if change != nil {
 		change(&full)
 	}
-	mq, err := wheelmq.Start(t.Context(), full)
-	require.NoError(t, err)
+	mq := require.Value(wheelmq.Start(t.Context(), full))(t)
 	t.Cleanup(func() { assert.NoError(t, mq.Close(context.Background())) })
 	return mq
 }
@@ -40,8 +43,7 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 // greeter is the address of a server that says something else than a name server would.
 func greeter(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { l.Close() })
 	go func() {
 		for {
@@ -65,8 +67,7 @@ func TestExamine(t *testing.T) {
 	strict := start(t, func(c *wheelmq.Config) { c.AutoCreateTopicEnable = false })
 	page := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(page.Close)
-	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	silent := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { silent.Close() })
 	hung := start(t, func(c *wheelmq.Config) { c.Advertise = silent.Addr().String() })
 	stranger := greeter(t)
@@ -140,4 +141,53 @@ func TestExamine_ATopicThatMayNotBeWrittenTo(t *testing.T) {
 	got := Examine(t.Context(), Options{NameServers: []string{mq.NameServerAddr()}, Topic: "orders"})
 	assert.Equal(t, got.Fault, TopicNotUsable, got)
 	assert.Contains(t, got.Sentence, "may be written to", got)
+}
+
+// Keys and permissions are tested in test/auth, against RocketMQ too.
+func TestExamineNamesAClockThatIsOff(t *testing.T) {
+	t.Parallel()
+	mq := start(t, nil)
+	for want, offset := range map[string]time.Duration{"ahead of": time.Hour, "behind": -time.Hour} {
+		report := Examine(t.Context(), Options{
+			NameServers: []string{mq.NameServerAddr()}, Timeout: await.Patience,
+			wireClock: clock.NewVirtual(time.Now().Add(offset).UnixMilli()),
+		})
+		assert.Equal(t, report.Fault, ClockOff, "%v, %v", offset, report.Sentence)
+		assert.Contains(t, report.Sentence, want, "%v, %v", offset, report.Fault)
+	}
+}
+
+func TestExamineNamesTLSFaults(t *testing.T) {
+	t.Parallel()
+	ca := testcert.NewCA(t)
+	pair := ca.Issue(t, "localhost")
+	plain := start(t, func(c *wheelmq.Config) { c.TLSServerMode = "disabled" }).NameServerAddr()
+	strict := start(t, func(c *wheelmq.Config) {
+		c.TLSServerMode, c.TLSServerNeedClientAuth = "enforcing", "require"
+		c.TLSServerCertPath, c.TLSServerKeyPath = pair.CertPath, pair.KeyPath
+	})
+	byIP := strict.NameServerAddr()
+	byName := strings.Replace(byIP, "127.0.0.1", "localhost", 1)
+	complete := &transport.Files{Cert: pair.CertPath, Key: pair.KeyPath, Trust: ca.CertPath}
+	for _, c := range []struct {
+		addr  string
+		files *transport.Files
+		want  string
+	}{
+		{plain, complete, "does not accept TLS"},
+		{byIP, nil, "accepts only TLS"},
+		{byIP, complete, byIP + " does not fit its name"},
+		{byName, complete, "everything answers"},
+		{byName, &transport.Files{}, "unknown authority"},
+		{byName, &transport.Files{Trust: ca.CertPath}, "wants a client certificate"},
+	} {
+		opts := Options{NameServers: []string{c.addr}, Timeout: await.Patience}
+		if c.files != nil {
+			keys := require.Value(transport.OpenKeyStore(*c.files, logrus.New()))(t)
+			opts.Dialer.TLS = func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }
+		}
+		report, healthy := Examine(t.Context(), opts), c.addr == byName && c.files == complete
+		assert.NotEqual(t, report.Fault == TLSMismatch, healthy, "%v, %v", report.Fault, report.Sentence)
+		assert.Contains(t, report.Sentence, c.want, report.Fault)
+	}
 }

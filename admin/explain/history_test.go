@@ -61,26 +61,22 @@ func TestHistory_CancelsAndParkedMessages(t *testing.T) {
 	operator := record(message.TopicTimer, 0, message.PropertyRealTopic, "orders", message.PropertySupersedes, "1800000000:4096:1024:0")
 	again := record(message.TopicTimer, 0, message.PropertyRealTopic, "orders", message.PropertySupersedes, "1800000000:4096:1024:1")
 	for _, cancel := range []admin.Message{recall, operator} {
-		if h := historyOf([]admin.Message{timer, cancel}); h.recall == nil || h.topic != "orders" {
-			t.Errorf("got %+v", h)
-		}
+		h := historyOf([]admin.Message{timer, cancel})
+		assert.True(t, h.recall != nil && h.topic == "orders", "got %+v", h)
 	}
-	if h := historyOf([]admin.Message{timer, again}); h.recall != nil || h.waiting == nil {
-		t.Errorf("another instant: got %+v", h)
-	}
+	h := historyOf([]admin.Message{timer, again})
+	assert.True(t, h.recall == nil && h.waiting != nil, "another instant: got %+v", h)
 	parked := record(message.TopicParked, 0, "PARK_TOPIC", "orders")
 	if h := historyOf([]admin.Message{timer, parked}); h.parked == nil || h.waiting != nil || h.topic != "orders" {
 		t.Errorf("got %+v", h)
 	}
-	if h := historyOf([]admin.Message{timer, parked, record("orders", 0)}); h.parked != nil || h.visible == nil {
-		t.Errorf("driven again: got %+v", h)
-	}
+	h = historyOf([]admin.Message{timer, parked, record("orders", 0)})
+	assert.True(t, h.parked == nil && h.visible != nil, "driven again: got %+v", h)
 }
 
 func TestWaitsUntil(t *testing.T) {
 	t.Parallel()
-	levels, err := schedule.ParseLevels(schedule.DefaultLevels)
-	require.NoError(t, err)
+	levels := require.Value(schedule.ParseLevels(schedule.DefaultLevels))(t)
 	const now = 1_800_000_000_000
 	level := record(message.TopicSchedule, 0)
 	level.QueueID, level.StoreMs = 4, now-19_000
@@ -94,13 +90,11 @@ func TestWaitsUntil(t *testing.T) {
 		"due 2027-01-15T08:00:05.000Z, in 5s":                     timer,
 		"overdue: due 2027-01-15T07:59:00.000Z, 1m0s ago: the broker's delay service is behind, or the topic refuses it for a while": late,
 	} {
-		if says, _ := waitsUntil(&m, &delays{levels: levels}, now); says != want && says+" " != want {
-			t.Errorf("got %q, want %q", says, want)
-		}
+		says, _ := waitsUntil(&m, &delays{levels: levels}, now)
+		assert.False(t, says != want && says+" " != want, "got %q, want %q", says, want)
 	}
-	if says, due := waitsUntil(&admin.Message{Topic: message.TopicTimer}, &delays{levels: levels}, now); due != 0 || says == "" {
-		t.Errorf("got %q, %d", says, due)
-	}
+	says, due := waitsUntil(&admin.Message{Topic: message.TopicTimer}, &delays{levels: levels}, now)
+	assert.True(t, due == 0 && says != "", "got %q, %d", says, due)
 }
 
 func TestWaitsUntil_WhereNothingIsDelivered(t *testing.T) {
@@ -136,7 +130,6 @@ func TestHistory_TakesAMoveForNoCancel(t *testing.T) {
 		message.PropertyJob: "to:5:a", message.PropertySupersedes: "1:2:2:0",
 	}}
 	// The clocks of two brokers may put the arrival first.
-	if h := historyOf([]admin.Message{sent, arrived, left}); h.recall != nil || h.waiting.Broker != "a" {
-		t.Errorf("got %+v", h)
-	}
+	h := historyOf([]admin.Message{sent, arrived, left})
+	assert.True(t, h.recall == nil && h.waiting.Broker == "a", "got %+v", h)
 }

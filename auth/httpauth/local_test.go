@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/auth/httpauth"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -20,11 +21,9 @@ func TestRemote_RecognisesProxiesOnThisMachine(t *testing.T) {
 		"HTTP/1.1\nHost: 127.0.0.1:9878\nReferer: https://mq.example/console/":    "mq.example",
 		"HTTP/1.1\nHost: 127.0.0.1:9878\nOrigin: https://mq.example\nAccept: */*": "mq.example",
 	} {
-		r, err := http.ReadRequest(bufio.NewReader(strings.NewReader("GET /admin/named " + request + "\n\n")))
-		require.NoError(t, err)
+		r := require.Value(http.ReadRequest(bufio.NewReader(strings.NewReader("GET /admin/named " + request + "\n\n"))))(t)
 		r.RemoteAddr = "127.0.0.1:40000"
-		if got := httpauth.Remote(r); (got == "") != (want == "") || !strings.Contains(got, want) {
-			t.Errorf("%q: got %q, want %q", request, got, want)
-		}
+		got := httpauth.Remote(r)
+		assert.True(t, (got == "") == (want == "") && strings.Contains(got, want), "%q: got %q, want %q", request, got, want)
 	}
 }

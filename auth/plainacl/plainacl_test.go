@@ -65,9 +65,8 @@ func TestMistakesAreNamedWithoutTheSecret(t *testing.T) {
 		"accounts: [&a {<<: *a}]":                  "unknown key",
 	} {
 		_, err := Parse([]File{{"acl.yml", content}})
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "123456") {
-			t.Errorf("%q: got %v, want %q", content, err, want)
-		}
+		assert.ErrorContains(t, err, want, content)
+		assert.False(t, strings.Contains(err.Error(), "123456"), content)
 	}
 	for _, item := range []string{"T=sub", "T*=SUB"} {
 		assert.Equal(t, len(mustParse(t, edited("T=SUB", item)).Warnings), 1, "%s: no warning", item)
@@ -96,10 +95,8 @@ func TestAddresses(t *testing.T) {
 
 // RocketMQ 5.5.0 made the store from the same file.
 func TestMigrationEqualsRocketMQs(t *testing.T) {
-	acl, err := (&Watcher{Location: Locate("testdata", "/plain_acl.yml")}).Load()
-	require.NoError(t, err)
-	theirs, err := users.Open(region.OS{Root: "../users/testdata/killed", ReadOnly: true}, func(*auth.Accounts) {})
-	require.NoError(t, err)
+	acl := require.Value((&Watcher{Location: Locate("testdata", "/plain_acl.yml")}).Load())(t)
+	theirs := require.Value(users.Open(region.OS{Root: "../users/testdata/killed", ReadOnly: true}, func(*auth.Accounts) {}))(t)
 	migrated, changes := acl.Migrate()
 	assert.Equal(t, len(migrated), 7)
 	assert.Len(t, changes, 3)

@@ -110,8 +110,7 @@ var (
 )
 
 func TestEveryRouteHasItsRule(t *testing.T) {
-	tables, err := docs.Tables()
-	require.NoError(t, err)
+	tables := require.Value(docs.Tables())(t)
 	l := newLab(t, "")
 	for i, server := range []struct {
 		rows []row

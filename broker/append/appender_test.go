@@ -84,9 +84,8 @@ func TestCollect_IsLikePut(t *testing.T) {
 	var g store.Group
 	forged := message.PropertyAppend(nil, message.PropertySource, "1:2:0")
 	assert.False(t, rig.Made(a.Collect(&g, &message.Record{Topic: "T", Properties: forged}, appender.FromBroker)))
-	if _, there := message.PropertyGet(log.rec.Properties, message.PropertySource); there || !log.rec.Internal {
-		t.Errorf("collected: %+v", log.rec)
-	}
+	_, there := message.PropertyGet(log.rec.Properties, message.PropertySource)
+	assert.True(t, !there && log.rec.Internal, "collected: %+v", log.rec)
 	assert.ErrorIs(t, rig.Err(a.Collect(&g, &message.Record{Topic: "refused"}, appender.FromScheduler)), refusal, "want the hook's refusal")
 	assert.ErrorContains(t, rig.Err(a.Collect(&g, &message.Record{Topic: "illegal"}, appender.FromScheduler)), "code 13:")
 	assert.Contains(t, fmt.Sprint(a.PutGroup(&g, nil)), "1 true code 14:", "stored, pending, error")

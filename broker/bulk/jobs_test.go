@@ -2,7 +2,9 @@ package bulk_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -34,8 +36,7 @@ func (r *rig) produceMixed(topic string, n int, delayMs int64, level int) {
 func (r *rig) deleteTopic(name string) {
 	var ext remoting.ExtWriter
 	ext.String("topic", name)
-	reply, err := r.c.Broker().Call(r.t.Context(), remoting.DeleteTopicInBroker, &ext, nil)
-	require.NoError(r.t, err)
+	reply := require.Value(r.c.Broker().Call(r.t.Context(), remoting.DeleteTopicInBroker, &ext, nil))(r.t)
 	require.Equal(r.t, reply.Code, remoting.Success, reply)
 }
 
@@ -103,19 +104,16 @@ func TestInterruptedResendSendsEachOnce(t *testing.T) {
 func TestDeadLettersByPageAndID(t *testing.T) {
 	t.Parallel()
 	r := newRig(t)
-	_, err := r.c.Resend(t.Context(), r.produceDead(8), "g", "test")
-	require.NoError(r.t, err)
+	require.Value(r.c.Resend(t.Context(), r.produceDead(8), "g", "test"))(r.t)
 	var ids []string
 	for page := (control.DeadLetterPage{}); len(ids) == 0 || page.Next != ""; {
-		page, err = r.c.DeadLetters(t.Context(), "g", control.Selection{Topic: "orders"}, page.Next, 3)
-		require.NoError(r.t, err)
+		page = require.Value(r.c.DeadLetters(t.Context(), "g", control.Selection{Topic: "orders"}, page.Next, 3))(r.t)
 		for _, d := range page.DeadLetters {
 			ids = append(ids, d.ID)
 		}
 	}
 	r.finish(r.start(control.Change{Action: bulk.Resend, Group: "g", Selection: control.Selection{IDs: ids[1:]}}), 6)
-	_, err = r.c.Resend(t.Context(), ids[0], "", "test")
-	require.NoError(r.t, err)
+	require.Value(r.c.Resend(t.Context(), ids[0], "", "test"))(r.t)
 	r.once("%RETRY%g", 8)
 }
 
@@ -131,9 +129,8 @@ func TestInterruptedRedriveSendsEachOnce(t *testing.T) {
 	r.finish(r.interrupt(r.start(control.Change{Action: bulk.Redrive, All: true, Rate: slow})), many)
 	r.Kill()
 	r.once("orders", many)
-	if _, total, err := r.c.Parked(t.Context(), 1); total != 0 || err != nil {
-		t.Errorf("%d are parked, %v", total, err)
-	}
+	_, total, err := r.c.Parked(t.Context(), 1)
+	assert.True(t, total == 0 && err == nil, "%d are parked, %v", total, err)
 }
 
 func TestPreviewPinsTheSelectionAndUndoRunsOnce(t *testing.T) {
@@ -259,10 +256,8 @@ func TestJobsBringNothingOfADeletedTopicToItsSuccessor(t *testing.T) {
 	r.Produce(timed("orders", -2, hour))
 	topics := r.c.Broker().Topics()
 	config := *topics.GetString("orders")
-	_, err := topics.Delete("orders")
-	require.NoError(r.t, err)
-	_, err = topics.Update(config)
-	require.NoError(r.t, err)
+	require.Value(topics.Delete("orders"))(r.t)
+	require.Value(topics.Update(config))(r.t)
 	r.Produce(timed("orders", 0, hour))
 	r.finish(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: hour}), 2)
 	r.finish(r.undo(cancel), 0)
@@ -315,4 +310,34 @@ func TestALateUndoStartsTheTimeToLive(t *testing.T) {
 	undo := r.finish(r.undo(j), 1)
 	r.Advance(time.Second)
 	assert.Equal(t, r.Messages("orders")[0].Properties[ttl.PropertyFrom], fmt.Sprint(undo.StartedMs))
+}
+
+func TestComparison_OfSeveralGroupsCountsEachMessageInItsBars(t *testing.T) {
+	second := func(ms, before, after int64) *bulk.Comparison {
+		return &bulk.Comparison{FromMs: ms - ms%1000, StepMs: 1000, Before: []int64{before}, After: []int64{after}}
+	}
+	for seed := range uint64(50) {
+		r := rand.New(rand.NewPCG(seed, 0))
+		var sum bulk.Comparison
+		var times [][2]int64
+		for range 3 {
+			var part bulk.Comparison
+			from, span := 1_900_000_000_000+r.Int64N(1<<r.IntN(36)), int64(1)<<r.IntN(36)
+			for range 100 {
+				before := from + r.Int64N(span)
+				times = append(times, [2]int64{before, before + r.Int64N(span)})
+				part.Add(second(before, 1, 0))
+				part.Add(second(times[len(times)-1][1], 0, 1))
+			}
+			sum.Add(&part)
+		}
+		before, after := make([]int64, len(sum.Before)), make([]int64, len(sum.After))
+		for _, pair := range times {
+			before[(pair[0]-sum.FromMs)/sum.StepMs]++
+			after[(pair[1]-sum.FromMs)/sum.StepMs]++
+		}
+		if len(before) > 60 || !slices.Equal(before, sum.Before) || !slices.Equal(after, sum.After) {
+			t.Fatalf("seed %d: got %+v, want %v and %v", seed, sum, before, after)
+		}
+	}
 }

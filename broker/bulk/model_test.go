@@ -160,8 +160,7 @@ func (m *model) compare() {
 }
 
 func (m *model) compareHistogram(q control.HistogramQuery, now int64) {
-	h, err := m.c.Histogram(m.t.Context(), q)
-	require.NoError(m.t, err)
+	h := require.Value(m.c.Histogram(m.t.Context(), q))(m.t)
 	want, got := make(map[modelled]int64), make(map[modelled]int64)
 	for _, x := range m.messages {
 		if !x.cancelled && x.due > now && x.due >= h.FromMs && x.due < h.ToMs && cmp.Or(q.Topic, x.topic) == x.topic {

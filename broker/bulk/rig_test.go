@@ -74,9 +74,8 @@ func (r *rig) interrupt(j control.Job) control.Job {
 	}
 	j = r.job(r.c.StopJob(r.t.Context(), j.ID, "test"))
 	r.Kill()
-	if after := r.job(r.c.Job(j.ID)); after.State != bulk.Stopped || after.Changed != j.Changed {
-		r.t.Fatalf("stopped as %+v, after a kill %+v", j, after)
-	}
+	after := r.job(r.c.Job(j.ID))
+	require.True(r.t, after.State == bulk.Stopped && after.Changed == j.Changed, "stopped as %+v, after a kill %+v", j, after)
 	return r.job(r.c.ResumeJob(r.t.Context(), j.ID, 1e9, "test"))
 }
 

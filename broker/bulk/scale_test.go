@@ -35,8 +35,7 @@ func TestScale(t *testing.T) {
 	r.probed("idle", func() { time.Sleep(time.Duration(all) * time.Microsecond / 2) })
 	cancel := control.Change{Action: bulk.Cancel, Selection: control.Selection{Topic: "t1"}}
 	r.probed("count", func() {
-		p, err := r.c.Preview(t.Context(), cancel)
-		require.NoError(r.t, err)
+		p := require.Value(r.c.Preview(t.Context(), cancel))(r.t)
 		cancel.Before = p.Before
 	})
 	r.probed("cancel", func() { r.finish(r.start(cancel), n) })
@@ -60,8 +59,7 @@ func (r *rig) fill(n int) {
 	for i := range 20 {
 		require.NoError(r.t, r.c.CreateTopic(r.t.Context(), "t"+strconv.Itoa(i), 1))
 	}
-	conn, err := net.Dial("tcp", r.BrokerAddr())
-	require.NoError(r.t, err)
+	conn := require.Value(net.Dial("tcp", r.BrokerAddr()))(r.t)
 	defer conn.Close()
 	const oneway = 2
 	out := bufio.NewWriterSize(conn, 64<<10)

@@ -71,9 +71,8 @@ func TestMembersOverRestart(t *testing.T) {
 	n := a.notified(t, "g") + b.notified(t, "g")
 	assert.AtMost(t, n, 0, "members are told this many times that others leave, which the stop makes them do")
 	r.want("after the restart", true, "a", "b", "c")
-	if ids, _ := r.ClientIDs([]byte("g"), false); len(ids) > 0 || r.Group([]byte("g")) != nil {
-		t.Errorf("online are %v, want nobody", ids)
-	}
+	ids, _ := r.ClientIDs([]byte("g"), false)
+	assert.True(t, len(ids) <= 0 && r.Group([]byte("g")) == nil, "online are %v, want nobody", ids)
 	r.Heartbeat(a, beat("a", sub("T", "*", 1)))
 	r.want("a is back", true, "a", "b", "c")
 	a.notified(t, "g")

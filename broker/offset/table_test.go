@@ -3,6 +3,7 @@ package offset_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -15,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -194,4 +196,109 @@ func TestSave_WritesTheSnapshotWithoutAllocatingPerRow(t *testing.T) {
 	if !reflect.DeepEqual(saved.OffsetTable, want.OffsetTable) || !reflect.DeepEqual(saved.GroupTopicMap, want.GroupTopicMap) || len(saved.Resets) != 1 {
 		t.Errorf("the file differs from the table: %.300s", text)
 	}
+}
+
+func TestOffsetsOfAStoreWithEnableLmq(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	rocketMQSaves := func(name string, timestamp int64, table string) {
+		text := fmt.Sprintf(`{"dataVersion":{"counter":1,"stateVersion":0,"timestamp":%d},`+
+			`"lmqOffsetTable":{"%%LMQ%%a@%%LMQ%%g":1},"offsetTable":{%s}}`, timestamp, table)
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
+	}
+	run := func(step string, want [2]int64, commit int64) {
+		table := open(t, dir, clock.NewVirtual(0))
+		assert.Equal(t, [2]int64{table.Query(b("g"), b("T"), 0), table.Query(b("g"), b("T"), 1)}, want, "%s: offsets", step)
+		table.Commit(b("g"), b("T"), 0, commit)
+		require.NoError(t, table.Close())
+	}
+	rocketMQSaves("lmqConsumerOffset.json", 1000, `"T@g":{0:5,1:7}`)
+	run("first start", [2]int64{5, 7}, 2)
+	run("the import does not undo a later commit", [2]int64{2, 7}, 2)
+	rocketMQSaves("lmqConsumerOffset.json", 2000, `"T@g":{0:9,1:9}`)
+	run("RocketMQ ran in between", [2]int64{9, 9}, 9)
+	rocketMQSaves("consumerOffset.json", 3000, `"T@g":{0:20}`)
+	run("enableLmq was switched off", [2]int64{20, 9}, 20)
+}
+
+func TestResetSurvivesARestart(t *testing.T) {
+	t.Parallel()
+	dir, wire := t.TempDir(), clock.NewVirtual(0)
+	table := open(t, dir, wire)
+	table.Commit(b("g"), b("T"), 0, 5)
+	table.Commit(b("g"), b("T"), 1, 6)
+	table.Reset("g", "T", 0, 2)
+	for range 2 {
+		require.NoError(t, table.Save())
+		table = open(t, dir, wire)
+		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit of the time before")
+		assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "2 true")
+	}
+	_, ok := table.TakeReset("g", "T", 1, 10)
+	assert.False(t, ok, "another queue is reset, too")
+	_, ok = table.TakeReset("g", "T", 0, 10)
+	assert.False(t, ok, "the pull behind the one that was sent is sent again")
+	require.NoError(t, table.Save())
+	table = open(t, dir, wire)
+	assert.False(t, table.Resetting(), "a reset that is done is remembered")
+}
+
+func TestResetIsForgottenWithItsTopicAndGroup(t *testing.T) {
+	t.Parallel()
+	table := open(t, t.TempDir(), clock.NewVirtual(0))
+	table.Reset("g", "T", 0, 2)
+	table.Reset("g", "T", 0, 3)
+	table.Reset("h", "U", 0, 2)
+	table.DeleteTopic("T")
+	table.DeleteGroup("h")
+	assert.False(t, table.Resetting(), "a reset outlives what it was of")
+	assert.False(t, table.ResetPending("g", "T", 0), "a reset outlives what it was of")
+	table.Commit(b("i"), b("T"), 0, 9)
+	table.Reset("j", "T", 0, 2)
+	table.Reset("j", "T", 1, 2)
+	table.Clone("i", "j", "T")
+	assert.False(t, table.Resetting(), "after a clone")
+	assert.DeepEqual(t, table.Committed("j", "T"), map[int32]int64{0: 9})
+	assert.EqualSlices(t, table.Groups("T"), []string{"i", "j"}, "groups")
+}
+
+// Under profile=5.5.0 a reset ends with the pull that is sent to it.
+func TestResetAsInRocketMQ(t *testing.T) {
+	t.Parallel()
+	log := testlog.Quiet()
+	differences := rig.Made(difference.NewSet("5.5.0"))
+	wire := clock.NewVirtual(0)
+	table := rig.Made(offset.New(offset.Options{WireClock: wire, Clock: wire, Log: log, Config: persist.At(t.TempDir()), Differences: differences}))
+	table.Reset("g", "T", 0, 2)
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Ignored, "a commit before the pull")
+	assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "2 true")
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Stored, "a commit after the pull")
+}
+
+// Offsets of a deleted topic do not apply to a new topic of the same name.
+func TestATopicThatIsCreatedAgain(t *testing.T) {
+	t.Parallel()
+	wire := clock.NewVirtual(0)
+	table := rig.Made(offset.New(offset.Options{
+		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
+		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
+	}))
+	for _, group := range []string{"g", "offline"} {
+		table.Commit(b(group), b("T"), 0, 10)
+		table.Pulled(b(group), b("T"), 0, 10)
+		table.Pulled(b(group), b("T"), 1, 0)
+	}
+	table.DeleteTopic("T")
+	assert.Equal(t, len(table.Groups("T")), 0)
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 10), offset.Ignored, "the old offset is inherited")
+	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "the old offset is inherited")
+	_, ok := table.TakeReset("offline", "T", 0, 10)
+	assert.False(t, ok, "a group that was offline is sent somewhere")
+	_, ok = table.TakeReset("g", "T", 1, 10)
+	assert.False(t, ok, "a queue whose clients were at its beginning is reset")
+	assert.Equal(t, fmt.Sprint(table.TakeReset("g", "T", 0, 10)), "0 true")
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the client takes it over")
+	table.TakeReset("g", "T", 0, 10)
+	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 3), offset.Stored)
+	assert.False(t, table.Resetting())
 }

@@ -2,6 +2,8 @@ package park_test
 
 import (
 	"errors"
+	"net/netip"
+	"slices"
 	"strings"
 	"testing"
 
@@ -9,14 +11,18 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // door is an appender that records or refuses puts.
@@ -67,9 +73,8 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 		assert.Equal(t, string(v), want, key)
 	}
 	assert.Equal(t, rec.Topic, "T", "the caller's record was changed")
-	if result := registry.Report().Parts["parked"]; result.State != health.Degraded || !strings.Contains(result.Reason, "1 message is parked") {
-		t.Errorf("health says %+v", result)
-	}
+	result := registry.Report().Parts["parked"]
+	assert.True(t, result.State == health.Degraded && strings.Contains(result.Reason, "1 message is parked"), "health says %+v", result)
 }
 
 func TestPark_RefusedNow_IsReported(t *testing.T) {
@@ -108,4 +113,271 @@ func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 	}
 	assert.Equal(t, got.Topic, message.TopicParked)
 	assert.NotEqual(t, len(got.Body), 0)
+}
+
+const logFile = 128 << 10
+
+// lab is a Service over a memory store that deletes log files on request.
+type lab struct {
+	*testing.T
+	disk     *region.Memory
+	sync     bool
+	appender *appender.Appender
+	store    *store.Store
+	parked   *park.Service
+	saved    func() // before the table is saved; may be nil
+	refuses  string // a body that the store does not take for a while
+	fails    bool   // the disk fails to read what was parked first
+}
+
+// fault simulates an unreadable page.
+type fault struct{}
+
+func (fault) Error() string { return "a page cannot be read" }
+func (fault) RuntimeError() {}
+func (fault) Addr() uintptr { return 0 }
+
+// readers injects read faults into the lab's store.
+type readers struct {
+	*store.Store
+	l *lab
+}
+
+func (r readers) Record(commitLogOffset int64, size int32) (store.Slice, error) {
+	if r.l.fails && commitLogOffset == 0 {
+		panic(fault{})
+	}
+	return r.Store.Record(commitLogOffset, size)
+}
+
+// Put implements park.Appender.
+func (l *lab) Put(rec *message.Record, origin appender.Origin, done store.Completion) (store.PutResult, bool, error) {
+	if string(rec.Body) == l.refuses {
+		return store.PutResult{}, false, errors.New("busy")
+	}
+	return l.appender.Put(rec, origin, done)
+}
+
+func (l *lab) open() {
+	l.Helper()
+	log := testlog.Quiet()
+	differences, err := difference.NewSet("")
+	require.NoError(l, err)
+	l.store, err = store.Open(store.Options{
+		Memory: l.disk, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 }, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
+		MaxMessageSize: 32 << 10, CommitLogFileSize: logFile, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: true,
+		FlushIntervalMs: 1 << 40, FlushThoroughMs: 1 << 40, // the tests do it
+		StoreHost:    netip.MustParseAddrPort("127.0.0.1:10911"),
+		BeforeDelete: func(below int64, stop <-chan struct{}) error { return l.parked.Carry(below, logFile/4, stop) },
+		Retention:    store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true},
+	})
+	require.NoError(l, err)
+	l.appender = appender.New(l.store)
+	l.parked, err = park.New(park.Options{
+		Appender: l, Log: log, Differences: differences, Records: readers{l.store, l}, Table: savedDir{persist.In(l.disk, "config"), l},
+		QueueLength: func() int64 {
+			q := l.store.Queue([]byte(message.TopicParked), 0)
+			return q.Max() - q.Min()
+		},
+	})
+	require.NoError(l, err)
+	require.NoError(l, l.store.Start())
+}
+
+// parked returns an open lab with these messages.
+func parked(t *testing.T, sync bool, bodies ...string) *lab {
+	l := &lab{T: t, disk: region.NewMemory(), sync: sync}
+	l.open()
+	for _, body := range bodies {
+		l.park(body)
+	}
+	return l
+}
+
+func (l *lab) close() {
+	l.Helper()
+	require.NoError(l, l.store.Close())
+}
+
+// savedDir notifies the lab of each save.
+type savedDir struct {
+	persist.Dir
+	l *lab
+}
+
+func (d savedDir) Save(name string, v any) error {
+	if d.l.saved != nil {
+		d.l.saved()
+	}
+	return d.Dir.Save(name, v)
+}
+
+func (l *lab) park(body string) {
+	l.Helper()
+	props := message.PropertyAppend(nil, message.PropertySource, "1:77:0")
+	require.NoError(l, l.parked.Park(&message.Record{Topic: "T", QueueID: 3, Body: []byte(body), Properties: props}, "timer", "no such topic"))
+}
+
+// fill fills log files, durably, and returns where the last one begins.
+func (l *lab) fill() (last int64) {
+	l.Helper()
+	for end := l.store.MaxCommitLogOffset() + 2*logFile; l.store.MaxCommitLogOffset() < end; {
+		_, _, err := l.appender.Put(&message.Record{Topic: "other", Body: make([]byte, 8<<10)}, appender.FromClient, nil)
+		require.NoError(l, err)
+	}
+	await.Until(l, "what was stored to be readable", func() bool { return l.store.Published() == l.store.MaxCommitLogOffset() })
+	require.NoError(l, l.store.Flush())
+	return l.store.MaxCommitLogOffset() / logFile * logFile
+}
+
+// passOver fills log files and has all that are full deleted.
+func (l *lab) passOver() {
+	l.Helper()
+	last := l.fill()
+	l.store.DeleteExpired()
+	await.Until(l, "the deletion", func() bool { return l.store.MinCommitLogOffset() >= last })
+}
+
+// holds fails unless these bodies are parked, and nothing else.
+func (l *lab) holds(want ...string) {
+	l.Helper()
+	var got []string
+	err := l.parked.Each(0, func(p park.Parked, v *message.View) error {
+		got = append(got, string(v.Body))
+		if source, _ := message.PropertyGet(v.Properties, message.PropertySource); p.Topic != "T" || p.QueueID != 3 || p.Reason != "no such topic" || string(source) != "1:77:0" {
+			l.Errorf("%+v, source %s", p, source)
+		}
+		return nil
+	})
+	if err != nil || !slices.Equal(got, want) || l.parked.Count() != int64(len(want)) {
+		l.Errorf("parked %q, %d counted, want %q: %v", got, l.parked.Count(), want, err)
+	}
+}
+
+// Parked messages survive repeated deletions of their log file.
+func TestCarry(t *testing.T) {
+	t.Parallel()
+	for _, sync := range []bool{false, true} {
+		l := parked(t, sync, "a", "b", "c")
+		await.Until(l, "the last to be readable", func() bool { return l.parked.Count() == 3 })
+		require.NoError(t, l.parked.Drop(1))
+		for range 3 {
+			l.passOver()
+			l.holds("a", "c")
+		}
+		l.close()
+		l.open()
+		l.holds("a", "c")
+		l.close()
+	}
+}
+
+// TestCarry_PowerCuts cuts the power around every write.
+func TestCarry_PowerCuts(t *testing.T) {
+	t.Parallel()
+	l := parked(t, false, "a", "b")
+	var cuts []*region.Memory
+	l.saved = func() { cuts = append(cuts, l.disk.Crash()) }
+	l.passOver()
+	l.saved = nil
+	cuts = append(cuts, l.disk.Crash())
+	l.close()
+	require.AtLeast(t, len(cuts), 3, "cuts")
+	for _, cut := range cuts {
+		l.disk = cut
+		l.open()
+		l.holds("a", "b")
+		l.passOver()
+		l.holds("a", "b")
+		l.close()
+	}
+}
+
+// A Carry that is refused midway creates no duplicates, even across a restart.
+func TestCarry_Refused(t *testing.T) {
+	t.Parallel()
+	for _, restart := range []bool{false, true} {
+		for _, sync := range []bool{false, true} {
+			l := parked(t, sync, "a", "b", "c")
+			below := l.fill()
+			l.refuses = "b"
+			for range 3 {
+				assert.ErrorContains(t, l.parked.Carry(below, logFile/4, nil), "busy", "carried")
+			}
+			if restart {
+				l.close()
+				l.open()
+			}
+			l.holds("b", "c", "a")
+			l.refuses = "none"
+			l.passOver()
+			l.holds("b", "c", "a")
+			l.close()
+		}
+	}
+}
+
+// An unreadable message keeps its log file until it can be read or is dropped.
+func TestCarry_UnreadNow(t *testing.T) {
+	t.Parallel()
+	for _, dropped := range []bool{false, true} {
+		l := parked(t, false, "a", "b")
+		l.fails = true
+		below := l.fill()
+		for range 2 {
+			err := l.parked.Carry(below, logFile/4, nil)
+			assert.True(t, errors.Is(err, park.ErrUnread) && strings.Contains(err.Error(), "parked drop 0"), "carried: %v", err)
+		}
+		var reasons []string
+		if err := l.parked.Each(0, func(p park.Parked, v *message.View) error {
+			reasons = append(reasons, p.Reason)
+			message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset) // as a listing does
+			return nil
+		}); err != nil || len(reasons) != 2 || !strings.Contains(reasons[0], "cannot be read") || reasons[1] != "no such topic" {
+			t.Errorf("parked %q: %v", reasons, err)
+		}
+		assert.ErrorIs(t, l.parked.Redrive(t.Context(), 0), park.ErrUnread, "driven again")
+		want := []string{"a", "b"}
+		if dropped {
+			require.NoError(t, l.parked.Drop(0))
+			want = want[1:]
+		}
+		l.fails = dropped
+		l.passOver()
+		l.holds(want...)
+		l.close()
+	}
+}
+
+// Too many parked messages keep the log file until they are dropped.
+func TestCarry_TooMuch(t *testing.T) {
+	t.Parallel()
+	l := parked(t, false, strings.Repeat("x", 20<<10), strings.Repeat("y", 20<<10))
+	defer l.close()
+	l.fill()
+	await.Until(l, "the oldest file to be kept", func() bool {
+		l.store.DeleteExpired()
+		pin := l.store.Stats().Pinned
+		return pin != nil && strings.Contains(pin.What, "too many")
+	})
+	assert.Equal(t, l.store.MinCommitLogOffset(), 0, "the log was deleted")
+	require.NoError(t, l.parked.Drop(0))
+	l.passOver()
+	l.holds(strings.Repeat("y", 20<<10))
+}
+
+// A new message that reuses the offset of a lost one does not count as handled.
+func TestLoad_ForgetsWhatAPowerCutTook(t *testing.T) {
+	t.Parallel()
+	l := parked(t, false, "a")
+	require.NoError(t, l.store.Flush())
+	l.park("b")
+	require.NoError(t, l.parked.Drop(1))
+	cut := l.disk.Crash()
+	l.close()
+	l.disk = cut
+	l.open()
+	defer l.close()
+	l.park("c")
+	l.holds("a", "c")
 }

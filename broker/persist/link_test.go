@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -17,8 +18,7 @@ func TestSave_WithoutHardLinks(t *testing.T) {
 		require.NoError(t, Save(path, n))
 	}
 	for name, want := range map[string]string{path: "2", path + ".bak": "1"} {
-		if got, err := os.ReadFile(name); err != nil || string(got) != want {
-			t.Errorf("%s holds %q, %v; want %s", name, got, err, want)
-		}
+		got := require.Value(os.ReadFile(name))(t)
+		assert.Equal(t, string(got), want, name)
 	}
 }

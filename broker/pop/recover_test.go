@@ -82,9 +82,8 @@ func TestRecover_DamageDeliversAgainWhatMayBeOpen(t *testing.T) {
 	l.settle()
 	again := len(l.pop(retry, 32, 1000))
 	l.turn(60_000)
-	if n := again + len(l.pop(retry, 32, 1000)); n < 20 || again == 0 {
-		t.Errorf("%d of 20 came back, %d at once", n, again)
-	}
+	n := again + len(l.pop(retry, 32, 1000))
+	assert.True(t, n >= 20 && again != 0, "%d of 20 came back, %d at once", n, again)
 	l.close()
 }
 

@@ -42,9 +42,8 @@ func TestTasks_WhatBlockedLongestIsAcknowledged(t *testing.T) {
 	l := opened(t)
 	l.send("T", 0, "a", "b")
 	handles := l.popAs(window, 2, 60_000, true, "")
-	if _, ok := l.change(handles[1], 10); !ok || !l.ack(handles[0]) {
-		t.Fatal("a handle is stale")
-	}
+	_, ok := l.change(handles[1], 10)
+	require.True(t, ok && l.ack(handles[0]), "a handle is stale")
 	l.turn(10)
 	assert.Equal(t, l.visible.Load(), 1, "told this many times")
 	wantBodies(t, l.popAs(window, 2, 1000, true, ""), "b")

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	logs "github.com/sirupsen/logrus/hooks/test"
+
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/processor"
@@ -314,4 +316,68 @@ func TestPop_AsTheRealBrokerBesideOrder(t *testing.T) {
 func parallelPopLab(t *testing.T, change ...func(*processor.PopOptions)) *popLab {
 	t.Parallel()
 	return newPopLab(t, change...)
+}
+
+// BenchmarkPopAndAck pops 32 messages and acknowledges each separately. One operation is one message.
+func BenchmarkPopAndAck(b *testing.B) {
+	l := newPopLab(b)
+	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	c := &conn{id: 1}
+	l.putMany(b.N, "", "0123456789012345678901234567890123456789")
+	pop := ext{
+		"consumerGroup": "g", "topic": "T", "queueId": "-1", "maxMsgNums": "32", "invisibleTime": "60000", "pollTime": "0", "bornTime": "0", "initMode": "0",
+		"exp": "*", "expType": "TAG", "order": "false",
+	}
+	var popEx, ackEx remoting.Exchange
+	popEx.Req.Code, ackEx.Req.Code = remoting.PopMessage, remoting.AckMessage
+	setFields(&popEx.Req, pop)
+	frame := make([]byte, 0, 1<<16)
+	handle, offset := make([]byte, 0, 64), make([]byte, 0, 20)
+	handleKey, offsetKey := []byte("extraInfo"), []byte("offset")
+	fixed := [][2][]byte{{[]byte("consumerGroup"), []byte("g")}, {[]byte("topic"), []byte("T")}, {[]byte("queueId"), []byte("0")}}
+	b.ReportAllocs()
+	b.ResetTimer()
+	for at := 0; at < b.N; {
+		popEx.Begin(c)
+		router.Serve(&popEx)
+		n := len(popEx.Reply.Parts)
+		frame = remoting.AppendReplyHead(frame[:0], 1, &popEx.Reply)
+		popEx.Reply.Release()
+		for i := range n {
+			handle = append(handle[:0], "0 "...)
+			handle = append(append(handle, popEx.Reply.Ext.Value("popTime")...), " 60000 1 0 broker-a 0 "...)
+			handle = strconv.AppendInt(handle, int64(at+i), 10)
+			ackEx.Req.Ext.Reset()
+			for _, field := range fixed {
+				ackEx.Req.Ext.Add(field[0], field[1])
+			}
+			ackEx.Req.Ext.Add(offsetKey, strconv.AppendInt(offset, int64(at+i), 10))
+			ackEx.Req.Ext.Add(handleKey, handle)
+			ackEx.Begin(c)
+			router.Serve(&ackEx)
+			frame = remoting.AppendReplyHead(frame[:0], 1, &ackEx.Reply)
+		}
+		at += n
+	}
+	b.StopTimer()
+	assert.Equal(b, l.pops.InFlight("g", "T"), 0)
+}
+
+// Consumers repeat an invalid filter with every pop.
+func TestPop_ABrokenFilterIsLoggedOnce(t *testing.T) {
+	t.Parallel()
+	log, hook := logs.NewNullLogger()
+	l := newPopLab(t, func(o *processor.PopOptions) { o.Log = log })
+	for range 3 {
+		for _, fields := range []ext{{"expType": "SQL92", "exp": "a >>> 1"}, {"expType": "SQL92", "exp": "a <<< 1"}} {
+			for _, code := range []int32{remoting.PopMessage, remoting.Notification} {
+				wantReply(t, l.request(&conn{id: 1}, code, fields), remoting.SubscriptionParseFailed, "parse the consumer's subscription failed")
+			}
+		}
+	}
+	for i, want := range []string{">>>", "<<<"} {
+		if all := hook.AllEntries(); len(all) != 2 || all[i].Data["group"] != "g" || !strings.Contains(fmt.Sprint(all[i].Data["error"]), want) {
+			t.Errorf("logged %v, want two lines", all)
+		}
+	}
 }

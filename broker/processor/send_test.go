@@ -197,9 +197,8 @@ func TestSend_Batch(t *testing.T) {
 	wantReply(t, reply, remoting.Success, "")
 	assert.Len(t, strings.Split(extOf(reply, "msgId"), ","), 3, "ids")
 	for i, body := range []string{"a", "b", "c"} {
-		if v := l.stored("Batch", 1, int64(i)); string(v.Body) != body || v.QueueOffset != int64(i) {
-			t.Errorf("message %d is %q at %d", i, v.Body, v.QueueOffset)
-		}
+		v := l.stored("Batch", 1, int64(i))
+		assert.True(t, string(v.Body) == body && v.QueueOffset == int64(i), "message %d is %q at %d", i, v.Body, v.QueueOffset)
 	}
 	for name, body := range map[string]string{
 		"a delay": batch("a", properties("DELAY", "1")), "a timer": batch("a", properties("TIMER_DELAY_SEC", "1")), "torn": batch("a", "")[:10],

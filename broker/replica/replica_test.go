@@ -2,7 +2,9 @@ package replica
 
 import (
 	"testing"
+	"time"
 
+	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -55,8 +57,21 @@ func TestIdentity_Read(t *testing.T) {
 		"C#b#2": 2, "\ufeffC#b#2\r\n": 2, "C#b#3#127.0.0.1:1;5": 3, "C#other#2": 0, "C#b#0": 0, "2": 0, "": 0,
 	} {
 		i := identity{treeWith(t, identityFile, text), remoting.BrokerGroup{ClusterName: "C", BrokerName: "b"}}
-		if id, _, err := i.read(identityFile); id != want || (err != nil) != (want == 0) {
-			t.Errorf("%q: got %d, %v; want %d", text, id, err, want)
-		}
+		id, _, err := i.read(identityFile)
+		assert.True(t, id == want && (err != nil) == (want == 0), "%q: got %d, %v; want %d", text, id, err, want)
+	}
+}
+
+func TestSilenceLimits_MissesSlave(t *testing.T) {
+	limits := silenceLimits{timeout: 3 * time.Second, heartbeat: 5 * time.Second}
+	heard := ha.Replica{InSync: true, Native: true, SilentMs: 3000}
+	for slave, want := range map[ha.Replica]bool{
+		heard: false,
+		{InSync: true, Native: true, SilentMs: 3001}: true,
+		{Native: true, SilentMs: 60_000}:             false,
+		{InSync: true, SilentMs: 8000}:               false,
+		{InSync: true, SilentMs: 8001}:               true,
+	} {
+		assert.Equal(t, limits.missesSlave([]ha.Replica{heard, slave}), want, slave)
 	}
 }

@@ -50,8 +50,7 @@ func TestActions_FollowTheTableOfStates(t *testing.T) {
 		"a master of a later epoch":             finds("z", Master, 6),
 	}
 	names := strings.Fields("wait lead keepLeading stepDown follow unfollow announce")
-	text, err := os.ReadFile("doc.go")
-	require.NoError(t, err)
+	text := require.Value(os.ReadFile("doc.go"))(t)
 	for _, cells := range regexp.MustCompile(`(?m)^//\t(.+?)  +(\w+) +(\w+) +(\w+)$`).FindAllStringSubmatch(string(text), -1) {
 		decide := rows[cells[1]]
 		assert.True(t, decide != nil || cells[2] == string(Unknown), "the row %q has no test", cells[1])

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestSeries_GivesTheRatesOfAPlainList(t *testing.T) {
@@ -23,9 +24,8 @@ func TestSeries_GivesTheRatesOfAPlainList(t *testing.T) {
 				v.times++
 			}
 			want := [2]Rate{between(plain[0], plain[len(plain)-1]), between(plain[len(plain)/limit], v)}
-			if got := [2]Rate{s.rate(), s.until(v, limit, period)}; got != want {
-				t.Fatalf("%v gives %v, and %v gives %v", s, got, plain, want)
-			}
+			got := [2]Rate{s.rate(), s.until(v, limit, period)}
+			require.Equal(t, got, want, "%v gives %v, and %v gives %v", s, got, plain, want)
 		}
 	}
 }

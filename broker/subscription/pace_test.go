@@ -1,6 +1,10 @@
 package subscription
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
 
 func FuzzPause_IsStoredAsItWasRead(f *testing.F) {
 	for _, text := range []string{"true", " TRUE", "false", "2030-01-31T09:00:00.5+08:00", "1900000000", "+2h", "tomorrow", ""} {
@@ -11,8 +15,7 @@ func FuzzPause_IsStoredAsItWasRead(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got := PaceOf(PauseValues("", until)).Until; got != until {
-			t.Errorf("%q ends at %d, and once stored at %d", text, until, got)
-		}
+		got := PaceOf(PauseValues("", until)).Until
+		assert.Equal(t, got, until, "%q ends at %d, and once stored at %d", text, until, got)
 	})
 }

@@ -123,9 +123,8 @@ func TestService_StatsWhileTheLoopIsBlocked(t *testing.T) {
 	l.send("T", "b", delay(100*hour))
 	l.settle()
 	require.Equal(t, gather(t, registry)["rocketmq_timing_messages T"], 2, "messages pend")
-	if got := l.service.PendingIn([]string{"T", "other"}); got["T"] != 2 || got["other"] != 0 {
-		t.Fatalf("%v pend, want 2 in T", got)
-	}
+	got := l.service.PendingIn([]string{"T", "other"})
+	require.True(t, got["T"] == 2 && got["other"] == 0, "%v pend, want 2 in T", got)
 	door.shut.Store(true)
 	l.clock.Set(startMs + 1000)
 	<-door.waiting

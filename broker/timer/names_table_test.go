@@ -175,9 +175,8 @@ func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
 	clear(log.Bytes()[rec.CommitLogOffset+4:][:8])
 	(&model{lab: l}).upTo(startMs + 7000)
 	l.saveAll()
-	if page := l.listNames(timer.NameQuery{Limit: 1}); page.Total != 1 || page.Timers[0].Key != "kept" {
-		t.Errorf("got %+v", page)
-	}
+	page := l.listNames(timer.NameQuery{Limit: 1})
+	assert.True(t, page.Total == 1 && page.Timers[0].Key == "kept", "got %+v", page)
 }
 
 func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {

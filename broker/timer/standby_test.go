@@ -29,9 +29,8 @@ func TestStandby_WithoutAMaster_WaitsAndIsHealthy(t *testing.T) {
 	standby.catchUp(master)
 	standby.expectBy(hourMs, "", 1)
 	standby.awaitHealth(health.Up, "")
-	if n, late, _ := standby.service.Overdue(); n != 0 || late != 0 {
-		t.Errorf("the watchdog sees %d messages %d ms late", n, late)
-	}
+	n, late, _ := standby.service.Overdue()
+	assert.True(t, n == 0 && late == 0, "the watchdog sees %d messages %d ms late", n, late)
 	standby.promote()
 	standby.expectBy(hourMs, "a+3600000 ", 0)
 }

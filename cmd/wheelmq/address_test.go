@@ -50,17 +50,15 @@ func TestContext_KeepsItsCredentialsToItsAddress(t *testing.T) {
 	l.topic("orders")
 	expect(t, 1, "go together", "context add prod "+l.a.ready.HTTP+" --access-key root")
 	expect(t, 0, "saved in", "context add prod "+l.a.ready.HTTP+" --access-key root --secret-key hush")
-	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
-		t.Errorf("the file of contexts: %v, %v", info, err)
-	}
+	info, err := os.Stat(path)
+	assert.True(t, err == nil && info.Mode().Perm() == 0o600, "the file of contexts: %v, %v", info, err)
 	expect(t, 0, "orders", "topics --context prod")
 	expect(t, exitNotFound, "did you mean prod?", "topics --context prd")
 	expect(t, 1, "both --context and --namesrv", "topics --context prod"+l.unsigned)
 
 	expect(t, 0, "now go to", "context use prod")
-	if _, listed := execute("context", "--json"); strings.Contains(listed, "hush") || !strings.Contains(listed, `"current": true`) {
-		t.Errorf("the list: %s", listed)
-	}
+	_, listed := execute("context", "--json")
+	assert.True(t, !strings.Contains(listed, "hush") && strings.Contains(listed, `"current": true`), "the list: %s", listed)
 	expect(t, 0, "SEND_OK", "send orders hello --in 1h")
 	expect(t, 0, "1 in all", "timers list")
 	expect(t, 0, "orders", "__complete tail o")

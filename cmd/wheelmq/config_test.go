@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"encoding/json"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
@@ -44,8 +43,7 @@ func TestConfigPrint_WhatIsWrong(t *testing.T) {
 			words = words[:1]
 		}
 		var out, errs bytes.Buffer
-		if code := run(words, &out, &errs); code == 0 || !strings.Contains(errs.String(), want) {
-			t.Errorf("%v: exit code %d, %q, want %q", words, code, errs.String(), want)
-		}
+		assert.NotEqual(t, run(words, &out, &errs), 0, words)
+		assert.Contains(t, errs.String(), want, words)
 	}
 }

@@ -22,9 +22,8 @@ func expect(t *testing.T, code int, want, line string) {
 	t.Helper()
 	var out bytes.Buffer
 	got := run(strings.Fields(line), &out, &out)
-	if text := strings.Join(strings.Fields(out.String()), " "); got != code || !strings.Contains(text, want) {
-		t.Errorf("%s: exit code %d, %s; want %d, %s", line, got, text, code, want)
-	}
+	text := strings.Join(strings.Fields(out.String()), " ")
+	assert.True(t, got == code && strings.Contains(text, want), "%s: exit code %d, %s; want %d, %s", line, got, text, code, want)
 }
 
 // serveForCommands starts a server and returns the options with which a command line reaches it.
@@ -71,8 +70,7 @@ func TestDailyWork(t *testing.T) {
 	expect(t, exitNotFound, `wheelmq: group "billing": not found`, "groups billing"+at)
 	expect(t, 0, "read by: -", "topics orders"+at)
 
-	reply, err := http.Get("http://" + s.ready.HTTP + "/metrics")
-	require.NoError(t, err)
+	reply := require.Value(http.Get("http://" + s.ready.HTTP + "/metrics"))(t)
 	defer reply.Body.Close()
 	page, err := io.ReadAll(reply.Body)
 	for _, name := range []string{"process_cpu_seconds_total", "process_open_fds", "wheelmq_build_info{"} {

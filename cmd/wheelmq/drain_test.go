@@ -70,9 +70,8 @@ func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
 	l.join("broker-a")
 	l.topic("orders")
 	l.expect(0, "is drained", "drain broker-b")
-	if says := output(t, "why "+id+l.at); !strings.Contains(says, "was parked at") || strings.Contains(says, "was due") {
-		t.Errorf("why says %s", says)
-	}
+	says := output(t, "why "+id+l.at)
+	assert.True(t, strings.Contains(says, "was parked at") && !strings.Contains(says, "was due"), "why says %s", says)
 }
 
 func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {

@@ -49,9 +49,8 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 	want := remoting.TopicDedup{WindowMs: 2 * 3600_000, Dropped: keys}
 	listed := printed[[]admin.Topic](l, "topics")
 	for _, got := range []*remoting.TopicDedup{listed[0].Dedup, printed[topicDetails](l, "topics orders").Dedup} {
-		if got == nil || *got != want {
-			t.Errorf("the topic reports %+v, want %+v", got, want)
-		}
+		require.NotEqual(t, got, nil)
+		assert.Equal(t, *got, want)
 	}
 	l.await("topics", fmt.Sprint("broker-a broker-b 2h ", keys))
 	l.visit(a, "GET /console/topic?topic=orders", http.StatusOK, "Dedup window", fmt.Sprintf("<dd>%d</dd>", keys))

@@ -123,9 +123,8 @@ func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 	}
 	assert.Equal(t, len(ids), 2*each)
 	assert.Equal(t, strings.Count(export, "\n"), 2*each)
-	if dues := regexp.MustCompile(`"dueMs":\d+`).FindAllString(export, -1); len(dues) != 2*each || !slices.IsSorted(dues) {
-		t.Errorf("the due times are %v", dues)
-	}
+	dues := regexp.MustCompile(`"dueMs":\d+`).FindAllString(export, -1)
+	assert.True(t, len(dues) == 2*each && slices.IsSorted(dues), "the due times are %v", dues)
 }
 
 func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
@@ -135,9 +134,8 @@ func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
 	l.topic("orders")
 	l.expect(0, "", "import -t orders "+savedAs(t, fmt.Sprintf(`{"text":"new","dueMs":%d}`, time.Now().Add(time.Hour).UnixMilli())))
 	l.expect(0, "left out 1 pending message of a deleted topic", "export orders")
-	if export := output(t, "export orders"+l.at); strings.Count(export, "\n") != 1 || !strings.Contains(export, `"text":"new"`) {
-		t.Errorf("the export is %s", export)
-	}
+	export := output(t, "export orders"+l.at)
+	assert.True(t, strings.Count(export, "\n") == 1 && strings.Contains(export, `"text":"new"`), "the export is %s", export)
 	list := output(t, "timers list"+l.at)
 	assert.Equal(t, strings.Count(list, "its topic was deleted"), 1, "the list is %s", list)
 }
@@ -207,9 +205,8 @@ func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
 	}
 	expect(t, 0, "", "send orders x --in 2h -p WMQ_TIMER_KEY=report -p WMQ_REPEAT=@hourly -p WMQ_REPEAT_TIMES=3 --spread 30m"+at)
 	spread := named("orders")
-	if runs := spread.NextRuns(); spread.SpreadMs == 0 || runs[1].Sub(runs[0]) != time.Hour {
-		t.Errorf("the spread series runs at %v", runs)
-	}
+	runs := spread.NextRuns()
+	assert.True(t, spread.SpreadMs != 0 && runs[1].Sub(runs[0]) == time.Hour, "the spread series runs at %v", runs)
 	expect(t, 0, "", "timers reschedule "+spread.ID+" --in 10h"+at)
 	want := named("orders").NextRuns()
 	expect(t, 0, "sent: 2 messages", "import -t copy "+savedAs(t, output(t, "export orders"+at))+at)

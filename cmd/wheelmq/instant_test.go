@@ -37,8 +37,7 @@ func TestTypedTimes(t *testing.T) {
 		assert.Contains(t, out+errs, step.want, step.words)
 	}
 	post := func(path, body string) (answer []byte, zone string) {
-		reply, err := http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body))
-		require.NoError(t, err)
+		reply := require.Value(http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body)))(t)
 		defer reply.Body.Close()
 		answer, _ = io.ReadAll(reply.Body)
 		return answer, reply.Header.Get("Wheelmq-Assumed-Zone")
@@ -55,9 +54,8 @@ func TestTypedTimes(t *testing.T) {
 	for from, want := range map[string]int{"4000000000": 1, "4100000000": 0, `"+30d"`: 0, "0": 1} {
 		got := struct{ Messages int }{-1}
 		answer, _ := post("jobs/preview", `{"action":"cancel","topic":"orders","fromMs":`+from+`}`)
-		if err := json.Unmarshal(answer, &got); err != nil || got.Messages != want {
-			t.Errorf("fromMs %s: got %s, want %d messages", from, answer, want)
-		}
+		err := json.Unmarshal(answer, &got)
+		assert.True(t, err == nil && got.Messages == want, "fromMs %s: got %s, want %d messages", from, answer, want)
 	}
 }
 
@@ -70,5 +68,22 @@ func TestEarlyNumbers_NeedAVirtualClockInThoseYears(t *testing.T) {
 		expect(t, code, "", cancel+"946684800000")
 		expect(t, 0, "1 orders", cancel+"1990-01-01")
 		s.stop(t)
+	}
+}
+
+func TestFlagsAcceptDays(t *testing.T) {
+	s, _ := serveInParallel(t, "--memory")
+	namesrv, http := " --namesrv "+s.ready.NameServer, " --http "+s.ready.HTTP
+	for _, line := range []string{
+		"send orders x --in 1d" + namesrv,
+		"tail orders --since 1d" + namesrv,
+		"timers reschedule --yes --from +23h --to +1d1h --in 2d" + http,
+		"timers reschedule --yes --from +47h --to +49h --by -1d" + http,
+		"timers count --step 1d" + http,
+		"timers histogram --to +7d --step 1d" + http,
+		"timers cancel --yes --from +23h --to +25h" + http,
+	} {
+		var out strings.Builder
+		require.Equal(t, run(strings.Fields(line), &out, &out), 0, "%s: %s", line, &out)
 	}
 }

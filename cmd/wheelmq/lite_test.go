@@ -157,9 +157,7 @@ func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
 	lite := onBrokerB(strings.Fields("a b c d e f g h"))
 	await.Until(t, "the send names the master", func() bool {
 		code, out := execute("send", "chats", "x", "--lite", lite, "-n", l.nameServer.ready.NameServer, "--timeout", "500ms")
-		if code == 0 && strings.Contains(out, "broker-a, queue") {
-			t.Fatal(out)
-		}
+		require.False(t, code == 0 && strings.Contains(out, "broker-a, queue"), out)
 		return code == exitUnreachable && strings.Contains(out, "broker-b, which has the lite topic "+lite)
 	})
 }
@@ -256,9 +254,8 @@ func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
 	l.expect(0, "more: --after=chat-2", "topics chats --limit 3")
 
 	members := []*liteMember{l.member(0, "agents", names[1:]...), l.member(1, "agents", names[1:]...)}
-	if d := printed[admin.LiteDetails](l.groupsLab, "topics chats --lite chat-8"); len(d.Subscribers) != 1 || d.Parts[0].Max != 9 {
-		t.Errorf("chat-8: %+v", d)
-	}
+	d := printed[admin.LiteDetails](l.groupsLab, "topics chats --lite chat-8")
+	assert.True(t, len(d.Subscribers) == 1 && d.Parts[0].Max == 9, "chat-8: %+v", d)
 	l.expect(0, "subscriber: agents, agent-1", "topics chats --lite chat-8")
 	l.expect(exitNotFound, "", "topics chats --lite none")
 
@@ -273,9 +270,8 @@ func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
 	home := members[slices.Index([]string{"broker-a", "broker-b"}, proxyPlace("chat-8")[:len("broker-a")])]
 	home.subscribe("chat-8")
 	home.ack(home.pop(3)[0])
-	if g := printed[lagSample](l.groupsLab, "lag agents --lite chat-8").Groups[0]; g.Lag != 8 || g.InFlight != 2 {
-		t.Errorf("chat-8: %+v", g)
-	}
+	g := printed[lagSample](l.groupsLab, "lag agents --lite chat-8").Groups[0]
+	assert.True(t, g.Lag == 8 && g.InFlight == 2, "chat-8: %+v", g)
 	l.expect(exitOverLimit, "behind by 8", "lag agents --lite chat-8 --limit 7")
 	l.expect(exitNotFound, "no member has subscribed", "lag agents --lite chat-0")
 	l.expect(exitNotFound, "", "lag nobody --lite chat-0")
@@ -357,17 +353,15 @@ func TestLite_ADeadLetterReturnsThroughItsLiteTopic(t *testing.T) {
 	l.await("why "+id, "dead: group agents dead-lettered it")
 
 	for _, line := range []string{"dlq resend agents --all --yes", "resend --group agents " + id} {
-		if code, out := execute(strings.Fields(line + l.at)...); code == 0 || !strings.Contains(out, "reads lite topics") {
-			t.Errorf("%s: exit code %d, %s", line, code, out)
-		}
+		code, out := execute(strings.Fields(line + l.at)...)
+		assert.True(t, code != 0 && strings.Contains(out, "reads lite topics"), "%s: exit code %d, %s", line, code, out)
 	}
 	l.expect(0, id, "dlq list agents")
 	l.expect(exitNotFound, "", "topics %RETRY%agents")
 
 	l.expect(0, "", "dlq resend agents --all --yes --to-topic")
-	if again := m.pop(1)[0]; again.MsgID != id || again.offset != 1 {
-		t.Errorf("got %+v", again)
-	}
+	again := m.pop(1)[0]
+	assert.True(t, again.MsgID == id && again.offset == 1, "got %+v", again)
 	l.await("why "+id, "inFlight: group agents popped it")
 }
 

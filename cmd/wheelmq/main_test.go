@@ -125,8 +125,7 @@ func (s *server) stopWith(t *testing.T, sig os.Signal) (rest string) {
 
 // post wants the HTTP port to accept a request.
 func (s *server) post(t *testing.T, path, body string) {
-	reply, err := http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body))
-	require.NoError(t, err)
+	reply := require.Value(http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body)))(t)
 	require.NoError(t, reply.Body.Close())
 	require.AtMost(t, reply.StatusCode, http.StatusCreated, path)
 }
@@ -222,9 +221,8 @@ func TestBrokerAndNamesrv_Alone(t *testing.T) {
 	ns.stop(t)
 	lost := startServer(t, free("--store", t.TempDir())...)
 	assert.Contains(t, lost.ready.Msg, "no name server", "a broker without a name server")
-	if code, out := execute("healthcheck", "--http", lost.ready.HTTP); code == 0 || !strings.Contains(out, "set namesrvAddr") {
-		t.Errorf("health without a name server: exit code %d, %s", code, out)
-	}
+	code, out := execute("healthcheck", "--http", lost.ready.HTTP)
+	assert.True(t, code != 0 && strings.Contains(out, "set namesrvAddr"), "health without a name server: exit code %d, %s", code, out)
 	lost.stop(t)
 }
 

@@ -63,9 +63,8 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	l.expect(0, "1 of 1 message", shift+" --broker broker-b")
 	l.visit(a, "GET /console/"+again, http.StatusOK, "1 message<", "only=broker-b")
 	l.visit(a, "POST /console/"+again, http.StatusOK)
-	if queues := printed[admin.ResetPlan](l, reset+" --broker broker-b").Queues; len(queues) != 1 || queues[0].Broker != "broker-b" {
-		t.Errorf("the reset covers %+v", queues)
-	}
+	queues := printed[admin.ResetPlan](l, reset+" --broker broker-b").Queues
+	assert.True(t, len(queues) == 1 && queues[0].Broker == "broker-b", "the reset covers %+v", queues)
 	await.Until(t, "three shifts on one group and two on the other", func() bool {
 		hours := func(group string, was int64) int64 {
 			pending := printed[control.PendingPage](l, "timers list --broker "+group).Pending
@@ -82,9 +81,8 @@ func TestLeftOut_AGroupThatHasItsPartOfAJobGetsNoSecond(t *testing.T) {
 	told, watched := &leftOut{out: io.Discard, remedy: repeatOnlyFor}, &leftOut{out: io.Discard}
 	watched.add("broker-b", errors.New("it has stopped"))
 	told.adopt(watched, "7")
-	if text := told.take().Error(); strings.Contains(text, "repeat") || !strings.Contains(text, "wheelmq jobs watch 7") {
-		t.Error(text)
-	}
+	text := told.take().Error()
+	assert.True(t, !strings.Contains(text, "repeat") && strings.Contains(text, "wheelmq jobs watch 7"), text)
 }
 
 func TestLeftOut_AServerNamesTheGroupsOfAnotherClusterThatServeATopic(t *testing.T) {
@@ -138,9 +136,8 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 	})
 	require.NoError(t, b.cmd.Process.Kill())
 	for range 4 { // it has chosen its queues while both groups answered
-		if sent, err := sender.Send(t.Context(), &admin.ToSend{QueueID: -1, Body: []byte("x")}); err != nil || sent.Broker != "broker-a" {
-			t.Fatalf("%+v, %v", sent, err)
-		}
+		sent := require.Value(sender.Send(t.Context(), &admin.ToSend{QueueID: -1, Body: []byte("x")}))(t)
+		require.Equal(t, sent.Broker, "broker-a", sent)
 	}
 	assert.True(t, strings.HasPrefix(named, "broker-b: "), "left out: %q", named)
 	assert.Contains(t, named, "another group gets the message")
@@ -163,4 +160,44 @@ func TestCluster_NamesAClusterThatTakesNoSends(t *testing.T) {
 	l.expect(exitDown, want, "cluster")
 	l.expect(exitDown, want, "doctor")
 	l.expect(0, want, "drain broker-b --status")
+}
+
+func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
+	a, at := serveInParallel(t, "--memory")
+	join := func(settings ...string) *server {
+		return startServer(t, append([]string{"broker", "--free-ports", "--bind", "127.0.0.1", "--store", t.TempDir(),
+			"-n", a.ready.NameServer, "brokerIP1=127.0.0.1"}, settings...)...)
+	}
+	awaitOutput := func(line, want string) {
+		await.Until(t, want, func() bool {
+			_, output := execute(strings.Fields(line + at)...)
+			return strings.Contains(output, want)
+		})
+	}
+	expect(t, 0, "", "groups create billing"+at)
+	defer join("brokerName=broker-b").stop(t)
+	awaitOutput("cluster", "broker-b")
+	expect(t, 0, "", "topics create orders -q 1"+at)
+	awaitOutput("topics orders", "broker-a")
+	awaitOutput("topics orders", "broker-b")
+	expect(t, 0, "", "send orders hello --count 10"+at)
+
+	// The group has committed on one broker, and the other does not know it.
+	commit(t, a, "billing", "orders", 2)
+	expect(t, exitOverLimit, "behind by 8 messages", "lag billing --limit 7"+at)
+	expect(t, 0, "skips: 8", "offsets reset billing orders --to latest --yes"+at)
+	expect(t, 0, "", "lag billing --limit 0"+at)
+
+	defer join("brokerName=broker-c", "brokerRole=SLAVE", "brokerId=1").stop(t)
+	const named = "broker-c is left out: it has no master"
+	awaitOutput("topics", named)
+	reset := "offsets reset billing orders --to latest "
+	for line, code := range map[string]int{
+		"lag": exitDown, "topics": exitDown, reset + "--dry-run": exitDown,
+		"config set fileReservedTime=99 --broker broker-b": 0,
+		"lag --limit 100": exitDown, "topics create orders": exitDown, "groups create billing": exitDown,
+		reset + "--yes": exitDown, "config set fileReservedTime=99": exitDown,
+	} {
+		expect(t, code, named, line+at)
+	}
 }

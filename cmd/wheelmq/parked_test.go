@@ -35,17 +35,15 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 		require.NoError(t, json.Unmarshal([]byte(ask(onHTTP, "parked", "--json")), &got), "parked")
 		return got.Total >= 2
 	})
-	if p := got.Parked[0]; p.Topic != "orders" || p.Reason == "" {
-		t.Errorf("got %+v", p)
-	}
+	p := got.Parked[0]
+	assert.True(t, p.Topic == "orders" && p.Reason != "", "got %+v", p)
 	exits(t, exitRefused, append([]string{"parked", "redrive", got.Parked[0].ID}, onHTTP...)...) // without its topic
 	// With fewer queues than it had: the one that the message was sent to is none of them.
 	ask(ns, "topics", "create", "orders", "--queues", "2")
 	ask(onHTTP, "parked", "redrive", got.Parked[0].ID)
 	ask(onHTTP, "parked", "drop", got.Parked[1].ID)
-	if list := ask(onHTTP, "parked", "list"); !strings.Contains(list, "in all") || strings.Contains(list, "orders") {
-		t.Errorf("parked afterwards: %s", list)
-	}
+	list := ask(onHTTP, "parked", "list")
+	assert.True(t, strings.Contains(list, "in all") && !strings.Contains(list, "orders"), "parked afterwards: %s", list)
 	tail := ask(ns, "tail", "orders")
 	assert.True(t, strings.HasSuffix(tail, "first\n"), "orders has %q", tail)
 	exits(t, exitNotFound, append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...)...) // a second time

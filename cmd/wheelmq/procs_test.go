@@ -3,6 +3,8 @@ package main
 import (
 	"runtime"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // With no P to spare, a delayed message is up to 10 ms late while the loops wait.
@@ -15,7 +17,6 @@ func TestEventLoops_LeavesPsForTimers(t *testing.T) {
 	}
 	t.Setenv("GOMAXPROCS", "7")
 	runtime.GOMAXPROCS(7)
-	if loops := eventLoops(); loops != 7 || runtime.GOMAXPROCS(0) != 7 {
-		t.Errorf("GOMAXPROCS=7: %d loops on %d Ps", loops, runtime.GOMAXPROCS(0))
-	}
+	assert.Equal(t, eventLoops(), 7, "GOMAXPROCS=7")
+	assert.Equal(t, runtime.GOMAXPROCS(0), 7, "GOMAXPROCS=7")
 }

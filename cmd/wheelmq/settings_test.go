@@ -78,9 +78,8 @@ func TestRocketMQCommandLines(t *testing.T) {
 		b.stop(t)
 	}
 	ns.stop(t)
-	if code, out := execute("namesrv", "-p", "9877"); code != 0 || !strings.Contains(out, "namesrvListenPort=9876\n") {
-		t.Errorf("namesrv -p: exit code %d, %s", code, out)
-	}
+	code, out := execute("namesrv", "-p", "9877")
+	assert.True(t, code == 0 && strings.Contains(out, "namesrvListenPort=9876\n"), "namesrv -p: exit code %d, %s", code, out)
 }
 
 func TestTestServer_IgnoresNamesrvAddrOfTheShell(t *testing.T) {
@@ -162,9 +161,8 @@ func TestConfigPrint_RefusesWhatServeRefuses(t *testing.T) {
 		_, served := execute("serve", assignment)
 		assert.Equal(t, served, printed)
 	}
-	if code, out := execute("config", "print", "enableACL=true", "--allow-unprotected"); code != 0 || !strings.Contains(out, "UNPROTECTED") {
-		t.Errorf("--allow-unprotected: exit code %d, %.200s", code, out)
-	}
+	code, out := execute("config", "print", "enableACL=true", "--allow-unprotected")
+	assert.True(t, code == 0 && strings.Contains(out, "UNPROTECTED"), "--allow-unprotected: exit code %d, %.200s", code, out)
 }
 
 // A sample is the expected result for one public file. The zero value starts without a warning.
@@ -240,9 +238,8 @@ func (s sample) check(t *testing.T, file string) {
 	text := must(os.ReadFile(file))(t)
 	got := propertiesOf(t, out.String())
 	for key, want := range propertiesOf(t, string(text)+"\n"+s.value) {
-		if value, ok := got[key]; ok && value != want && !strings.HasPrefix(key, "storePath") {
-			t.Errorf("%s=%s, want %s", key, value, want)
-		}
+		value, ok := got[key]
+		assert.False(t, ok && value != want && !strings.HasPrefix(key, "storePath"), "%s=%s, want %s", key, value, want)
 	}
 	if s.parseOnly {
 		return

@@ -110,8 +110,7 @@ func printed[T any](l *groupsLab, line string) (result T) {
 func (l *groupsLab) visit(s *server, request string, status int, want ...string) string {
 	l.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	r, err := http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil)
-	require.NoError(l, err)
+	r := require.Value(http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil))(l)
 	reply := must(http.DefaultClient.Do(r))(l)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
@@ -165,9 +164,8 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 	l.expect(0, "MESSAGES TOPIC 0 in all", "timers count")
 	l.expect(0, "done: 19 of 19", "jobs undo "+id)
 	l.expect(exitRefused, "already undoes it", "jobs undo "+id)
-	if jobs := printed[struct{ Jobs []control.Job }](l, "jobs").Jobs; len(jobs) != 2 || jobs[0].Undoes != job.ID {
-		t.Errorf("want the undo and its job: %+v", jobs)
-	}
+	jobs := printed[struct{ Jobs []control.Job }](l, "jobs").Jobs
+	assert.True(t, len(jobs) == 2 && jobs[0].Undoes == job.ID, "want the undo and its job: %+v", jobs)
 	two := printed[control.PendingPage](l, "timers list --broker broker-b --limit 2").Pending
 	l.expect(0, "2 of 2 messages on broker-b", "timers fire "+two[0].ID+" "+two[1].ID)
 	await.Until(t, "two deliveries", func() bool {
@@ -181,9 +179,8 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 		l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY="+key)
 	}
 	page := printed[control.NamedPage](l, "timers named --limit 2")
-	if rest := printed[control.NamedPage](l, "timers named --after "+page.Next); page.Total != 3 || rest.Timers[0].Key != "k3" {
-		t.Errorf("named timers: %+v, then %+v", page, rest)
-	}
+	rest := printed[control.NamedPage](l, "timers named --after "+page.Next)
+	assert.True(t, page.Total == 3 && rest.Timers[0].Key == "k3", "named timers: %+v, then %+v", page, rest)
 	l.expect(0, "paused", "timers named pause orders k2")
 	l.expect(0, "has ended", "timers named end orders k2")
 	l.expect(exitNotFound, "", "timers named end orders k2")
@@ -279,9 +276,8 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	expect(t, 0, "", "restore "+filepath.Join(dir, "broker-b")+" --to "+restored)
 	expect(t, 0, "2 orders", "timers count --store "+restored)
 	expect(t, 0, "holds broker-b, not broker-a", "backup "+t.TempDir()+" --http "+b.ready.HTTP)
-	if stores := printed[struct{ Brokers []storeScrub }](l, "scrub start --wait").Brokers; len(stores) != 3 || stores[2].Passes == 0 {
-		t.Errorf("want a pass on each of three brokers: %+v", stores)
-	}
+	stores := printed[struct{ Brokers []storeScrub }](l, "scrub start --wait").Brokers
+	assert.True(t, len(stores) == 3 && stores[2].Passes != 0, "want a pass on each of three brokers: %+v", stores)
 
 	onB := printed[control.PendingPage](l, "timers list --broker broker-b").Pending[0]
 	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))

@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -14,6 +15,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
 )
 
 // smallStore makes a store with a few records.
@@ -137,5 +140,68 @@ func TestProgress(t *testing.T) {
 			p.end()
 			assert.Equal(t, out.String(), c.want)
 		})
+	}
+}
+
+// TestStore_Export copies a store, leaves it as it is, and copies over nothing.
+func TestStore_Export(t *testing.T) {
+	t.Parallel()
+	dir, to := smallStore(t), filepath.Join(t.TempDir(), "made", "copy")
+	out, errs := exits(t, 0, "store", "export", "--to", to, dir)
+	require.Equal(t, errs, "")
+	assert.Contains(t, out, "0 messages wait")
+	assert.Contains(t, out, "  mappedFileSizeCommitLog=131072\n")
+	succeeds(t, "store", "check", dir)
+	succeeds(t, "store", "check", to)
+	if c, ok, err := rocketmq.ReadCheckpoint(region.OS{Root: to}); !ok || err != nil || !c.Ours() {
+		t.Errorf("the copy's timers begin at %+v, %t, %v", c, ok, err)
+	}
+	_, ok, err := rocketmq.ReadCheckpoint(region.OS{Root: dir})
+	assert.True(t, !ok && err == nil, "the store has changed: %t, %v", ok, err)
+	for want, args := range map[string][]string{
+		"it holds files already": {"--to", to, dir},
+		"inside of the store":    {"--to", filepath.Join(dir, "x"), dir},
+		`"to" not set`:           {dir},
+		"not a store":            {"--to", filepath.Join(to, "x"), t.TempDir()},
+		"did not end cleanly":    {"--to", t.TempDir(), crashed(t)},
+	} {
+		var errs strings.Builder
+		if code := run(append([]string{"store", "export"}, args...), io.Discard, &errs); code == 0 || !strings.Contains(errs.String(), want) {
+			t.Errorf("%s: exit code %d, %s", want, code, &errs)
+		}
+	}
+}
+
+// crashed makes a store whose server was killed.
+func crashed(t *testing.T) string {
+	t.Helper()
+	dir := smallStore(t)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "abort"), []byte("1"), 0o600))
+	return dir
+}
+
+func TestStore_Import(t *testing.T) {
+	t.Parallel()
+	from, to := smallStore(t), filepath.Join(t.TempDir(), "made", "new")
+	// Without the meta file it is a store of RocketMQ.
+	require.NoError(t, os.RemoveAll(filepath.Join(from, store.MetaFile)))
+	out := succeeds(t, "store", "import", "-o", "json", from, to)
+	var report struct {
+		Store    string
+		Messages int
+	}
+	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	assert.Equal(t, report.Store, to)
+	assert.NotEqual(t, report.Messages, 0)
+	succeeds(t, "store", "check", to)
+	for want, args := range map[string][]string{
+		"is not empty":          {from, to},
+		"a WheelMQ store":       {to, to + "2"},
+		"lies in":               {from + "/", from},
+		"is not a store":        {t.TempDir(), to + "2"},
+		"--message-delay-level": {"--message-delay-level", "1s soon", from, to + "2"},
+	} {
+		_, said := exits(t, exitNoStore, append([]string{"store", "import"}, args...)...)
+		assert.Contains(t, said, want)
 	}
 }

@@ -35,9 +35,8 @@ func TestReadyFile_HoldsTheAddressesWhileTheServerRuns(t *testing.T) {
 		t.Errorf("the file says %+v, want %+v", got, want)
 	}
 	s.stop(t)
-	if left, err := filepath.Glob(filepath.Dir(path) + "/*"); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
-	}
+	left, err := filepath.Glob(filepath.Dir(path) + "/*")
+	assert.True(t, err == nil && len(left) <= 0, "left behind: %v, %v", left, err)
 }
 
 func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
@@ -91,9 +90,8 @@ func TestMemory_WritesNothing(t *testing.T) {
 	}
 	assert.True(t, warned, "no warning among %+v", s.log)
 	s.stop(t)
-	if left, err := filepath.Glob(s.cmd.Dir + "/*"); err != nil || len(left) > 0 {
-		t.Errorf("left behind: %v, %v", left, err)
-	}
+	left, err := filepath.Glob(s.cmd.Dir + "/*")
+	assert.True(t, err == nil && len(left) <= 0, "left behind: %v, %v", left, err)
 }
 
 func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {

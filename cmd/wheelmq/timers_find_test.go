@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
@@ -62,9 +63,7 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 func (l *groupsLab) foundIDs(text string) (ids []string) {
 	l.Helper()
 	code, output := execute(append([]string{"timers", "find", text}, strings.Fields(l.at)...)...)
-	if code != 0 && code != exitNotFound {
-		l.Fatalf("timers find %q exits with %d: %s", text, code, output)
-	}
+	require.False(l, code != 0 && code != exitNotFound, "timers find %q exits with %d: %s", text, code, output)
 	for line := range strings.Lines(output) {
 		first, _, _ := strings.Cut(line, " ")
 		if id, _, _ := strings.Cut(first, "@"); delayed.IsID(id) {

@@ -1,6 +1,7 @@
 package locale
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -43,4 +44,64 @@ func TestTranslationsKeepTheirArguments(t *testing.T) {
 		one, _, _ := strings.Cut(english, "|")
 		assert.Equal(t, strings.Count(one, "%s"), strings.Count(translation, "%"), "%v, %v", english, translation)
 	}
+}
+
+func TestServer(t *testing.T) {
+	zh := Locale{Chinese, time.FixedZone("", 8*3600)}
+	for english, want := range map[string]string{
+		"level 3, queue 2, due 2030-01-31T01:00:00.250Z, in 1m3s": "级别 3，队列 2，到期时间为 2030-01-31 09:00:00.25（1 分 3 秒后）",
+		"is in queue 1 of broker-a at offset 5: group wait has 1 message of its queue to consume before it; none of its members is online": "" +
+			"位于 broker-a 的队列 1，位点 5：消费组 wait 在它之前还需消费同队列的 1 条消息；该组没有在线成员",
+		`group once filters it out: its tags are "wait; paused", the group subscribes to TAG "once"`: "" +
+			`消费组 once 过滤掉了该消息：其 Tag 为 "wait; paused"，而该组订阅的是 TAG "once"`,
+		"broker group b: no master answers: remoting client: dial tcp b:1: connect: connection refused": "" +
+			"Broker 组 b：没有主节点响应：连接 b:1：连接被拒绝",
+		"group g failed to consume it once and will retry: due at an unknown time": "消费组 g 消费失败 1 次，将会重试：到期时间未知",
+		"replication: 0 of 1 slaves are connected (start the others)":              "复制：1 个从节点中有 0 个已连接（请启动其余节点）",
+		"offsets: cannot save consumer offsets: a new cause, 100%d odd":            "消费位点：无法保存消费位点：a new cause, 100%d odd",
+		"something went wrong in a new way, and stays English":                     "something went wrong in a new way, and stays English",
+	} {
+		assert.Equal(t, zh.Server(english), want, english)
+		assert.Equal(t, (Locale{English, time.UTC}).Server(english), english)
+	}
+}
+
+func TestServerBoundsItsWork(t *testing.T) {
+	zh := Locale{Chinese, time.UTC}
+	r := zh.newReader()
+	r.read(strings.Repeat("wait, a: b; (c) and ", 2000))
+	assert.AtMost(t, len(r.known), 2500, "parts of a text were read")
+	var reasons []string
+	for id := range 5 {
+		reasons = append(reasons, fmt.Sprintf("broker %d at b:1 is not connected (start it; if it is gone or its store was replaced, "+
+			"run wheelmq controller forget a %[1]d -a c:1)", id))
+	}
+	got := zh.Server("replication: " + strings.Join(reasons, "; "))
+	assert.Equal(t, strings.Count(got, "未连接（请启动它；"), len(reasons), "a long reason reads %s", got)
+}
+
+func TestServerTranslationsUseEachPart(t *testing.T) {
+	for _, p := range patterns() {
+		var parts []any
+		for i := range p.verbs {
+			parts = append(parts, fmt.Sprint("<", i, ">"))
+		}
+		text := fmt.Sprintf(p.translation, parts...)
+		for _, part := range parts {
+			assert.Equal(t, strings.Count(text, part.(string)), 1, "%q: %q", p.literals, text)
+			assert.False(t, strings.Contains(text, "%!"), "%q is translated as %q", p.literals, text)
+		}
+	}
+}
+
+func FuzzServer(f *testing.F) {
+	f.Add("wait, a: b; (c) and once")
+	f.Add("+0")
+	f.Add(`admin: topic "x" on a: code 1: wait`)
+	f.Fuzz(func(t *testing.T, text string) {
+		got := Locale{Chinese, time.UTC}.newReader().read(text)
+		if got.letters > countLetters(text) || (got.letters == 0 && got.text != text) {
+			t.Errorf("%q reads %+v", text, got)
+		}
+	})
 }

@@ -52,8 +52,7 @@ func configure(t *testing.T) (list []*member) {
 func (m *member) start(t *testing.T) {
 	m.state = new(register)
 	m.options.Machine = m.state
-	n, err := Open(m.options)
-	require.NoError(t, err)
+	n := require.Value(Open(m.options))(t)
 	route := remoting.Route{Code: remoting.ControllerRaft, Class: remoting.Query, Handler: func(ex *remoting.Exchange) error {
 		if m.deaf.Load() {
 			return errors.New("cut off")
@@ -118,9 +117,8 @@ func TestDeposedLeader_ConfirmsAndCommitsNothing(t *testing.T) {
 	term := group[1].lead(t)
 	require.NoError(t, group[1].Commit(term, []byte("new")))
 	assert.ErrorIs(t, group[0].Confirm(old), ErrNotLeader, "the old leader confirmed a read")
-	if err := group[1].Commit(old, []byte("stale")); !errors.Is(err, ErrNotLeader) || group[1].state.Load() != "new" {
-		t.Errorf("a decision of an earlier term: %v, state %v", err, group[1].state.Load())
-	}
+	assert.ErrorIs(t, group[1].Commit(old, []byte("stale")), ErrNotLeader, "a decision of an earlier term")
+	assert.Equal(t, group[1].state.Load(), "new", "a decision of an earlier term")
 }
 
 func TestSnapshot_RestoresAnEmptiedAndARestartedNode(t *testing.T) {

@@ -21,8 +21,7 @@ func TestRecorded(t *testing.T) {
 		{"embedded", host + "v0.1.0\t\n", "v0.1.0", ""},
 		{"embedded fork", host + "v0.1.0\n=>\texample.com/fork\t" + pseudo + "\t\n", pseudo, "3516db8aaaaa"},
 	} {
-		build, err := debug.ParseBuildInfo(c.build)
-		require.NoError(t, err)
+		build := require.Value(debug.ParseBuildInfo(c.build))(t)
 		if version, commit := recorded(build); version != c.version || commit != c.commit {
 			t.Errorf("%s: got %q, %q, want %q, %q", c.name, version, commit, c.version, c.commit)
 		}

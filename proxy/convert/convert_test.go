@@ -1,6 +1,7 @@
 package convert
 
 import (
+	"fmt"
 	"net/netip"
 	"strings"
 	"testing"
@@ -10,7 +11,9 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func TestFill_Refusals(t *testing.T) {
@@ -49,9 +52,7 @@ func FuzzParseHandle(f *testing.F) {
 	f.Add("0 1 2 999 0 b 0 0")
 	f.Fuzz(func(t *testing.T, text string) {
 		if h, err := ParseHandle(text); err == nil && len(h.String()) <= maxHandleSize {
-			if again, err := ParseHandle(h.String()); err != nil || again != h {
-				t.Errorf("%v became %v, %v", h, again, err)
-			}
+			assert.Equal(t, require.Value(ParseHandle(h.String()))(t), h)
 		}
 	})
 }
@@ -66,4 +67,19 @@ func FuzzMessage(f *testing.F) {
 			t.Errorf("%v: %v", m, err)
 		}
 	})
+}
+
+func TestLiteCounts_ReadBothForms(t *testing.T) {
+	for info, want := range map[string]string{"0;2": "[0 2]", "0 qo0%7 3;0": "[3 0]", "1": "[]", "": "[]", "x;1": "[0 1]"} {
+		got := fmt.Sprint(LiteCounts(&remoting.PopLiteResponse{OrderCountInfo: []byte(info)}, 2))
+		assert.Equal(t, got, want, "%q", info)
+	}
+}
+
+func TestHandle_KeepsItsLiteTopicFromTheBroker(t *testing.T) {
+	const plain = "0 1798251650156 60000 999 0 a 0 2 11182"
+	h, err := ParseHandle(plain + " chat-1")
+	if err != nil || h.LiteTopic != "chat-1" || h.String() != plain+" chat-1" || string(h.Append(nil)) != plain {
+		t.Errorf("%+v, %v", h, err)
+	}
 }

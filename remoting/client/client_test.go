@@ -26,13 +26,10 @@ var deadline = await.Patience
 // pipe returns a Conn and the server's end of it.
 func pipe(t *testing.T) (*Conn, net.Conn) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer l.Close()
-	c, err := Dial(context.Background(), l.Addr().String())
-	require.NoError(t, err)
-	peer, err := l.Accept()
-	require.NoError(t, err)
+	c := require.Value(Dial(context.Background(), l.Addr().String()))(t)
+	peer := require.Value(l.Accept())(t)
 	t.Cleanup(func() { _ = c.Close(); _ = peer.Close() })
 	_ = peer.SetDeadline(time.Now().Add(deadline))
 	return c, peer
@@ -62,11 +59,9 @@ func TestCall_AnswersOutOfOrder_MatchedByOpaque(t *testing.T) {
 	t.Parallel()
 	c, peer := pipe(t)
 	first := call(context.Background(), c, "1")
-	one, err := readFrame(peer)
-	require.NoError(t, err)
+	one := require.Value(readFrame(peer))(t)
 	second := call(context.Background(), c, "2")
-	two, err := readFrame(peer)
-	require.NoError(t, err)
+	two := require.Value(readFrame(peer))(t)
 	answer(t, peer, 40, 99, 0, nil)                    // a push
 	answer(t, peer, 0, 99, remoting.FlagResponse, nil) // an unknown opaque
 	answer(t, peer, 0, two.Opaque, remoting.FlagResponse, two.Body)
@@ -125,8 +120,7 @@ func TestCall_PeerClosesAfterItsAnswer_Answered(t *testing.T) {
 	for range 50 {
 		c, peer := pipe(t)
 		done := call(context.Background(), c, "")
-		req, err := readFrame(peer)
-		require.NoError(t, err)
+		req := require.Value(readFrame(peer))(t)
 		answer(t, peer, 0, req.Opaque, remoting.FlagResponse, []byte("last"))
 		_ = peer.Close()
 		got := <-done

@@ -16,14 +16,11 @@ import (
 
 func TestCall_GivesUpAConnectionWhosePacketsAreLost(t *testing.T) {
 	t.Parallel()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer l.Close()
-	c, err := Dial(t.Context(), l.Addr().String())
-	require.NoError(t, err)
+	c := require.Value(Dial(t.Context(), l.Addr().String()))(t)
 	defer c.Close()
-	server, err := l.Accept()
-	require.NoError(t, err)
+	server := require.Value(l.Accept())(t)
 	defer server.Close()
 	socket, err := server.(*net.TCPConn).SyscallConn()
 	require.NoError(t, err)

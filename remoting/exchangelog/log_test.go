@@ -208,9 +208,7 @@ func TestLog_Concurrency(t *testing.T) {
 				r.serve(p, remoting.HeartBeat, 0, `{"clientID":"c"}`)
 				r.send(p, "T")
 				r.pull(p, strconv.Itoa(i%10))
-				if i%50 == 0 && len(r.log.Last()) > exchangelog.DefaultSize {
-					t.Error("too many rows")
-				}
+				assert.False(t, i%50 == 0 && len(r.log.Last()) > exchangelog.DefaultSize, "too many rows")
 			}
 			p.Close("")
 		})

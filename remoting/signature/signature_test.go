@@ -22,8 +22,7 @@ import (
 
 // Each line of frames.txt holds a client, its secret, and a frame that it sent to RocketMQ.
 func TestRecordedRequests(t *testing.T) {
-	data, err := os.ReadFile("testdata/frames.txt")
-	require.NoError(t, err)
+	data := require.Value(os.ReadFile("testdata/frames.txt"))(t)
 	for line := range strings.Lines(string(data)) {
 		columns := strings.Fields(line)
 		frame, _ := hex.DecodeString(columns[2])

@@ -1,7 +1,9 @@
 package offline_test
 
 import (
+	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -11,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -20,6 +23,7 @@ import (
 
 // sample is a store of four log files with delayed messages, offsets and configuration.
 func sample(t *testing.T) (b *builder, records []store.PutResult) {
+	t.Parallel()
 	t.Helper()
 	b = build(t)
 	records = b.plain("T", 1100)
@@ -35,9 +39,7 @@ func sample(t *testing.T) (b *builder, records []store.PutResult) {
 
 func check(t *testing.T, b *builder) *offline.Result {
 	t.Helper()
-	r, err := b.offline().Check(nil)
-	require.NoError(t, err)
-	return r
+	return require.Value(b.offline().Check(nil))(t)
 }
 
 func logFile(n int) string { return fmt.Sprintf("commitlog/%020d", n*128<<10) }
@@ -45,7 +47,6 @@ func logFile(n int) string { return fmt.Sprintf("commitlog/%020d", n*128<<10) }
 func i8(n int64) string { return string(binary.BigEndian.AppendUint64(nil, uint64(n))) }
 
 func TestCheck_SoundStore(t *testing.T) {
-	t.Parallel()
 	b, _ := sample(t)
 	end := b.s.MaxCommitLogOffset()
 	b.close()
@@ -192,7 +193,6 @@ func TestCheck_Findings(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			b, records := sample(t)
 			b.close()
 			c.damage(b, records)
@@ -217,7 +217,6 @@ func TestCheck_Findings(t *testing.T) {
 
 // Records from before a topic was recreated need no units.
 func TestCheck_TopicMadeAnew(t *testing.T) {
-	t.Parallel()
 	b, _ := sample(t)
 	b.plain("Again", 9)
 	require.NoError(t, b.s.DeleteTopic("Again"))
@@ -225,8 +224,7 @@ func TestCheck_TopicMadeAnew(t *testing.T) {
 	b.write("config/topics.json", `{"topicConfigTable":{"T":{},"Again":{}}}`)
 	b.close()
 	// RocketMQ does not record deletions.
-	notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
-	require.NoError(t, err)
+	notes := require.Value(os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json")))(t)
 	b.write("config/wheelmqStore.json", regexp.MustCompile(`,"deleted":\{[^}]*\}`).ReplaceAllString(string(notes), ""))
 	r := check(t, b)
 	assert.True(t, !r.Damaged && len(r.Findings) == 0 && r.Records == 1115, r)
@@ -250,11 +248,9 @@ func TestCheck_Index(t *testing.T) {
 		"a slot too large": {40, "\x00\x00\x10\x00", "slot 0 points to unit 4096, the last is 1100", false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			b, _ := sample(t)
 			b.close()
-			files, err := filepath.Glob(filepath.Join(b.dir, "index", "*"))
-			require.NoError(t, err)
+			files := require.Value(filepath.Glob(filepath.Join(b.dir, "index", "*")))(t)
 			require.Len(t, files, 1)
 			b.overwrite("index/"+filepath.Base(files[0]), c.at, c.content)
 			r := check(t, b)
@@ -272,8 +268,7 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	t.Parallel()
 	opts := options("")
 	opts.Memory, opts.MappedFiles = region.NewMemory(), 1 // no queue is direct
-	s, err := store.Open(opts)
-	require.NoError(t, err)
+	s := require.Value(store.Open(opts))(t)
 	defer s.Close()
 	var last store.PutResult
 	for range 3 {
@@ -284,18 +279,52 @@ func TestCheck_AfterAKillWithUnitsInMemory(t *testing.T) {
 	require.NoError(t, opts.Memory.WriteFile("config/consumerOffset.json", []byte(`{"offsetTable":{"T@g":{0:3}}}`)))
 	killed := opts.Memory.Killed()
 	findings := func() []offline.Finding {
-		d, err := offline.Open(killed)
-		require.NoError(t, err)
+		d := require.Value(offline.Open(killed))(t)
 		defer d.Close()
-		r, err := d.Check(nil)
-		require.NoError(t, err)
+		r := require.Value(d.Check(nil))(t)
 		return r.Findings
 	}
 	isDamage := func(f offline.Finding) bool { return f.Damage }
 	assert.Len(t, findings(), 0, "after the kill")
-	log, err := killed.Open(logFile(0), 0)
-	require.NoError(t, err)
+	log := require.Value(killed.Open(logFile(0), 0))(t)
 	clear(log.Bytes()[last.CommitLogOffset:])
 	found := findings()
 	assert.True(t, slices.ContainsFunc(found, isDamage), "without the last record: %+v", found)
+}
+
+func TestCheck_CoversCarriedAndPurgedTopics(t *testing.T) {
+	t.Parallel()
+	must := func(errs ...error) {
+		t.Helper()
+		require.NoError(t, errors.Join(errs...))
+	}
+	b := build(t)
+	must(b.s.SetReserve("audit", store.ReserveForever))
+	b.put("audit", 0, "purged")
+	must(b.s.Hide(map[string]int64{"audit": b.s.Published()}))
+	b.put("audit", 0, "carried")
+	b.plain("T", 800)
+	must(b.s.Hide(map[string]int64{"T": b.s.Published()}), b.s.Flush())
+	b.s.SetRetention(store.Retention{ReservedMs: -1, MaxRatio: -1, WarnRatio: 1, IntervalMs: 10})
+	await.Until(t, "retention", func() bool { return b.s.MinCommitLogOffset() == 2*b.s.CommitLogFileSize() })
+	b.close()
+
+	look := func() string {
+		d, err := offline.Open(region.OS{Root: b.dir, ReadOnly: true})
+		must(err)
+		defer d.Close()
+		report, err := d.Inspect()
+		must(err)
+		result, err := d.Check(nil)
+		must(err)
+		return fmt.Sprint(report.Topics, report.CarriedFiles, result.Findings)
+	}
+	require.Equal(t, look(), "[{T false 0 [{0 400 400} {1 400 400}]} {audit false 0 [{0 1 2}]}] 1 []")
+	files, err := filepath.Glob(filepath.Join(b.dir, "carried", "*"))
+	must(err)
+	content, err := os.ReadFile(files[0])
+	must(err, os.WriteFile(files[0], bytes.Replace(content, []byte("carried"), []byte("carrion"), 1), 0o600))
+	assert.Contains(t, look(), "is damaged", "with a damaged body")
+	must(os.Remove(files[0]))
+	assert.Contains(t, look(), "1 message from before the log has no intact record", "without the file")
 }

@@ -59,8 +59,7 @@ func build(t *testing.T) *builder {
 
 func (b *builder) open() {
 	b.t.Helper()
-	s, err := store.Open(options(b.dir))
-	require.NoError(b.t, err)
+	s := require.Value(store.Open(options(b.dir)))(b.t)
 	require.NoError(b.t, s.Start())
 	b.s = s
 }
@@ -101,11 +100,9 @@ func (b *builder) write(name, content string) {
 // overwrite changes bytes of a file.
 func (b *builder) overwrite(name string, at int64, content string) {
 	b.t.Helper()
-	f, err := os.OpenFile(filepath.Join(b.dir, name), os.O_WRONLY, 0)
-	require.NoError(b.t, err)
+	f := require.Value(os.OpenFile(filepath.Join(b.dir, name), os.O_WRONLY, 0))(b.t)
 	defer f.Close()
-	_, err = f.WriteAt([]byte(content), at)
-	require.NoError(b.t, err)
+	require.Value(f.WriteAt([]byte(content), at))(b.t)
 }
 
 func (b *builder) remove(name string) {
@@ -118,8 +115,7 @@ func (b *builder) readOnly() region.FS { return region.OS{Root: b.dir, ReadOnly:
 
 func (b *builder) offline() *offline.Dir {
 	b.t.Helper()
-	d, err := offline.Open(b.readOnly())
-	require.NoError(b.t, err)
+	d := require.Value(offline.Open(b.readOnly()))(b.t)
 	b.t.Cleanup(func() { assert.NoError(b.t, d.Close()) })
 	return d
 }

@@ -1,11 +1,13 @@
 package offline_test
 
 import (
+	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -20,9 +22,7 @@ var update = flag.Bool("update", false, "write the golden files anew")
 
 func inspect(t *testing.T, b *builder) *offline.Report {
 	t.Helper()
-	r, err := b.offline().Inspect()
-	require.NoError(t, err)
-	return r
+	return require.Value(b.offline().Inspect())(t)
 }
 
 // wantGolden compares with a file of testdata.
@@ -32,8 +32,7 @@ func wantGolden(t *testing.T, name, got string) {
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(got), 0o600))
 	}
-	want, err := os.ReadFile(path)
-	require.NoError(t, err)
+	want := require.Value(os.ReadFile(path))(t)
 	assert.Equal(t, got, string(want), "%s: got\n%s\nwant\n%s", name, got, want)
 }
 
@@ -52,7 +51,6 @@ func TestInspect_Golden(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			b, _ := sample(t)
 			change(b)
 			notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
@@ -65,8 +63,7 @@ func TestInspect_Golden(t *testing.T) {
 			_, err = r.WriteTo(&text)
 			require.NoError(t, err)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".txt", text.String())
-			asJSON, err := json.MarshalIndent(r, "", "  ")
-			require.NoError(t, err)
+			asJSON := require.Value(json.MarshalIndent(r, "", "  "))(t)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".json", string(asJSON)+"\n")
 		})
 	}
@@ -74,7 +71,6 @@ func TestInspect_Golden(t *testing.T) {
 
 // TestInspect_AfterRetention has a queue whose first records are gone from the log.
 func TestInspect_AfterRetention(t *testing.T) {
-	t.Parallel()
 	b, records := sample(t)
 	b.close()
 	b.remove(logFile(0))
@@ -97,4 +93,79 @@ func TestOpen_NoStore(t *testing.T) {
 	dir := t.TempDir()
 	_, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
 	assert.ErrorIs(t, err, offline.ErrNoStore)
+}
+
+func (b *builder) timer(at int64, properties ...string) {
+	b.t.Helper()
+	b.put(message.TopicTimer, 0, "timer", append([]string{"TIMER_OUT_MS", strconv.FormatInt(at, 10), "REAL_TOPIC", "T"}, properties...)...)
+}
+
+func timerCheck(read int64) string {
+	return string(binary.BigEndian.AppendUint64(nil, uint64(read))) + string(make([]byte, 4088))
+}
+
+// Waiting counts exactly the unfinished work in RocketMQ's formats.
+func TestDir_Waiting(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		fill func(b *builder)
+		want offline.Waiting
+	}{
+		"nothing": {func(b *builder) { b.plain("T", 3) }, offline.Waiting{}},
+		"timers, of which one was delivered": {func(b *builder) {
+			b.timer(begin-1000, "UNIQ_KEY", "A")
+			b.timer(begin+5000, "UNIQ_KEY", "B")
+			b.timer(begin, "UNIQ_KEY", "C")
+			b.write("config/timercheck", timerCheck(begin))
+		}, offline.Waiting{Timers: 2, FirstTimer: begin}},
+		"all timers were delivered": {func(b *builder) {
+			b.timer(begin-1000, "UNIQ_KEY", "A")
+			b.write("config/timercheck", timerCheck(begin))
+		}, offline.Waiting{}},
+		"without the timer's checkpoint every timer waits": {func(b *builder) {
+			b.timer(begin-1000, "UNIQ_KEY", "A")
+			b.write("config/timercheck", "")
+		}, offline.Waiting{Timers: 1, FirstTimer: begin - 1000}},
+		"this server's own": {func(b *builder) {
+			b.timer(begin+9000, message.PropertyDueMs, "w1800000009500")
+			b.timer(begin+9000, "UNIQ_KEY", "A")
+			b.write("config/timercheck", timerCheck(begin))
+		}, offline.Waiting{Timers: 1, FirstTimer: begin + 9000}},
+		"the real broker was never here": {func(b *builder) {
+			b.timer(begin+9000, "UNIQ_KEY", "A")
+		}, offline.Waiting{}},
+		"a timer that was rolled is one": {func(b *builder) {
+			b.timer(begin+9000, "UNIQ_KEY", "A")
+			b.timer(begin+9000, "UNIQ_KEY", "A", "TIMER_ROLL_TIMES", "1")
+			b.write("config/timercheck", timerCheck(begin))
+		}, offline.Waiting{Timers: 1, FirstTimer: begin + 9000}},
+		"what cancels a timer and what is no timer do not count": {func(b *builder) {
+			b.timer(begin+9000, "UNIQ_KEY", "A", "TIMER_DEL_UNIQKEY", "B")
+			b.put(message.TopicTimer, 0, "poison")
+		}, offline.Waiting{}},
+		"half messages, some decided": {func(b *builder) {
+			for range 6 {
+				b.put(message.TopicTransHalf, 0, "half")
+			}
+			b.put(message.TopicTransOpHalf, 0, "0,1,")
+			b.put(message.TopicTransOpHalf, 0, "3,4,77,")
+			b.write("config/consumerOffset.json", `{"offsetTable":{"RMQ_SYS_TRANS_HALF_TOPIC@CID_RMQ_SYS_TRANS":{0:2},"RMQ_SYS_TRANS_OP_HALF_TOPIC@CID_RMQ_SYS_TRANS":{0:1}}}`)
+		}, offline.Waiting{Halves: 2}},
+		"pop records beyond what was revived": {func(b *builder) {
+			for range 4 {
+				b.put("rmq_sys_REVIVE_LOG_DefaultCluster", 1, "ck")
+			}
+			b.write("config/consumerOffset.json", `{"offsetTable":{"rmq_sys_REVIVE_LOG_DefaultCluster@CID_RMQ_SYS_REVIVE_GROUP":{1:3}}}`)
+		}, offline.Waiting{Pops: 1}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			b := build(t)
+			c.fill(b)
+			b.close()
+			got, err := b.offline().Waiting()
+			assert.NoError(t, err)
+			assert.Equal(t, got, c.want)
+		})
+	}
 }

@@ -13,9 +13,7 @@ import (
 
 func mapped(t *testing.T, fs region.FS, name string, size int) region.Region {
 	t.Helper()
-	r, err := fs.Open(name, size)
-	require.NoError(t, err)
-	return r
+	return require.Value(fs.Open(name, size))(t)
 }
 
 func TestMemory_Crash_KeepsOnlyWhatWasSynced(t *testing.T) {
@@ -81,8 +79,7 @@ func TestMemory_PowerCut_LeavesEveryMixture(t *testing.T) {
 // sizeOf is the size of a file in dir, -1 when there is none.
 func sizeOf(t *testing.T, fs region.FS, name string) int64 {
 	t.Helper()
-	entries, err := fs.List("dir")
-	require.NoError(t, err)
+	entries := require.Value(fs.List("dir"))(t)
 	for _, e := range entries {
 		if e.Name == name {
 			return e.Size

@@ -17,14 +17,12 @@ import (
 func sparseFile(t *testing.T, path string) []byte {
 	t.Helper()
 	want := make([]byte, 1<<20+100)
-	f, err := os.Create(path)
-	require.NoError(t, err)
+	f := require.Value(os.Create(path))(t)
 	defer f.Close()
 	require.NoError(t, f.Truncate(int64(len(want))))
 	for _, at := range []int{5, 70_000, 70_001, 512 << 10, len(want) - 3} {
 		copy(want[at:], "xy")
-		_, err := f.WriteAt([]byte("xy"), int64(at))
-		require.NoError(t, err)
+		require.Value(f.WriteAt([]byte("xy"), int64(at)))(t)
 	}
 	return want
 }
@@ -33,8 +31,7 @@ func TestOS_ReadOnly_MapsWhatAFileHolds(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "f")
 	want := sparseFile(t, path)
-	f, err := os.Open(path)
-	require.NoError(t, err)
+	f := require.Value(os.Open(path))(t)
 	defer f.Close()
 	for _, size := range []int{len(want), 70_001, 1} {
 		b, err := region.MapData(f, size, unix.PROT_READ, unix.MAP_SHARED)

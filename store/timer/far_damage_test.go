@@ -60,8 +60,7 @@ func finish(t *testing.T, d *driver) (lost int64) {
 // breakFile changes a byte of the first file with a name in it, or removes it.
 func breakFile(t *testing.T, fs region.FS, part string, at int) string {
 	t.Helper()
-	entries, err := fs.List(farDir)
-	require.NoError(t, err)
+	entries := require.Value(fs.List(farDir))(t)
 	for _, e := range entries {
 		if !strings.Contains(e.Name, part) {
 			continue
@@ -71,8 +70,7 @@ func breakFile(t *testing.T, fs region.FS, part string, at int) string {
 			require.NoError(t, fs.Remove(name))
 			return name
 		}
-		r, err := fs.Open(name, 0)
-		require.NoError(t, err)
+		r := require.Value(fs.Open(name, 0))(t)
 		r.Bytes()[at] ^= 0x10
 		require.NoError(t, r.Close())
 		return name
@@ -131,8 +129,7 @@ func TestFar_DamageIsCountedAndTheRestDelivered(t *testing.T) {
 // indexOf is the name of the index of a run.
 func indexOf(t *testing.T, fs region.FS, part string) string {
 	t.Helper()
-	entries, err := fs.List(farDir)
-	require.NoError(t, err)
+	entries := require.Value(fs.List(farDir))(t)
 	for _, e := range entries {
 		if strings.Contains(e.Name, part) && strings.HasSuffix(e.Name, "-index") {
 			return e.Name
@@ -239,8 +236,7 @@ func TestFar_AJobThatIsStoppedLeavesNothingAndComesAgain(t *testing.T) {
 	disk := region.NewMemory()
 	d, _ := filled(t, disk)
 	d.now += 3600
-	before, err := disk.List(farDir)
-	require.NoError(t, err)
+	before := require.Value(disk.List(farDir))(t)
 	jobs := d.tl.Prepare(d.now * 1000)
 	require.Equal(t, len(jobs), 1, "jobs")
 	jobs[0].Stop()

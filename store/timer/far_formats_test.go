@@ -23,9 +23,8 @@ func TestParseName_TellsWhatExtentsAreNamed(t *testing.T) {
 	for _, p := range []period{hourPeriod(1_800_000_000), dayPeriod(1_800_000_000), {}} {
 		for _, kind := range []string{segmentKind, runKind} {
 			name := extentName(p, kind, 77)
-			if f, ok := parseName(path.Base(chunkFile(name, 1_234_567))); !ok || f != (fileName{period: p, kind: kind, id: 77, chunk: 1_234_567}) {
-				t.Errorf("%s: %+v, %v", name, f, ok)
-			}
+			f, ok := parseName(path.Base(chunkFile(name, 1_234_567)))
+			assert.True(t, ok && f == (fileName{period: p, kind: kind, id: 77, chunk: 1_234_567}), "%s: %+v, %v", name, f, ok)
 			if f, ok := parseName(indexFile(name)); ok != (kind == runKind) || ok && f != (fileName{period: p, kind: kind, id: 77, index: true}) {
 				t.Errorf("%s: %+v, %v", indexFile(name), f, ok)
 			}
@@ -71,8 +70,7 @@ func TestCoverage_HasAllUpToTheHighestButGaps(t *testing.T) {
 func memoryFar(t testing.TB) *far {
 	t.Helper()
 	log := testlog.Quiet()
-	p, err := openFar(Options{FS: region.NewMemory(), Dir: "timer", Log: log, ChunkSize: 256 << 10}, nil, math.MaxInt64)
-	require.NoError(t, err)
+	p := require.Value(openFar(Options{FS: region.NewMemory(), Dir: "timer", Log: log, ChunkSize: 256 << 10}, nil, math.MaxInt64))(t)
 	t.Cleanup(p.close)
 	return p
 }
@@ -106,8 +104,7 @@ func TestRun_ManyRecordsComeByDue(t *testing.T) {
 		})
 		for second := int64(hour * secondsPerHour); second < (hour+1)*secondsPerHour; second++ {
 			count := f.count(second)
-			r, err := f.read(second)
-			require.NoError(t, err)
+			r := require.Value(f.read(second))(t)
 			if r == nil {
 				continue
 			}

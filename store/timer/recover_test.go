@@ -45,8 +45,7 @@ func TestFar_NothingIsLeftBehindTheEnd(t *testing.T) {
 			t.Parallel()
 			open := func(saved *timer.State) *timer.Timeline {
 				t.Helper()
-				tl, err := timer.Open(options(fs), saved, math.MaxInt64)
-				require.NoError(t, err)
+				tl := require.Value(timer.Open(options(fs), saved, math.MaxInt64))(t)
 				tl.Prepare(noon * 1000)
 				return tl
 			}

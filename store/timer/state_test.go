@@ -16,13 +16,10 @@ import (
 
 func encoded(t testing.TB, s *timer.State) []byte {
 	t.Helper()
-	b, err := s.AppendBinary(nil)
-	require.NoError(t, err)
-	return b
+	return require.Value(s.AppendBinary(nil))(t)
 }
 
 func TestState_ComesBack(t *testing.T) {
-	t.Parallel()
 	_, full := checkpointed(t)
 	full.Far = []byte("what the far part says")
 	empty := timer.State{ChunkSize: 4096}
@@ -79,8 +76,7 @@ func FuzzState(f *testing.F) {
 		}
 		disk := region.NewMemory()
 		for _, base := range s.Chunks[:min(len(s.Chunks), 4)] {
-			_, err := disk.Open(fmt.Sprintf("%s/%020d", logDir, base), int(s.ChunkSize))
-			require.NoError(t, err)
+			require.Value(disk.Open(fmt.Sprintf("%s/%020d", logDir, base), int(s.ChunkSize)))(t)
 		}
 		s.Far = nil
 		tl, err := timer.Open(options(disk), &s, s.LogMax)
@@ -93,8 +89,7 @@ func FuzzState(f *testing.F) {
 				t.Fatalf("files of zeros give %v", err)
 			}
 		}
-		_, err = tl.State()
-		require.NoError(t, err)
+		require.Value(tl.State())(t)
 		require.NoError(t, tl.Close())
 	})
 }

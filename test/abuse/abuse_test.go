@@ -57,8 +57,7 @@ func limiter() (command, source string) {
 
 // startLimited starts a server that dies when it has more than limitBytes of private memory.
 func startLimited(t *testing.T) *peer.Target {
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	script := filepath.Join(t.TempDir(), "limited")
 	limit, _ := limiter()
 	text := fmt.Sprintf("#!/bin/sh\n%s && exec %q \"$@\"\n", limit, bin)
@@ -83,9 +82,8 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 		honest.MustSend(t, wire.Send{Topic: largeTopic, Body: make([]byte, 4<<20)})
 	}
 	_, source := limiter()
-	if got := metric(t, server, `wheelmq_memory_limit_bytes\{source="`+source+`"\}`); got != limitBytes {
-		t.Fatalf("the server finds a limit of %v bytes", got)
-	}
+	got := metric(t, server, `wheelmq_memory_limit_bytes\{source="`+source+`"\}`)
+	require.Equal(t, got, limitBytes, "the server finds a limit of %v bytes", got)
 	producer := dialGRPC(t, server)
 	produce(t, producer, 0)
 	abused := make(chan struct{})
@@ -107,15 +105,12 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 		return metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:reading|decoding|writing)"\}`) == 0 &&
 			metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:connections|operators)"\}`) < 1<<20
 	})
-	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic})); stored != sent {
-		t.Errorf("%d of %d messages are stored", stored, sent)
-	}
+	stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic}))
+	assert.Equal(t, stored, sent)
 	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: grpcTopic})); stored != sent+1 {
 		t.Errorf("%d of %d messages that came over gRPC are stored", stored, sent+1)
 	}
-	if *only == "" && metric(t, server, `wheelmq_memory_dropped_total\{.*\}`) == 0 {
-		t.Error("the abuse never used up the budget")
-	}
+	assert.False(t, *only == "" && metric(t, server, `wheelmq_memory_dropped_total\{.*\}`) == 0, "the abuse never used up the budget")
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", server.PIDs()[0])) // only for the log
 	t.Logf("%d honest messages; %s\n%s", sent, regexp.MustCompile(`Vm(Data|HWM):.*`).FindAll(status, -1),
 		bytes.Join(regexp.MustCompile(`(?m)^wheelmq_(memory_(refused|dropped)|requests_oversized).*\n`).FindAll(scrape(server), -1), nil))
@@ -126,9 +121,7 @@ func exchange(t *testing.T, honest *wire.Conn, n int) {
 	body := bytes.Repeat([]byte(strconv.Itoa(n)+" "), 200)
 	honest.MustSend(t, wire.Send{Topic: honestTopic, Body: body})
 	got := honest.MustPull(t, wire.Pull{Group: "Honest", Topic: honestTopic, Offset: int64(n), Suspend: 10 * time.Second})
-	if len(got.Messages) != 1 || !bytes.Equal(got.Messages[0].Body, body) {
-		t.Fatalf("message %d came back as %v", n, got.Frame)
-	}
+	require.True(t, len(got.Messages) == 1 && bytes.Equal(got.Messages[0].Body, body), "message %d came back as %v", n, got.Frame)
 }
 
 func dialGRPC(t *testing.T, server *peer.Target) v2.MessagingServiceClient {
@@ -195,8 +188,7 @@ func metric(t *testing.T, server *peer.Target, series string) (sum float64) {
 		return len(lines) > 0
 	})
 	for _, line := range lines {
-		value, err := strconv.ParseFloat(string(line[1]), 64)
-		require.NoError(t, err)
+		value := require.Value(strconv.ParseFloat(string(line[1]), 64))(t)
 		sum += value
 	}
 	return sum

@@ -103,8 +103,7 @@ func TestClients(t *testing.T) {
 func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic string, profile ...string) {
 	parallel(t)
 	peer.RequireJava(t)
-	project, err := peer.BuildMaven(t.Context(), "../java", profile...)
-	require.NoError(t, err)
+	project := require.Value(peer.BuildMaven(t.Context(), "../java", profile...))(t)
 	s := manage(t, target)
 	s.addTopic(topic)
 	s.addTopic("%RETRY%G" + topic)
@@ -119,16 +118,14 @@ func playJava(t *testing.T, target *peer.Target, attempts []attempt, topic strin
 	out, err := peer.JavaClient(ctx, t.TempDir(), project.Classpath, args...).CombinedOutput()
 	for _, a := range attempts {
 		for _, action := range []string{"send", "pull"} {
-			if line := fmt.Sprintf("\n%s %s %s", a.name, action, a.verdict); !strings.Contains(string(out), line) {
-				t.Errorf("missing: %s", line)
-			}
+			line := fmt.Sprintf("\n%s %s %s", a.name, action, a.verdict)
+			assert.Contains(t, string(out), line, "missing")
 		}
 	}
 	// The client hides a refused send-back by sending the message itself.
 	assert.False(t, strings.Contains(s.Log(), "request=CONSUMER_SEND_MSG_BACK"), "a retry was refused")
-	if err != nil || t.Failed() {
-		t.Errorf("%v\n%s", err, out)
-	}
+	require.NoError(t, err, "%s", out)
+	assert.False(t, t.Failed(), "%s", out)
 }
 
 func playGo(t *testing.T, a attempt) {
@@ -154,8 +151,7 @@ func playGo(t *testing.T, a attempt) {
 }
 
 func askDoctor(t *testing.T, s server) {
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	before := s.root.MaxOffset(t, "T", 0)
 	var report struct{ Fault, Sentence string }
 	for _, c := range everyCredentials {

@@ -24,8 +24,7 @@ import (
 // runAs runs a command line of wheelmq, and checks its exit code and a part of its output.
 func (s server) runAs(user, password string, code int, want, line string) {
 	s.t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(s.t, err)
+	bin := require.Value(peer.Binary())(s.t)
 	cmd := exec.CommandContext(s.t.Context(), bin, append(strings.Fields(line), "--timeout", await.Request.String(), "-n", s.NameServerAddr)...)
 	cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY="+user, "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+secret)
 	out, err := cmd.CombinedOutput()
@@ -123,8 +122,7 @@ func TestRoles(t *testing.T) {
 func (s server) retryInGo() {
 	shop := primitive.Credentials{AccessKey: "shop", SecretKey: secret}
 	p := goclient.Producer(s.t, s.NameServerAddr, producer.WithCredentials(shop))
-	_, err := p.SendSync(s.t.Context(), primitive.NewMessage("T", []byte("x")))
-	require.NoError(s.t, err)
+	require.Value(p.SendSync(s.t.Context(), primitive.NewMessage("T", []byte("x"))))(s.t)
 	var retried atomic.Bool
 	goclient.Consumer(s.t, s.NameServerAddr, "G", "T", func(m *primitive.MessageExt) consumer.ConsumeResult {
 		if m.ReconsumeTimes == 0 {

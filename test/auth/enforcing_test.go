@@ -27,8 +27,7 @@ func TestEnforcingHoldsOnEveryPort(t *testing.T) {
 	parallel(t)
 	ca := testcert.NewCA(t)
 	own := ca.Issue(t, peer.Loopback)
-	port, err := peer.FreeBrokerPort()
-	require.NoError(t, err)
+	port := require.Value(peer.FreeBrokerPort())(t)
 	conf := protected(map[string]string{
 		"bindAddress": peer.Loopback, "listenPort": strconv.Itoa(port), "namesrvListenPort": "0", "httpPort": "0",
 		"tls.server.mode": "enforcing", "tls.server.need.client.auth": "require",
@@ -56,9 +55,8 @@ func TestEnforcingHoldsOnEveryPort(t *testing.T) {
 			names.NameServerAddr(): route, broker.BrokerAddr(): route, peer.Address(port - 2): route,
 			broker.GRPCAddr(): []byte(http2Preface),
 		} {
-			if _, err := talk(t, addr, c, request).Read(make([]byte, 1)); (err == nil) != admitted {
-				t.Errorf("%s with %s: %v", addr, way, err)
-			}
+			_, err := talk(t, addr, c, request).Read(make([]byte, 1))
+			assert.Equal(t, err == nil, admitted, "%s with %s: %v", addr, way, err)
 		}
 		for path, want := range map[string]bool{"/admin/pending": admitted, "/live": admitted || c == nil, "/metrics": admitted || c == nil} {
 			request := "GET " + path + " HTTP/1.0\r\nAuthorization: Bearer " + superUser + ":" + superSecret + "\r\n\r\n"
@@ -74,19 +72,16 @@ func embed(t *testing.T, cfg wheelmq.Config, conf map[string]string) *wheelmq.In
 	log.SetOutput(t.Output())
 	cfg.Config, cfg.Log, cfg.Test = config.Default(), log, &wheelmq.TestConfig{Memory: true}
 	for key, value := range conf {
-		_, err := cfg.Set(key + "=" + value)
-		require.NoError(t, err)
+		require.Value(cfg.Set(key + "=" + value))(t)
 	}
-	instance, err := wheelmq.Start(t.Context(), cfg)
-	require.NoError(t, err)
+	instance := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 	t.Cleanup(func() { _ = instance.Close(context.Background()) })
 	return instance
 }
 
 // presenting offers a certificate whichever authorities the server asks for.
 func presenting(t *testing.T, pair *testcert.Pair) *tls.Config {
-	certificate, err := tls.LoadX509KeyPair(pair.CertPath, pair.KeyPath)
-	require.NoError(t, err)
+	certificate := require.Value(tls.LoadX509KeyPair(pair.CertPath, pair.KeyPath))(t)
 	return &tls.Config{InsecureSkipVerify: true, GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
 		return &certificate, nil
 	}}
@@ -94,8 +89,7 @@ func presenting(t *testing.T, pair *testcert.Pair) *tls.Config {
 
 // talk sends a request, over TLS unless c is nil. A refusal shows when the answer is read.
 func talk(t *testing.T, addr string, c *tls.Config, request []byte) io.Reader {
-	conn, err := net.Dial("tcp", addr)
-	require.NoError(t, err)
+	conn := require.Value(net.Dial("tcp", addr))(t)
 	if c != nil {
 		conn = tls.Client(conn, c)
 	}

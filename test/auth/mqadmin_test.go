@@ -20,11 +20,9 @@ func TestMQAdminPrintsWhatWasRecorded(t *testing.T) {
 	a := manage(t, peer.StartTarget(t, protected(nil)))
 	b := peer.StartTarget(t, protected(map[string]string{"brokerName": "broker-b", "namesrvAddr": a.NameServerAddr}))
 	a.awaitRoute("broker-b")
-	admin, err := peer.StartAdmin(t.Context())
-	require.NoError(t, err)
+	admin := require.Value(peer.StartAdmin(t.Context()))(t)
 	defer admin.Close()
-	data, err := os.ReadFile("testdata/mqadmin.txt")
-	require.NoError(t, err)
+	data := require.Value(os.ReadFile("testdata/mqadmin.txt"))(t)
 	session := strings.NewReplacer("127.0.0.1:9876", a.NameServerAddr, "127.0.0.1:10911", a.BrokerAddr,
 		"127.0.0.1:10921", b.BrokerAddr).Replace(string(data))
 	for _, step := range strings.Split(session, "$ ")[1:] {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -18,9 +19,8 @@ func TestUsersMoveWithTheStore(t *testing.T) {
 	for turn, kind := range []string{peer.Ours, peer.TargetKind(), peer.Ours, peer.TargetKind(), peer.Ours} {
 		s := manage(t, peer.StartIn(t, kind, home, protected(nil)))
 		state := func() string { return s.must(3005, "", "") + s.must(3010, "", "") }
-		if found := state(); turn > 0 && found != left {
-			t.Fatalf("turn %d, %s found\n%.1000s\nwant\n%.1000s", turn, kind, found, left)
-		}
+		found := state()
+		require.False(t, turn > 0 && found != left, "turn %d, %s found\n%.1000s\nwant\n%.1000s", turn, kind, found, left)
 		s.addUser(fmt.Sprint("kept-é-", turn), grants...)
 		s.addUser(fmt.Sprint("brief-", turn), "*=All")
 		s.must(3003, fmt.Sprint("brief-", turn-1), "")

@@ -70,8 +70,7 @@ func TestRecordedVerdictsOfACL1(t *testing.T) {
 }
 
 func replay(t *testing.T, target *peer.Target, file string, deviations []deviation) {
-	data, err := os.ReadFile(file)
-	require.NoError(t, err)
+	data := require.Value(os.ReadFile(file))(t)
 	conns := make(map[string]*wire.Conn)
 	for line := range strings.Lines(string(data)) {
 		var q question

@@ -57,11 +57,8 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 			"i": wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "WAIT", "true", "DELAY", "3"),
 		}, []byte(strings.Repeat("x", 128)))
 	}
-	refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns)
-	require.NoError(t, err)
-	if refused > 0 {
-		t.Fatalf("%s: %d delayed sends were refused", target.Kind, refused)
-	}
+	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
+	require.AtMost(t, refused, 0, "%s: %d delayed sends were refused", target.Kind, refused)
 	// The broker is the first; a name server delivers nothing.
 	pid := target.PIDs()[0]
 	require.NoError(t, peer.Freeze(pid))
@@ -88,9 +85,7 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 		first = min(first, storedAt(t, c, topic, i, int64(from)))
 		last = max(last, storedAt(t, c, topic, i, perQueue-1))
 	}
-	if delivered == 0 {
-		t.Fatalf("%s: everything was delivered before the stop: the machine is too slow", target.Kind)
-	}
+	require.NotEqual(t, delivered, 0, "%s: everything was delivered before the stop: the machine is too slow", target.Kind)
 	// Stamps are whole milliseconds.
 	return sample{messages: delivered, wall: time.Duration(last-first+1) * time.Millisecond, cpu: cpu}
 }
@@ -99,8 +94,6 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 func storedAt(t *testing.T, c *wire.Conn, topic string, queue int, offset int64) int64 {
 	t.Helper()
 	got := c.MustPull(t, wire.Pull{Group: "BenchReader", Topic: topic, QueueID: queue, Offset: offset, MaxMsgNums: 1})
-	if len(got.Messages) == 0 {
-		t.Fatalf("nothing at %d of %s/%d: %v", offset, topic, queue, got.Frame)
-	}
+	require.NotEqual(t, len(got.Messages), 0, "nothing at %d of %s/%d: %v", offset, topic, queue, got.Frame)
 	return got.Messages[0].StoreTimestamp
 }

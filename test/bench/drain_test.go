@@ -93,8 +93,7 @@ func latenessBefore(t *testing.T, server *peer.Target, end time.Time) (late []ti
 		for offset, more := int64(0), true; more; {
 			got := c.MustPull(t, wire.Pull{Group: "BenchReader", Topic: drainSoon, QueueID: queue, Offset: offset, MaxMsgNums: 32})
 			for _, m := range got.Messages {
-				due, err := strconv.ParseInt(m.Properties["TIMER_DELIVER_MS"], 10, 64)
-				require.NoError(t, err)
+				due := require.Value(strconv.ParseInt(m.Properties["TIMER_DELIVER_MS"], 10, 64))(t)
 				if all++; due < end.UnixMilli() {
 					late = append(late, time.Duration(m.StoreTimestamp-due)*time.Millisecond)
 				}

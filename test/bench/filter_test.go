@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -67,9 +68,8 @@ func fillPriced(t *testing.T, target *peer.Target, topic string, total int) {
 		price := bytes.Index(requests[i].frame, []byte(before)) + len(before)
 		requests[i].patch = func(frame []byte, n int) { copy(frame[price:], fmt.Sprintf("%02d", n%100)) }
 	}
-	if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
-		t.Fatalf("%s: %d refused, %v", target.Kind, refused, err)
-	}
+	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
+	require.AtMost(t, refused, 0, target.Kind)
 	for i := range requests {
 		c.Settle(t, topic, i, int64(total/conns))
 	}
@@ -85,9 +85,7 @@ func filterRound(t *testing.T, target *peer.Target, topic, expression string, to
 		go func() { failed <- passBy(target.BrokerAddr, topic, queue, expression, int64(total/conns)) }()
 	}
 	for range conns {
-		if err := <-failed; err != nil {
-			t.Fatalf("%s: %v", target.Kind, err)
-		}
+		require.NoError(t, <-failed, target.Kind)
 	}
 	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, target.PIDs()) - before}
 }

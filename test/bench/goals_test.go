@@ -80,9 +80,7 @@ type workload struct {
 
 // selected reports whether the regular expression WHEELMQ_BENCH_ROWS matches a row.
 func selected(t *testing.T, name string) bool {
-	ok, err := regexp.MatchString(os.Getenv("WHEELMQ_BENCH_ROWS"), name)
-	require.NoError(t, err)
-	return ok
+	return require.Value(regexp.MatchString(os.Getenv("WHEELMQ_BENCH_ROWS"), name))(t)
 }
 
 // run gives the servers their rounds in turn. The first round is for the JVMs and is not returned.

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -103,9 +104,7 @@ func (s *site) must(c *wire.Conn, code int32, ext map[string]string, body any) {
 		encoded, _ = json.Marshal(body)
 	}
 	answer, err := c.Do(s.t.Context(), int(code), ext, encoded)
-	if (err != nil || answer.Code != wire.Success) && !s.t.Failed() {
-		s.t.Errorf("request %d %v: %v %v", code, ext, answer, err)
-	}
+	assert.False(s.t, (err != nil || answer.Code != wire.Success) && !s.t.Failed(), "request %d %v: %v %v", code, ext, answer, err)
 }
 
 func (s *site) send(topic string, queue int, properties ...string) {

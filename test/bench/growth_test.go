@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -58,9 +59,7 @@ func TestGrowth(t *testing.T) {
 		if c.cpu > mostGrowth*(small.costs[i].cpu+noticeable) {
 			t.Errorf("%s costs %.1f times as much at ten times the size", c.step, ratio)
 		}
-		if strings.HasPrefix(c.step, "/console/") && c.cpu > slowestPage {
-			t.Errorf("%s takes %v", c.step, c.cpu)
-		}
+		assert.False(t, strings.HasPrefix(c.step, "/console/") && c.cpu > slowestPage, "%s takes %v", c.step, c.cpu)
 	}
 	fmt.Printf("| anonymous memory, MB | %d | %d | %.1f |\n", small.memory/1e6, large.memory/1e6, float64(large.memory)/float64(small.memory))
 	if large.memory > min(500e6, mostGrowth*small.memory) {
@@ -194,11 +193,9 @@ func (s *sweep) pages() {
 }
 
 func (s *sweep) get(path string) {
-	reply, err := http.Get("http://" + s.HTTPAddr + path)
-	require.NoError(s.t, err)
+	reply := require.Value(http.Get("http://" + s.HTTPAddr + path))(s.t)
 	defer reply.Body.Close()
-	size, err := io.Copy(io.Discard, reply.Body)
-	require.NoError(s.t, err)
+	size := require.Value(io.Copy(io.Discard, reply.Body))(s.t)
 	if reply.StatusCode != http.StatusOK || (strings.HasPrefix(path, "/console/") && size > 200<<10) {
 		s.t.Errorf("%s: %s, %d bytes", path, reply.Status, size)
 	}
@@ -217,12 +214,10 @@ func (s *sweep) commandLines() {
 }
 
 func (s *sweep) run(args ...string) {
-	bin, err := peer.Binary()
-	require.NoError(s.t, err)
+	bin := require.Value(peer.Binary())(s.t)
 	cmd := exec.CommandContext(s.t.Context(), bin, append(args, "-n", s.NameServerAddr)...)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.t.Errorf("%v: %v: %.300s", args, err, out)
-	}
+	out, err := cmd.CombinedOutput()
+	assert.NoError(s.t, err, "%v: %v: %.300s", args, err, out)
 	s.commands += cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 

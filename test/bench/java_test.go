@@ -26,16 +26,13 @@ type javaClient struct {
 
 func (j *javaClient) start(t *testing.T) {
 	peer.RequireJava(t)
-	project, err := peer.BuildMaven(t.Context(), "../java")
-	require.NoError(t, err)
+	project := require.Value(peer.BuildMaven(t.Context(), "../java"))(t)
 	cmd := exec.CommandContext(t.Context(), "java", "-Xms512m", "-Xmx512m", "-Duser.home="+peer.HomeDir(t),
 		fmt.Sprint("-XX:TieredStopAtLevel=", sized(4, 1)), // a quick run would end before the optimizing compiler
 		"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
 	cmd.Stderr = os.Stderr
-	j.in, err = cmd.StdinPipe()
-	require.NoError(t, err)
-	out, err := cmd.StdoutPipe()
-	require.NoError(t, err)
+	j.in = require.Value(cmd.StdinPipe())(t)
+	out := require.Value(cmd.StdoutPipe())(t)
 	j.out = bufio.NewScanner(out)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })

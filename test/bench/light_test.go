@@ -32,9 +32,7 @@ func TestManyLiteTopics(t *testing.T) {
 	defer target.Stop()
 	parent := wire.Topic{Name: "Lite", Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE"}
 	created := wire.Dial(t, target.BrokerAddr).CreateTopic(t, parent)
-	if created.Code != wire.Success {
-		t.Fatal(created)
-	}
+	require.Equal(t, created.Code, wire.Success, created)
 	fmt.Printf("\n| %d lite topics | s | CPU s | RssAnon MiB | RSS MiB | files |\n|---|---|---|---|---|---|\n", total)
 	row := func(what string, before time.Duration, action func()) {
 		began := time.Now()
@@ -62,9 +60,8 @@ func TestManyLiteTopics(t *testing.T) {
 	row("start after a stop", 0, target.Launch)
 	c := wire.Dial(t, target.BrokerAddr)
 	for n := 0; n < total/conns; n += 997 {
-		if name := fmt.Sprintf("%%LMQ%%$Lite$conversation-0-%08x", n); c.MaxOffset(t, name, 0) != 1 {
-			t.Fatalf("%s lacks its message", name)
-		}
+		name := fmt.Sprintf("%%LMQ%%$Lite$conversation-0-%08x", n)
+		require.Equal(t, c.MaxOffset(t, name, 0), 1, name)
 	}
 	fmt.Printf("\nthe table takes %d B of disk for each\n", diskParts(t, target)["lightqueue"]/int64(total))
 }
@@ -75,17 +72,14 @@ func fillLite(t *testing.T, target *peer.Target, total int) {
 	for queue := range requests {
 		requests[queue] = liteRequest(queue)
 	}
-	if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
-		t.Fatalf("%d sends were refused, error %v", refused, err)
-	}
+	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
+	require.AtMost(t, refused, 0)
 }
 
 // rssOf is the whole resident memory of a broker, bytes.
 func rssOf(t *testing.T, target *peer.Target) int64 {
-	statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0]))
-	require.NoError(t, err)
-	pages, err := strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64)
-	require.NoError(t, err)
+	statm := require.Value(os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0])))(t)
+	pages := require.Value(strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64))(t)
 	return pages * int64(os.Getpagesize())
 }
 

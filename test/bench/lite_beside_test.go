@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -55,17 +56,13 @@ func TestLiteBeside(t *testing.T) {
 		fmt.Printf("| %s | %.1f | %.0f | %d | %.2f | %d, %.2f | %.2f / %.2f |\n",
 			kind, cpu.Seconds(), mib(rss), files, time.Since(began).Seconds(), delivered, took.Seconds(), lite, ordinary)
 		target.Stop()
-		if kind == peer.Ours && delivered != liteReady {
-			t.Errorf("%d of %d lite topics were delivered", delivered, liteReady)
-		}
+		assert.False(t, kind == peer.Ours && delivered != liteReady, "%d of %d lite topics were delivered", delivered, liteReady)
 	}
 }
 
 func mustSucceed(t *testing.T, f *wire.Frame) {
 	t.Helper()
-	if f.Code != wire.Success {
-		t.Fatal(f)
-	}
+	require.Equal(t, f.Code, wire.Success, f)
 }
 
 // A liteConsumer makes the requests that the proxy makes for one client.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -25,16 +26,13 @@ type multiplexer struct {
 
 // dialMultiplexer connects until close is called. A refused request fails the test.
 func dialMultiplexer(t *testing.T, s subject) *multiplexer {
-	nc, err := net.Dial("tcp", s.broker)
-	require.NoError(t, err)
+	nc := require.Value(net.Dial("tcp", s.broker))(t)
 	m := &multiplexer{nc: nc, answered: make(map[int]func(header, body []byte))}
 	m.reading.Go(func() {
 		err := m.read()
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		if !m.closed {
-			t.Errorf("%s: %v", s.kind, err)
-		}
+		assert.True(t, m.closed, "%s: %v", s.kind, err)
 	})
 	return m
 }

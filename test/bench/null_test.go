@@ -118,8 +118,7 @@ func runNullServer(addr string) {
 // startNull runs the null server as a process of its own and returns its pid.
 func startNull(tb testing.TB, addr string) int {
 	tb.Helper()
-	self, err := os.Executable()
-	require.NoError(tb, err)
+	self := require.Value(os.Executable())(tb)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), nullEnv+"="+addr)
 	var log strings.Builder

@@ -45,8 +45,7 @@ func threadTimes(tb testing.TB, pids []int) map[string]time.Duration {
 	tb.Helper()
 	times := make(map[string]time.Duration)
 	for _, pid := range pids {
-		threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid))
-		require.NoError(tb, err)
+		threads := require.Value(filepath.Glob(fmt.Sprintf("/proc/%d/task/*", pid)))(tb)
 		for _, thread := range threads {
 			name, err := os.ReadFile(filepath.Join(thread, "comm"))
 			if err != nil {
@@ -62,21 +61,18 @@ func threadTimes(tb testing.TB, pids []int) map[string]time.Duration {
 // runWhenIdle gives every thread of a process the lowest scheduling class. Later threads inherit it.
 func runWhenIdle(tb testing.TB, pid int) {
 	tb.Helper()
-	if out, err := exec.Command("chrt", "--all-tasks", "--idle", "--pid", "0", strconv.Itoa(pid)).CombinedOutput(); err != nil {
-		tb.Fatalf("chrt: %v: %s", err, out)
-	}
+	out, err := exec.Command("chrt", "--all-tasks", "--idle", "--pid", "0", strconv.Itoa(pid)).CombinedOutput()
+	require.NoError(tb, err, "chrt: %v: %s", err, out)
 }
 
 // statFile is the sum of fields of a file of this form.
 func statFile(tb testing.TB, name string, wanted ...int) (total int64) {
 	tb.Helper()
-	stat, err := os.ReadFile(name)
-	require.NoError(tb, err)
+	stat := require.Value(os.ReadFile(name))(tb)
 	// The command name, in parentheses, may hold blanks.
 	fields := strings.Fields(string(stat[strings.LastIndexByte(string(stat), ')')+1:]))
 	for _, i := range wanted {
-		n, err := strconv.ParseInt(fields[i], 10, 64)
-		require.NoError(tb, err)
+		n := require.Value(strconv.ParseInt(fields[i], 10, 64))(tb)
 		total += n
 	}
 	return total
@@ -93,15 +89,13 @@ func writtenBytes(tb testing.TB, pids []int) int64 {
 func ioBytes(tb testing.TB, pids []int, name string) (total int64) {
 	tb.Helper()
 	for _, pid := range pids {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-		require.NoError(tb, err)
+		text := require.Value(os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)))(tb)
 		for line := range strings.SplitSeq(string(text), "\n") {
 			rest, ok := strings.CutPrefix(line, name)
 			if !ok {
 				continue
 			}
-			n, err := strconv.ParseInt(rest, 10, 64)
-			require.NoError(tb, err)
+			n := require.Value(strconv.ParseInt(rest, 10, 64))(tb)
 			total += n
 		}
 	}
@@ -113,9 +107,7 @@ func ioBytes(tb testing.TB, pids []int, name string) (total int64) {
 func rssAnon(tb testing.TB, pids []int) int64 {
 	tb.Helper()
 	total := anonOf(pids)
-	if total == 0 {
-		tb.Fatalf("processes %v have no RssAnon", pids)
-	}
+	require.NotEqual(tb, total, 0, "processes %v have no RssAnon", pids)
 	return total
 }
 

@@ -81,8 +81,7 @@ func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
 		name := fmt.Sprint("Many", i)
 		table[name] = map[string]any{"topicName": name, "readQueueNums": queues, "writeQueueNums": queues, "perm": 6}
 	}
-	text, err := json.Marshal(map[string]any{"topicConfigTable": table})
-	require.NoError(t, err)
+	text := require.Value(json.Marshal(map[string]any{"topicConfigTable": table}))(t)
 	home := peer.HomeDir(t)
 	config := filepath.Join(home, "store", "config")
 	require.NoError(t, os.MkdirAll(config, 0o755))
@@ -112,9 +111,7 @@ func (m *manyQueues) read() {
 			`"sysFlag":"%d","suspendTimeoutMillis":"0","subscription":"*","subVersion":"1","expressionType":"TAG"`,
 			i/m.queues, i%m.queues, m.written-1, wire.PullSubscription)
 	})
-	if pulled != m.topics*m.queues {
-		m.t.Fatalf("%d of %d queues have their last message", pulled, m.topics*m.queues)
-	}
+	require.Equal(m.t, pulled, m.topics*m.queues, "%d of %d queues have their last message", pulled, m.topics*m.queues)
 }
 
 // requestAll makes n requests, 500 at a time, and counts the answers that have a body.
@@ -158,16 +155,13 @@ func (m *manyQueues) measure(name string, cpuBefore time.Duration, action func()
 // killWhileStopping kills the server when its stop has written the queues of some topics.
 func (m *manyQueues) killWhileStopping() {
 	written := func() int {
-		topics, err := os.ReadDir(filepath.Join(m.target.StoreDir, "consumequeue"))
-		require.NoError(m.t, err)
+		topics := require.Value(os.ReadDir(filepath.Join(m.target.StoreDir, "consumequeue")))(m.t)
 		return len(topics)
 	}
 	enough := written() + 20
 	require.NoError(m.t, syscall.Kill(m.target.PIDs()[0], syscall.SIGTERM))
 	for began := time.Now(); written() < enough; time.Sleep(50 * time.Millisecond) {
-		if time.Since(began) > 2*time.Minute {
-			m.t.Fatal("the stop writes no queues")
-		}
+		require.AtMost(m.t, time.Since(began), 2*time.Minute, "the stop writes no queues")
 	}
 	m.target.Kill()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -121,9 +122,8 @@ func TestReplicationCopy(t *testing.T) {
 	sendWhile := func(slave syscall.Signal, total *sample) time.Duration {
 		require.NoError(t, syscall.Kill(m.slave[0], slave))
 		before, start := cpuTime(t, m.pids), time.Now()
-		if refused, err := pipeline(m.broker, requests, 1, window/conns); err != nil || refused > 0 {
-			t.Errorf("%d sends were refused, error %v", refused, err)
-		}
+		refused := require.Value(pipeline(m.broker, requests, 1, window/conns))(t)
+		assert.AtMost(t, refused, 0)
 		took := time.Since(start)
 		*total = sample{messages: total.messages + window, wall: total.wall + took, cpu: total.cpu + cpuTime(t, m.pids) - before}
 		return took

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // row is one line of the table that make bench prints. A figure of 0 was not measured. A row has one goal.
@@ -95,9 +97,8 @@ func TestRow(t *testing.T) {
 		"1,230,000 | 1,000 | – | 1,230 | ≥ 100,000 | yes |": {ours: 1234567, peer: 1000, rate: true, atLeast: 1e5},
 		"1.6 | – | – | – | ≤ 1.5 | **no** |":                {ours: 1.6, atMost: 1.5},
 	} {
-		if got := r.String(); !strings.HasSuffix(got, want) {
-			t.Errorf("got %s, want the end %s", got, want)
-		}
+		got := r.String()
+		assert.True(t, strings.HasSuffix(got, want), "got %s, want the end %s", got, want)
 	}
 }
 

@@ -81,9 +81,7 @@ func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int)
 		inFlight = max(4, 16/queues)
 	}
 	refused, err := pipeline(s.broker, requests, inFlight, total/queues/l.batch)
-	if err != nil || refused > 0 {
-		t.Fatalf("%s: %d sends to %s were refused, error %v", s.kind, refused, topic, err)
-	}
+	require.True(t, err == nil && refused <= 0, "%s: %d sends to %s were refused, error %v", s.kind, refused, topic, err)
 }
 
 // round sends while a consumer waits on each queue, and stops the clock when the queues hold the last message.

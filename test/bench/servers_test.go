@@ -3,10 +3,14 @@ package bench
 import (
 	"io"
 	"net/http"
+	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -33,18 +37,14 @@ func bothServers(t *testing.T, conf map[string]string) (servers []*peer.Target) 
 // they are written behind those that all of a broker's metrics have.
 func metric(t *testing.T, target *peer.Target, name string) float64 {
 	t.Helper()
-	reply, err := http.Get("http://" + target.HTTPAddr + "/metrics")
-	require.NoError(t, err)
+	reply := require.Value(http.Get("http://" + target.HTTPAddr + "/metrics"))(t)
 	defer reply.Body.Close()
-	text, err := io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	text := require.Value(io.ReadAll(reply.Body))(t)
 	for line := range strings.SplitSeq(string(text), "\n") {
 		found, labels, _ := strings.Cut(name, "{")
 		rest, ok := strings.CutPrefix(line, found+"{")
 		if _, value, _ := strings.Cut(rest, "} "); ok && strings.Contains(rest, strings.TrimSuffix(labels, "}")) {
-			n, err := strconv.ParseFloat(value, 64)
-			require.NoError(t, err)
-			return n
+			return require.Value(strconv.ParseFloat(value, 64))(t)
 		}
 	}
 	t.Fatalf("no metric %s", name)
@@ -54,3 +54,39 @@ func metric(t *testing.T, target *peer.Target, name string) float64 {
 // flushed waits for what a server does behind a round, so that its cost is counted: the flush
 // of the log and the index follow within half a second on either server.
 func flushed() { time.Sleep(700 * time.Millisecond) }
+
+const (
+	hugePage = 2 << 20
+	// Linux's advice. Other systems refuse it, and a refusal only leaves the memory colder.
+	adviseHugePage, adviseCold = 14, 20
+)
+
+// warmed is the mapping of the last warmMemory.
+var warmed []byte
+
+// warmMemory touches and frees memory right before a round. In a virtual machine the first touch of a page that the
+// host does not back costs up to 17 µs, more than all that any server does for a message.
+//
+// It takes huge pages, because the page cache wants large blocks. One small page of each stays until the next call,
+// because a balloon gives whole free blocks back to the host within seconds.
+func warmMemory(t *testing.T) { warmMiB(t, sized(768, 256)) }
+
+// warmMiB is warmMemory for a round that writes more. Three quarters of the memory become large blocks.
+func warmMiB(t *testing.T, mib int) {
+	t.Helper()
+	if warmed != nil {
+		require.NoError(t, unix.Munmap(warmed))
+	}
+	size, page := envInt("WHEELMQ_BENCH_WARM_MIB", mib)<<20, os.Getpagesize()
+	b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
+	warmed = b
+	require.NoError(t, err)
+	_ = unix.Madvise(b, adviseHugePage)
+	for at := 0; at < len(b); at += page {
+		b[at] = 1
+	}
+	for block := range slices.Chunk(b, hugePage) {
+		_ = unix.Madvise(block[page:], adviseCold) // splits the huge page
+		require.NoError(t, unix.Madvise(block[page:], unix.MADV_DONTNEED))
+	}
+}

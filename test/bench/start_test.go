@@ -33,8 +33,7 @@ func TestStart(t *testing.T) {
 
 // printStarts times seven starts. send returns when the server has accepted a message.
 func printStarts(t *testing.T, what string, send func(broker, grpc string)) {
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	var took []time.Duration
 	var idle int64
 	for range 7 {
@@ -48,12 +47,9 @@ func printStarts(t *testing.T, what string, send func(broker, grpc string)) {
 
 func startOnce(t *testing.T, bin string, send func(broker, grpc string)) (time.Duration, int64) {
 	t.Helper()
-	port, err := peer.FreeBrokerPort()
-	require.NoError(t, err)
-	namesrv, err := peer.FreePort()
-	require.NoError(t, err)
-	grpc, err := peer.FreePort()
-	require.NoError(t, err)
+	port := require.Value(peer.FreeBrokerPort())(t)
+	namesrv := require.Value(peer.FreePort())(t)
+	grpc := require.Value(peer.FreePort())(t)
 	dir := t.TempDir()
 	cmd := exec.Command(bin, "serve", "--bind", peer.Loopback, "--listen-port", strconv.Itoa(port),
 		"--grpc-port", strconv.Itoa(grpc),

@@ -34,8 +34,7 @@ func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
 	if envInt("WHEELMQ_BENCH_FLOOR", 1) == 0 {
 		return subjects
 	}
-	port, err := peer.FreePort()
-	require.NoError(t, err)
+	port := require.Value(peer.FreePort())(t)
 	addr := peer.Address(port)
 	pid := startNull(t, addr)
 	waitListening(t, addr)
@@ -56,9 +55,8 @@ func (s subject) createTopic(t *testing.T, topic string, queues int) {
 func (s subject) configure(t *testing.T, setting string) {
 	c := wire.Dial(t, s.broker)
 	defer c.Close()
-	if reply := c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting)); reply.Code != wire.Success {
-		t.Fatalf("%s refused %s: %v", s.kind, setting, reply)
-	}
+	reply := c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting))
+	require.Equal(t, reply.Code, wire.Success, "%s refused %s: %v", s.kind, setting, reply)
 }
 
 // backlog returns a topic with messages of 128 B. They were sent one by one, so the queues interleave in the log.

@@ -86,14 +86,12 @@ func pageOut(t *testing.T, target *peer.Target) {
 		}
 		evict(t, dir)
 	}
-	if cached, size := resident(t, log); cached > size/20 {
-		t.Fatalf("%s: %d of the log's %d bytes stay in memory", target.Kind, cached, size)
-	}
+	cached, size := resident(t, log)
+	require.AtMost(t, cached, size/20, "%s: %d of the log's %d bytes stay in memory", target.Kind, cached, size)
 }
 
 func pageOutMapped(t *testing.T, pid int, dir string) {
-	maps, err := os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid))
-	require.NoError(t, err)
+	maps := require.Value(os.ReadFile(fmt.Sprintf("/proc/%d/maps", pid)))(t)
 	process, _, errno := unix.Syscall(sysPidfdOpen, uintptr(pid), 0, 0)
 	if errno != 0 {
 		t.Skipf("pidfd_open: %v", errno)

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -96,9 +97,8 @@ func (r *namesRun) send(topic string, count int, key func(queue, n int) int, due
 	for queue := range requests {
 		requests[queue] = r.request(topic, queue, key, due, cancel)
 	}
-	if refused, err := pipeline(r.target.BrokerAddr, requests, depth, count/conns); err != nil || refused > 0 {
-		r.t.Fatalf("%d sends were refused: %v", refused, err)
-	}
+	refused := require.Value(pipeline(r.target.BrokerAddr, requests, depth, count/conns))(r.t)
+	require.AtMost(r.t, refused, 0)
 }
 
 // row measures sends until they are taken in, and their cost until they are in a checkpoint.
@@ -119,9 +119,7 @@ func (r *namesRun) pending(want int) {
 	r.t.Helper()
 	awaitTakenIn(r.t, r.target)
 	names, messages := metric(r.t, r.target, "wheelmq_timer_names"), metric(r.t, r.target, pendingOf(namesTopic))
-	if int(names) != want || int(messages) != want {
-		r.t.Errorf("%.0f keys and %.0f messages pend, want %d", names, messages, want)
-	}
+	assert.True(r.t, int(names) == want && int(messages) == want, "%.0f keys and %.0f messages pend, want %d", names, messages, want)
 }
 
 // lateness lets other named timers become due while random keys are replaced at namesPace.
@@ -145,8 +143,7 @@ func (r *namesRun) lateness() {
 // replaceUntil replaces random keys at namesPace, a millisecond's worth at a time, and returns the rate that it reached.
 func (r *namesRun) replaceUntil(end time.Time) float64 {
 	r.t.Helper()
-	nc, err := net.Dial("tcp", r.target.BrokerAddr)
-	require.NoError(r.t, err)
+	nc := require.Value(net.Dial("tcp", r.target.BrokerAddr))(r.t)
 	defer nc.Close()
 	request, replies := r.request(namesTopic, 0, r.anyKey, inAnHour, false), replyCounter{r: nc, buf: make([]byte, 256<<10)}
 	var out []byte
@@ -156,8 +153,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 		for owed := min(int(time.Since(start).Seconds()*namesPace), sent+namesPace/200); sent < owed; sent++ {
 			out = request.number(out, sent)
 		}
-		_, err := nc.Write(out)
-		require.NoError(r.t, err)
+		require.Value(nc.Write(out))(r.t)
 		for answered < sent {
 			n, refused, err := replies.next()
 			if answered += n; err != nil || refused > 0 {
@@ -171,8 +167,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 // find times the whole command, with the start of its process.
 func (r *namesRun) find() {
 	r.t.Helper()
-	binary, err := peer.Binary()
-	require.NoError(r.t, err)
+	binary := require.Value(peer.Binary())(r.t)
 	var times []time.Duration
 	for range 9 {
 		key, start := fmt.Sprintf("order-%010d", rand.IntN(r.total)), time.Now()

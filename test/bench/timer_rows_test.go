@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -109,9 +110,7 @@ func (r *burstRun) measure(total int) timerBurst {
 		}
 	}
 	if !inTime {
-		if r.rounds >= 10 {
-			t.Fatalf("%s: sending took until the timers were due", target.Kind)
-		}
+		require.False(t, r.rounds >= 10, "%s: sending took until the timers were due", target.Kind)
 		return r.measure(total)
 	}
 	flushed()

@@ -2,12 +2,16 @@ package bench
 
 import (
 	"bytes"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -38,11 +42,8 @@ func sendTimers(t *testing.T, target *peer.Target, topic string, total, body int
 		requests[i] = timers(topic, i, body, due)
 	}
 	start := time.Now()
-	refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns)
-	require.NoError(t, err)
-	if refused > 0 {
-		t.Fatalf("%s: %d timers were refused", target.Kind, refused)
-	}
+	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
+	require.AtMost(t, refused, 0, target.Kind)
 	return time.Since(start)
 }
 
@@ -61,9 +62,7 @@ func arrivals(t *testing.T, target *peer.Target, topic string, total int, limit 
 		})
 	}
 	wg.Wait()
-	if len(late) != total/conns*conns {
-		t.Fatalf("%s: %d of %d timers arrived", target.Kind, len(late), total)
-	}
+	require.Equal(t, len(late), total/conns*conns, "%s: %d of %d timers arrived", target.Kind, len(late), total)
 	return late
 }
 
@@ -107,9 +106,8 @@ func sendPlain(t *testing.T, target *peer.Target, topic string, total, body int)
 		requests[i] = plain(topic, i, body)
 	}
 	start := time.Now()
-	if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
-		t.Fatalf("%s: %d messages were refused: %v", target.Kind, refused, err)
-	}
+	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
+	require.AtMost(t, refused, 0, target.Kind)
 	return time.Since(start)
 }
 
@@ -124,4 +122,194 @@ func span(t *testing.T, c *wire.Conn, topic string, perQueue int) (first, last i
 		last = max(last, storedAt(t, c, topic, i, int64(perQueue-1)))
 	}
 	return first, last
+}
+
+// sleepers are what the machine lets nobody be better than: a goroutine that only sleeps until
+// instants, and notes how late it was, until stop is closed.
+func sleepers(stop <-chan struct{}) <-chan []time.Duration {
+	out := make(chan []time.Duration, 1)
+	go func() {
+		var late []time.Duration
+		for next := time.Now(); ; {
+			next = next.Add(2 * time.Millisecond)
+			select {
+			case <-time.After(time.Until(next)):
+				late = append(late, time.Since(next))
+			case <-stop:
+				out <- late
+				return
+			}
+		}
+	}()
+	return out
+}
+
+// TestTimerPrecision prints how late timers are that are due over half a minute, beside a bare
+// sleeper, on an idle server and under plain sends.
+func TestTimerPrecision(t *testing.T) {
+	requireBench(t)
+	total := envInt("WHEELMQ_BENCH_TIMERS", 100_000)
+	fmt.Printf("\n| %d timers over 3–30 s | load msg/s | earliest ms | p50 ms | p99 ms | max ms | sleeper p50 / p99 ms |\n|---|---|---|---|---|---|---|\n", total)
+	for _, target := range bothServers(t, nil) {
+		for _, load := range []int{0, 10_000} {
+			precision(t, target, total, load)
+		}
+	}
+}
+
+func precision(t *testing.T, target *peer.Target, total, load int) {
+	t.Helper()
+	topic := fmt.Sprintf("TimerPrecision%d", load)
+	c := wire.Dial(t, target.BrokerAddr)
+	defer c.Close()
+	c.MustCreateTopic(t, topic, conns)
+	start := time.Now().UnixMilli()
+	stop := make(chan struct{})
+	bare := sleepers(stop)
+	var wg sync.WaitGroup
+	if load > 0 {
+		wg.Go(func() { plainLoad(t, target, load, stop) })
+	}
+	sendTimers(t, target, topic, total, 128, func(int) int64 { return start + 3000 + rand.Int64N(27_000) })
+	time.Sleep(time.Until(time.UnixMilli(start + 31_000)))
+	late := arrivals(t, target, topic, total, 2*time.Minute)
+	close(stop)
+	wg.Wait()
+	idle := <-bare
+	slices.Sort(late)
+	fmt.Printf("| %s | %d | %d | %d | %d | %d | %.1f / %.1f |\n", target.Kind, load, late[0].Milliseconds(),
+		percentile(late, 50)/1000, percentile(late, 99)/1000, late[len(late)-1].Milliseconds(),
+		float64(percentile(idle, 50))/1000, float64(percentile(idle, 99))/1000)
+}
+
+// plainLoad sends about so many messages a second until stop.
+func plainLoad(t *testing.T, target *peer.Target, perSecond int, stop <-chan struct{}) {
+	c := wire.Dial(t, target.BrokerAddr)
+	defer c.Close()
+	c.MustCreateTopic(t, "TimerLoad", 1)
+	request := plain("TimerLoad", 0, 128)
+	for next := time.Now(); ; next = next.Add(10 * time.Millisecond) {
+		select {
+		case <-stop:
+			return
+		case <-time.After(time.Until(next)):
+		}
+		if _, err := pipeline(target.BrokerAddr, []prepared{request}, depth, perSecond/100); err != nil {
+			t.Error(err)
+			return
+		}
+	}
+}
+
+// TestTimerScale prints what WHEELMQ_BENCH_PENDING pending timers cost: memory, disk, and the starts with a
+// cold cache after SIGTERM and kill -9. A fifth as many have a body of 1 KiB.
+// WHEELMQ_BENCH_OVER_HOURS runs the rows of one span only.
+func TestTimerScale(t *testing.T) {
+	requireBench(t)
+	total := envInt("WHEELMQ_BENCH_PENDING", 1_000_000)
+	fmt.Printf("\n| pending | over | body B | RssAnon growth MiB | peak MiB | timer files B each |" +
+		" SIGTERM ms | ready ms | kill -9: ready ms | all taken in ms |\n|---|---|---|---|---|---|---|---|---|---|\n")
+	for _, over := range []time.Duration{time.Hour, 72 * time.Hour, year} {
+		if hours := envInt("WHEELMQ_BENCH_OVER_HOURS", 0); hours > 0 && hours != int(over.Hours()) {
+			continue
+		}
+		timerScale(t, over, 128, total)
+		timerScale(t, over, 1024, total/5)
+	}
+}
+
+// scaleRun is a server that timers are sent to.
+type scaleRun struct {
+	t      *testing.T
+	target *peer.Target
+	body   int
+	total  int
+}
+
+func startScaleRun(t *testing.T, body, total int) *scaleRun {
+	t.Helper()
+	r := &scaleRun{t: t, body: body, total: total / conns * conns,
+		target: peer.StartForBenchmark(t, peer.Ours, map[string]string{"timerMaxDelaySec": strconv.Itoa(400 * 24 * 3600)})}
+	r.room()
+	c := wire.Dial(t, r.target.BrokerAddr)
+	defer c.Close()
+	c.MustCreateTopic(t, "TimerScale", conns)
+	return r
+}
+
+func timerScale(t *testing.T, over time.Duration, body, total int) {
+	t.Helper()
+	r := startScaleRun(t, body, total)
+	defer r.target.Stop()
+	base, peak := rssAnon(t, r.target.PIDs()), watchMemory(r.target)
+	filesBefore := diskParts(t, r.target)["timer"]
+	r.sendOver(over, r.total)
+	peak.end()
+	fmt.Printf("| %d | %.0f h | %d | %.1f | %.1f | %.1f |", r.total, over.Hours(), body, mib(rssAnon(t, r.target.PIDs())-base),
+		mib(peak.max.Load()-base), float64(diskParts(t, r.target)["timer"]-filesBefore)/float64(r.total))
+	r.restarts()
+}
+
+// room ends the test when the disk is too small: the log, the timers' own files and the pages of both.
+func (r *scaleRun) room() {
+	r.t.Helper()
+	need := int64(r.total)*int64(r.body+400)*5/2 + 4<<30
+	if free := freeSpace(r.t, r.target.StoreDir); free < need {
+		r.t.Skipf("%d timers of %d bytes need %d GiB of disk, %d are free", r.total, r.body, need>>30, free>>30)
+	}
+}
+
+// cost is a sample with the bytes that were written for each message.
+type cost struct {
+	sample
+	written float64
+}
+
+// cost measures a load until all of it is on disk.
+func (r *scaleRun) cost(load func(), messages int) (c cost) {
+	r.t.Helper()
+	pids := r.target.PIDs()
+	cpu, written, start := cpuTime(r.t, pids), writtenBytes(r.t, pids), time.Now()
+	load()
+	c.messages, c.wall = messages, time.Since(start)
+	// Checkpoints are three seconds apart.
+	time.Sleep(4 * time.Second)
+	c.cpu = cpuTime(r.t, pids) - cpu
+	c.written = float64(writtenBytes(r.t, pids)-written) / float64(messages)
+	return c
+}
+
+// restarts ends the server both ways and starts it on a cold cache.
+func (r *scaleRun) restarts() {
+	r.t.Helper()
+	begin := time.Now()
+	r.target.Stop()
+	ended := time.Since(begin)
+	ready := r.coldStart()
+	r.complete()
+	// What is sent last is not in a checkpoint when the server is killed.
+	last := time.Now().UnixMilli() + (2 * time.Hour).Milliseconds()
+	sendTimers(r.t, r.target, "TimerScale", min(r.total, 100_000), r.body, func(int) int64 { return last })
+	r.total += min(r.total, 100_000) / conns * conns
+	r.target.Kill()
+	begin = time.Now()
+	again := r.coldStart()
+	awaitTakenIn(r.t, r.target)
+	fmt.Printf(" %d | %d | %d | %d |\n", ended.Milliseconds(), ready.Milliseconds(), again.Milliseconds(), time.Since(begin).Milliseconds())
+	r.complete()
+}
+
+func (r *scaleRun) coldStart() time.Duration {
+	r.t.Helper()
+	evict(r.t, r.target.StoreDir)
+	begin := time.Now()
+	r.target.Launch()
+	return time.Since(begin)
+}
+
+// complete wants every timer to pend.
+func (r *scaleRun) complete() {
+	r.t.Helper()
+	awaitTakenIn(r.t, r.target)
+	assert.Equal(r.t, int(metric(r.t, r.target, pendingOf("TimerScale"))), r.total)
 }

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -124,9 +126,8 @@ func transactionRound(t *testing.T, target *peer.Target, topic string, how, tota
 	var wg sync.WaitGroup
 	for i := range conns {
 		wg.Go(func() {
-			if err := deal(target.BrokerAddr, prepareHalf(topic, i), how, total/conns); err != nil {
-				t.Errorf("%s: %s/%d: %v", target.Kind, topic, i, err)
-			}
+			err := deal(target.BrokerAddr, prepareHalf(topic, i), how, total/conns)
+			assert.NoError(t, err, "%s: %s/%d: %v", target.Kind, topic, i, err)
 		})
 	}
 	wg.Wait()
@@ -334,9 +335,7 @@ func askAll(t *testing.T, target *peer.Target, total int) time.Duration {
 	start, checks := time.Now(), metric(t, target, "wheelmq_transaction_checks_total")
 	c.HeartbeatProducer(t, "127.0.0.1@bench", transactionGroup)
 	for beat := 0; metric(t, target, "wheelmq_transaction_checks_total") < checks+float64(total); beat++ {
-		if time.Since(start) > openLimit {
-			t.Fatalf("not all half messages were asked about in %v", openLimit)
-		}
+		require.AtMost(t, time.Since(start), openLimit, "not all half messages were asked about in %v", openLimit)
 		time.Sleep(100 * time.Millisecond)
 		const beats = 100
 		if beat%beats == beats-1 {

@@ -50,9 +50,7 @@ func (c *turner) settle() int64 {
 		NowMs int64 `json:"nowMs"`
 	}
 	for deadline := time.Now().Add(patience); c.ask("/test/clock/advance?ms=0", &moved) == http.StatusRequestTimeout; {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("what is due is not delivered in %v", patience)
-		}
+		require.False(c.t, time.Now().After(deadline), "what is due is not delivered in %v", patience)
 	}
 	return moved.NowMs
 }
@@ -71,10 +69,8 @@ func (c *turner) until(at int64) {
 // not finished.
 func (c *turner) ask(path string, answer any) (status int) {
 	c.t.Helper()
-	request, err := http.NewRequestWithContext(c.t.Context(), http.MethodPost, "http://"+c.target.HTTPAddr+path, nil)
-	require.NoError(c.t, err)
-	reply, err := http.DefaultClient.Do(request)
-	require.NoError(c.t, err)
+	request := require.Value(http.NewRequestWithContext(c.t.Context(), http.MethodPost, "http://"+c.target.HTTPAddr+path, nil))(c.t)
+	reply := require.Value(http.DefaultClient.Do(request))(c.t)
 	defer reply.Body.Close()
 	text, err := io.ReadAll(reply.Body)
 	switch {

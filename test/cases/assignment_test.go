@@ -43,8 +43,7 @@ func assignments(t *testing.T, c *wire.Conn, topic, group, client, strategy stri
 // TestAssignments_AreDividedByTheBroker sees the shares that clients get who leave it to the broker
 // (setClientRebalance(false)), pulling, then popping.
 func TestAssignments_AreDividedByTheBroker(t *testing.T) {
-	t.Parallel()
-	c, d := dialBroker(t), dialBroker(t)
+	c, d := parallelConn(t), dialBroker(t)
 	topic, group := newTopic(t, c, 4), suite.Name(t, "group")
 	members := map[string]*wire.Conn{"c1": c, "c2": d}
 	for client, conn := range members {

@@ -31,8 +31,7 @@ func attributesOf(t *testing.T, c *wire.Conn, code int, field, name string) stri
 
 // TestTopicAttributes are edited: what an update does not name stays.
 func TestTopicAttributes(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	put := func(edits string) *wire.Frame {
 		return c.CreateTopic(t, wire.Topic{Name: topic, Read: 1, Write: 1, Perm: wire.ReadWrite, Attributes: edits})
@@ -74,8 +73,7 @@ func TestTopicAttributes(t *testing.T) {
 
 // TestGroupAttributes are edited as those of topics.
 func TestGroupAttributes(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	group := suite.Name(t, "group")
 	for _, tc := range []struct {
 		edits string

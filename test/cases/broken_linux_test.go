@@ -31,16 +31,14 @@ func breakStore(t *testing.T, target *peer.Target, c *wire.Conn, store, topic st
 		require.AtMost(t, acknowledged, 100, "the store does not break")
 	}
 	require.NoError(t, os.Truncate(log, 2<<20))
-	if live, ready := statusOf(t, target, "/live"), statusOf(t, target, "/ready"); live == http.StatusOK || ready != http.StatusOK {
-		t.Errorf("/live answers %d and /ready %d", live, ready)
-	}
+	live, ready := statusOf(t, target, "/live"), statusOf(t, target, "/ready")
+	assert.True(t, live != http.StatusOK && ready == http.StatusOK, "/live answers %d and /ready %d", live, ready)
 	return acknowledged
 }
 
 func statusOf(t *testing.T, target *peer.Target, path string) int {
 	t.Helper()
-	reply, err := http.Get("http://" + target.HTTPAddr + path)
-	require.NoError(t, err)
+	reply := require.Value(http.Get("http://" + target.HTTPAddr + path))(t)
 	defer reply.Body.Close()
 	return reply.StatusCode
 }
@@ -97,8 +95,7 @@ func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
 	defer leave()
 	fill := func(addrs ...string) {
 		for i := range 2 * files {
-			nc, err := net.Dial("tcp", addrs[i%len(addrs)])
-			require.NoError(t, err)
+			nc := require.Value(net.Dial("tcp", addrs[i%len(addrs)]))(t)
 			flood = append(flood, nc)
 		}
 	}

@@ -42,9 +42,8 @@ func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin w
 		return
 	}
 	m := got.Messages[0]
-	if string(m.Body) != "again" || m.ReconsumeTimes != 1 {
-		t.Errorf("%s: body %q, reconsumeTimes %d; want the body and 1", what, m.Body, m.ReconsumeTimes)
-	}
+	assert.Equal(t, string(m.Body), "again", what)
+	assert.Equal(t, m.ReconsumeTimes, 1, what)
 	for name, want := range map[string]string{
 		"RETRY_TOPIC": topic, "ORIGIN_MESSAGE_ID": origin.MsgID, "TAGS": "a", "KEYS": "k",
 	} {
@@ -54,8 +53,7 @@ func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin w
 
 // TestSendBackThatCannotWork_SaysSo covers a report: a client that is told nothing drops the message.
 func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	join(t, c, group, topic)
 	const beyond = 1 << 45
@@ -73,8 +71,7 @@ func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
 
 // TestQueueLocks_BelongToOneMember covers a report: queues stayed locked after their consumer had stopped.
 func TestQueueLocks_BelongToOneMember(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	queues := []wire.Queue{{BrokerName: "broker-a", QueueID: 0, Topic: topic}, {BrokerName: "broker-a", QueueID: 1, Topic: topic}}
 	want := func(what string, got []wire.Queue, want ...wire.Queue) {
@@ -97,8 +94,7 @@ func TestQueueLocks_BelongToOneMember(t *testing.T) {
 // TestQueueLock_Expires covers a report: what a member that died has locked is free a minute later.
 func TestQueueLock_Expires(t *testing.T) {
 	suite.Nightly(t)
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	queue := wire.Queue{BrokerName: "broker-a", Topic: topic}
 	begun := time.Now()
@@ -109,15 +105,13 @@ func TestQueueLock_Expires(t *testing.T) {
 		return len(c.Lock(t, group, "second", queue)) == 1
 	})
 	assert.AtLeast(t, time.Since(begun), life, "second got it after")
-	if got := c.Lock(t, group, "first", queue); len(got) != 0 {
-		t.Errorf("first got %v, which is the second's now", got)
-	}
+	got := c.Lock(t, group, "first", queue)
+	assert.Len(t, got, 0, "first got %v, which is the second's now", got)
 }
 
 // TestLeavingMember_IsNoticedAtOnce covers a report: a group did not notice that members left or joined.
 func TestLeavingMember_IsNoticedAtOnce(t *testing.T) {
-	t.Parallel()
-	watcher := dialBroker(t)
+	watcher := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	watcher.MustCreateTopic(t, topic, 1)
 	conns := map[string]*wire.Conn{}
@@ -164,9 +158,8 @@ func wantNotification(t *testing.T, c *wire.Conn, group string) {
 	t.Helper()
 	select {
 	case f := <-c.Requests():
-		if f.Code != wire.NotifyIDsChanged || f.Ext["consumerGroup"] != group {
-			t.Errorf("the broker sent %v, want notification 40 of %s", f, group)
-		}
+		assert.Equal(t, f.Code, wire.NotifyIDsChanged, f)
+		assert.Equal(t, f.Ext["consumerGroup"], group, f)
 		assert.NotEqual(t, f.Flag&wire.FlagOneway, 0, "the notification is not oneway: the broker waits for an answer")
 	case <-time.After(wire.Timeout):
 		t.Errorf("no notification of the change of %s", group)
@@ -183,11 +176,9 @@ func wantNotification(t *testing.T, c *wire.Conn, group string) {
 // TestStrayAnswer_IsIgnored shows that a frame marked as an answer to a request
 // that the broker never sent neither ends the connection nor gets an answer.
 func TestStrayAnswer_IsIgnored(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	stray := &wire.Frame{Code: wire.Success, Flag: wire.FlagResponse, Opaque: 77, Remark: strings.Repeat("?", 100)}
-	b, err := stray.Encode()
-	require.NoError(t, err)
+	b := require.Value(stray.Encode())(t)
 	require.NoError(t, c.Write(b))
 	assert.Equal(t, c.MaxOffset(t, suite.Name(t, "topic"), 0), 0, "max offset")
 	assert.Equal(t, len(c.Requests()), 0, "the broker sent this many requests")
@@ -196,8 +187,7 @@ func TestStrayAnswer_IsIgnored(t *testing.T) {
 // TestPullBeforeItsHeartbeat is how a push consumer of the Java kind pulls whose heartbeat has not come
 // yet: its subscription is not in the request. It looks at the tags of what it gets itself.
 func TestPullBeforeItsHeartbeat(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("TAGS", "a")})
 	c.Settle(t, topic, 0, 1)

@@ -1,10 +1,17 @@
 package cases
 
 import (
+	"bytes"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -23,23 +30,19 @@ func TestDelayLevelAboveMaximum_IsClamped(t *testing.T) {
 	sent := c.MustSend(t, wire.Send{
 		Topic: topic, QueueID: 1, Body: []byte("later"), Properties: wire.Properties("DELAY", "1959"),
 	})
-	if sent.QueueID != 1 {
-		t.Errorf("the answer names queue %d, want the real queue 1", sent.QueueID)
-	}
+	assert.Equal(t, sent.QueueID, 1, "the answer names queue %d, want the real queue 1", sent.QueueID)
 	suite.Eventually(t, wire.Timeout, "the schedule queue of level 18 grows by 1", func() bool {
 		return c.MaxOffset(t, wire.ScheduleTopic, maxLevel-1) == before+1
 	})
 	stored, answer := c.View(t, sent.CommitLogOffset)
 	wantCode(t, "view", answer, wire.Success)
-	if stored.Topic != wire.ScheduleTopic || stored.QueueID != maxLevel-1 {
-		t.Errorf("stored in %s@%d, want %s@%d", stored.Topic, stored.QueueID, wire.ScheduleTopic, maxLevel-1)
-	}
+	assert.Equal(t, stored.Topic, wire.ScheduleTopic)
+	assert.Equal(t, stored.QueueID, maxLevel-1)
 	for name, want := range map[string]string{"DELAY": "18", "REAL_TOPIC": topic, "REAL_QID": "1"} {
 		assert.Equal(t, stored.Properties[name], want, "property %s", name)
 	}
-	if n := c.MaxOffset(t, topic, 1); n != 0 {
-		t.Errorf("the real queue holds %d messages, want none before the time", n)
-	}
+	n := c.MaxOffset(t, topic, 1)
+	assert.Equal(t, n, 0, "the real queue holds %d messages, want none before the time", n)
 }
 
 // TestDelayLevelZeroOrNegative_IsDeliveredAtOnce covers a report: nobody knew what a level below 1 does.
@@ -47,17 +50,15 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, level := range []string{"0", "-1"} {
 		t.Run(level, func(t *testing.T) {
-			t.Parallel()
-			c := dialBroker(t)
+			c := parallelConn(t)
 			topic := suite.Name(t, "topic")
 			sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("now"), Properties: wire.Properties("DELAY", level)})
 			stored, answer := c.View(t, sent.CommitLogOffset)
 			wantCode(t, "view", answer, wire.Success)
 			assert.Equal(t, stored.Topic, topic, "stored in")
 			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-			if len(got.Messages) != 1 || string(got.Messages[0].Body) != "now" {
-				t.Errorf("pulled %v, want the message", got.Frame)
-			}
+			require.Len(t, got.Messages, 1, got.Frame)
+			assert.Equal(t, string(got.Messages[0].Body), "now", got.Frame)
 		})
 	}
 }
@@ -65,8 +66,7 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 // TestDelayLevelNotANumber_IsRefused covers a report: a level that is no number must not be stored, neither at once nor
 // later.
 func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic, Body: []byte("never"), Properties: wire.Properties("DELAY", "abc")})
 	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
@@ -95,10 +95,157 @@ func TestOwnDelayLevelTable_CountsLevelsFromOne(t *testing.T) {
 			stored.Topic, stored.QueueID, stored.Properties["DELAY"], wire.ScheduleTopic)
 	}
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	if late := time.Since(begin); late < 3*time.Second {
-		t.Errorf("delivered after %v, want not before 3 s", late)
-	}
+	late := time.Since(begin)
+	assert.AtLeast(t, late, 3*time.Second, "delivered after %v, want not before 3 s", late)
 	if len(got.Messages) != 1 || string(got.Messages[0].Body) != "in 3 s" {
 		t.Errorf("pulled %v with %q, want the message of level 2", got.Frame, bodies(got.Messages))
 	}
+}
+
+// slow bounds what takes a delay, a start of a server or a round of a client's, also on a machine that
+// is slow and stalls; only a failure waits for so long.
+var slow = await.Patience
+
+// delayLab is a server of its own, with a topic of one queue.
+type delayLab struct {
+	*peer.Target
+	t     *testing.T
+	topic string
+}
+
+func newDelayLab(t *testing.T, conf map[string]string) *delayLab {
+	t.Helper()
+	l := &delayLab{Target: peer.StartTarget(t, conf), t: t, topic: suite.Name(t, "topic")}
+	l.dial().MustCreateTopic(t, l.topic, 1)
+	return l
+}
+
+func (l *delayLab) dial() *wire.Conn { return wire.Dial(l.t, l.BrokerAddr) }
+
+func (l *delayLab) send(level int, body string) {
+	l.t.Helper()
+	l.dial().MustSend(l.t, wire.Send{Topic: l.topic, Body: []byte(body), Properties: wire.Properties("DELAY", fmt.Sprint(level))})
+}
+
+func (l *delayLab) stored() int64 { return l.dial().MaxOffset(l.t, l.topic, 0) }
+
+// await waits until the topic has so many messages.
+func (l *delayLab) await(what string, n int64) {
+	l.t.Helper()
+	suite.Eventually(l.t, slow, what, func() bool { return l.stored() >= n })
+}
+
+// bodies are those of the topic's messages, sorted.
+func (l *delayLab) bodies() []string {
+	l.t.Helper()
+	list := bodies(l.dial().PullAll(l.t, wire.Pull{Group: "delay-restart", Topic: l.topic}))
+	slices.Sort(list)
+	return list
+}
+
+func (l *delayLab) wantBodies(want ...string) {
+	l.t.Helper()
+	assert.EqualSlices(l.t, l.bodies(), want, "the topic")
+}
+
+func (l *delayLab) offsets() string { return filepath.Join(l.StoreDir, "config", "delayOffset.json") }
+
+// TestDelayOffsetAheadOfItsQueue covers a report: the level never delivered again.
+func TestDelayOffsetAheadOfItsQueue(t *testing.T) {
+	t.Parallel()
+	l := newDelayLab(t, nil)
+	l.send(1, "before")
+	l.await("the first message", 1)
+	l.Stop()
+	saved := require.Value(os.ReadFile(l.offsets()))(t)
+	table := regexp.MustCompile(`"offsetTable":\s*\{[^}]*\}`)
+	require.True(t, table.Match(saved), "saved offsets without a table: %s", saved)
+	edited := table.ReplaceAll(saved, []byte(`"offsetTable":{1:99999,2:99999}`))
+	require.NoError(t, os.WriteFile(l.offsets(), edited, 0o600))
+	l.Launch()
+	l.send(2, "of level 2")
+	l.send(1, "of level 1")
+	l.await("both messages", 3)
+	l.wantBodies("before", "of level 1", "of level 2")
+}
+
+// TestDelayOffsetFileOfZeros covers a report: what a power cut left of the file kept the broker from starting.
+func TestDelayOffsetFileOfZeros(t *testing.T) {
+	t.Parallel()
+	l := newDelayLab(t, nil)
+	l.send(1, "before")
+	l.await("the first message", 1)
+	l.Stop()
+	require.NoError(t, os.WriteFile(l.offsets(), bytes.Repeat([]byte{0}, 200), 0o600))
+	l.Launch()
+	l.send(1, "of level 1")
+	l.send(2, "of level 2")
+	l.await("both messages", 3)
+	l.wantBodies("before", "of level 1", "of level 2")
+}
+
+// TestDeliveredBeforeAKill_DoesNotComeAgain covers a report: progress that was not saved is found in the log.
+func TestDeliveredBeforeAKill_DoesNotComeAgain(t *testing.T) {
+	t.Parallel()
+	// The real broker saves its progress 10 s after its start, and then no more.
+	l := newDelayLab(t, map[string]string{"flushDelayOffsetInterval": "3600000"})
+	if l.Kind == peer.Real {
+		suite.Eventually(t, slow, "the first save", func() bool { _, err := os.Stat(l.offsets()); return err == nil })
+	}
+	for i := range 3 {
+		l.send(1, fmt.Sprintf("delivered %d", i))
+	}
+	l.send(2, "pending")
+	l.await("what is due", 3)
+	l.Kill()
+	l.Launch()
+	// Whatever comes again comes before this one.
+	l.send(3, "last")
+	suite.Eventually(t, slow, "the last message", func() bool { return slices.Contains(l.bodies(), "last") })
+	got := l.bodies()
+	for _, body := range []string{"delivered 0", "delivered 1", "delivered 2", "pending"} {
+		assert.True(t, slices.Contains(got, body), "%q is lost", body)
+	}
+	suite.Differs(t, "cases/delayed-before-a-kill", len(got) == 5, fmt.Sprintf("%q", got))
+}
+
+// TestLoweredDelayLevel_KeepsTheDueTime of what was sent before.
+func TestLoweredDelayLevel_KeepsTheDueTime(t *testing.T) {
+	t.Parallel()
+	delay := 10 * time.Second
+	if peer.TargetKind() == peer.Real {
+		delay = time.Hour // longer than a restart takes
+	}
+	l := newDelayLab(t, map[string]string{"messageDelayLevel": fmt.Sprintf("1s %ds", delay/time.Second)})
+	begin := time.Now()
+	l.send(2, "under the old table")
+	l.Stop()
+	l.Set("messageDelayLevel", "1s 2s")
+	l.Launch()
+	l.send(2, "under the new table")
+	suite.Eventually(t, slow, "the newer message", func() bool { return slices.Contains(l.bodies(), "under the new table") })
+	both := func() bool { return l.stored() == 2 }
+	if l.Kind == peer.Real {
+		waited(slow, both)
+	}
+	early := both() && time.Since(begin) < delay
+	suite.Differs(t, "cases/lowered-delay-level", !early, fmt.Sprintf("both delivered %v after the first was sent", time.Since(begin).Round(time.Second)))
+	if !early {
+		l.await("the older message", 2)
+		if waited := time.Since(begin); waited < delay {
+			t.Errorf("delivered after %v, before its %v", waited, delay)
+		}
+	}
+}
+
+// TestRemovedDelayLevel_IsDelivered although the table no longer has it.
+func TestRemovedDelayLevel_IsDelivered(t *testing.T) {
+	t.Parallel()
+	l := &delayLab{Target: peer.StartTimed(t, map[string]string{"messageDelayLevel": "1s 1m"}), t: t, topic: "removed"}
+	l.send(2, "of a level that goes")
+	l.Stop()
+	l.Set("messageDelayLevel", "1s")
+	l.Launch()
+	l.Advance(t, time.Minute)
+	suite.Differs(t, "cases/removed-delay-level", l.stored() == 1, fmt.Sprintf("%d messages delivered", l.stored()))
 }

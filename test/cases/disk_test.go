@@ -80,17 +80,14 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 		}
 	}
 	wantCode(t, "a send to a full disk", refusal, serviceNotAvailable)
-	if !strings.Contains(refusal.Remark, filepath.Join(dir, "store")) {
-		t.Errorf("the remark %q does not name the directory", refusal.Remark)
-	}
+	assert.Contains(t, refusal.Remark, filepath.Join(dir, "store"), "the remark %q does not name the directory", refusal.Remark)
 	assert.Contains(t, get(t, target.HTTPAddr, "/health"), "full", "/health does not tell")
 	// Nothing is left to others either.
 	assert.Error(t, os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 40<<20), 0o600), "the disk is not full")
 	read := func(c *wire.Conn) {
 		t.Helper()
-		if n := len(c.PullAll(t, wire.Pull{Group: "full", Topic: topic})); n != acknowledged {
-			t.Errorf("%d messages are read from the full disk, %d were acknowledged", n, acknowledged)
-		}
+		n := len(c.PullAll(t, wire.Pull{Group: "full", Topic: topic}))
+		assert.Equal(t, n, acknowledged, "%d messages are read from the full disk, %d were acknowledged", n, acknowledged)
 	}
 	read(c)
 	c.Settle(t, later, 0, delayed)
@@ -135,11 +132,9 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 
 func get(t *testing.T, addr, path string) string {
 	t.Helper()
-	answer, err := http.Get("http://" + addr + path)
-	require.NoError(t, err)
+	answer := require.Value(http.Get("http://" + addr + path))(t)
 	defer answer.Body.Close()
-	text, err := io.ReadAll(answer.Body)
-	require.NoError(t, err)
+	text := require.Value(io.ReadAll(answer.Body))(t)
 	return string(text)
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -20,8 +21,7 @@ import (
 // TestTagsWithEqualHash_DoNotHoldUpTheOffset covers a report: "Aa" and "BB" have the same hash code. The broker may
 // filter by hash, but has to pass the rest.
 func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	for _, tag := range []string{"Aa", "BB", "", "C C"} {
 		properties := ""
@@ -36,13 +36,9 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	found := bodies(got.Messages)
 	assert.True(t, slices.Contains(found, "tag Aa"), "pulled %q, want the message with tag Aa", found)
 	for _, body := range found {
-		if body != "tag Aa" && body != "tag BB" {
-			t.Errorf("pulled %q, whose tag has another hash", body)
-		}
+		assert.False(t, body != "tag Aa" && body != "tag BB", "pulled %q, whose tag has another hash", body)
 	}
-	if got.NextBeginOffset != 4 {
-		t.Errorf("next offset %d, want 4: the messages that do not match are passed", got.NextBeginOffset)
-	}
+	assert.Equal(t, got.NextBeginOffset, 4, "next offset %d, want 4: the messages that do not match are passed", got.NextBeginOffset)
 	got = c.MustPull(t, wire.Pull{Group: group, Topic: topic, Subscription: "nope"})
 	wantCode(t, "pull of nope", got.Frame, wire.PullRetryImmediately)
 	assert.Equal(t, got.NextBeginOffset, 4, "next offset")
@@ -51,8 +47,7 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 // TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag covers a report with a real client, which compares the text of the tag
 // and commits past the rest.
 func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	for i := range 10 {
 		for _, tag := range []string{"Aa", "BB", "C"} {
@@ -73,8 +68,7 @@ func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 // TestMessagesOfOtherTags_DoNotHoldUpProgress covers a report: a group's offset stood still before messages that it did
 // not subscribe to.
 func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	const stored = 100
 	for range stored {
@@ -85,9 +79,7 @@ func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 	for p.Offset < stored {
 		got := c.MustPull(t, p)
 		wantCode(t, "pull", got.Frame, wire.PullRetryImmediately)
-		if got.NextBeginOffset <= p.Offset {
-			t.Fatalf("a pull at %d leads to %d: no progress", p.Offset, got.NextBeginOffset)
-		}
+		require.False(t, got.NextBeginOffset <= p.Offset, "a pull at %d leads to %d: no progress", p.Offset, got.NextBeginOffset)
 		p.Offset = got.NextBeginOffset
 	}
 	assert.Equal(t, p.Offset, stored, "next offset")
@@ -101,8 +93,7 @@ func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 // TestTagsBeyondASCII_AreFound covers a report: the hash is that of Java's String, over UTF-16 units and with 32-bit
 // overflow.
 func TestTagsBeyondASCII_AreFound(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	tags := map[string]string{
 		"CJK":      "标签",
@@ -116,17 +107,15 @@ func TestTagsBeyondASCII_AreFound(t *testing.T) {
 	for name, tag := range tags {
 		got := c.MustPull(t, wire.Pull{Group: suite.Name(t, name), Topic: topic, Subscription: tag})
 		wantCode(t, "pull of "+name, got.Frame, wire.Success)
-		if found := bodies(got.Messages); !slices.Equal(found, []string{tag}) {
-			t.Errorf("%s: pulled %q, want exactly its message", name, found)
-		}
+		found := bodies(got.Messages)
+		assert.EqualSlices(t, found, []string{tag}, "%s: pulled %q, want exactly its message", name, found)
 	}
 }
 
 // TestMembersWithDifferentTags_GetOnlyTheirOwn covers a report: the newest subscription is the group's, so a member may
 // miss messages, but it never gets one that it did not ask for, and nothing hangs.
 func TestMembersWithDifferentTags_GetOnlyTheirOwn(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	const queues, each = 4, 100
 	c.MustCreateTopic(t, topic, queues)

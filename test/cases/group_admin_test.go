@@ -29,8 +29,7 @@ func announcedPull(t *testing.T, c *wire.Conn, group, topic string) *wire.Frame 
 
 // TestForbiddenTopic keeps a group from one topic (353) and lets it in again.
 func TestForbiddenTopic(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	group := suite.Name(t, "group")
 	first, second := suite.Name(t, "first"), suite.Name(t, "second")
 	fill(t, c, first, 1)
@@ -71,8 +70,7 @@ func TestForbiddenTopic(t *testing.T) {
 
 // TestDeletedGroup leaves its offsets behind, unless they are to go with it.
 func TestDeletedGroup(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 5)
 	for _, tc := range []struct {
@@ -91,8 +89,7 @@ func TestDeletedGroup(t *testing.T) {
 
 // TestCorrectionOffsets asks for the smallest offset of each queue among the groups of a topic (308).
 func TestCorrectionOffsets(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, behind, ahead := suite.Name(t, "topic"), suite.Name(t, "behind"), suite.Name(t, "ahead")
 	c.MustCreateTopic(t, topic, 1)
 	for group, offset := range map[string]int64{behind: 2, ahead: 5} {
@@ -116,8 +113,7 @@ func TestCorrectionOffsets(t *testing.T) {
 
 // TestOwnOffsets commits for the group by which the broker remembers what it has done with half messages.
 func TestOwnOffsets(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	answer := c.Commit(t, "CID_RMQ_SYS_TRANS", wire.HalfTopic, 0, 0)
 	suite.Differs(t, "cases/own-offsets", answer.Code == wire.NoPermission, answer.String())
 }

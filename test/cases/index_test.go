@@ -126,12 +126,10 @@ func javaHash(text string) int {
 
 func readIndex(t *testing.T, store string) (files []indexFile) {
 	t.Helper()
-	names, err := filepath.Glob(filepath.Join(store, "index", strings.Repeat("[0-9]", 17)))
-	require.NoError(t, err)
+	names := require.Value(filepath.Glob(filepath.Join(store, "index", strings.Repeat("[0-9]", 17))))(t)
 	slices.Sort(names)
 	for _, name := range names {
-		b, err := os.ReadFile(name)
-		require.NoError(t, err)
+		b := require.Value(os.ReadFile(name))(t)
 		require.Equal(t, len(b), 40+4*indexSlots+20*indexUnits, "%s: bytes", name)
 		files = append(files, b)
 	}
@@ -141,15 +139,12 @@ func readIndex(t *testing.T, store string) (files []indexFile) {
 // readLog reads the messages of the only log file.
 func readLog(t *testing.T, store string) []wire.Message {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(store, "commitlog", fmt.Sprintf("%020d", 0)))
-	require.NoError(t, err)
+	b := require.Value(os.ReadFile(filepath.Join(store, "commitlog", fmt.Sprintf("%020d", 0))))(t)
 	end := 0
 	for end+4 < len(b) && binary.BigEndian.Uint32(b[end:]) != 0 {
 		end += int(binary.BigEndian.Uint32(b[end:]))
 	}
-	messages, err := wire.Messages(b[:end])
-	require.NoError(t, err)
-	return messages
+	return require.Value(wire.Messages(b[:end]))(t)
 }
 
 // keep copies the log and the index, and nothing else.

@@ -31,8 +31,7 @@ func wantInBody(t *testing.T, what string, answer *wire.Frame, parts ...string) 
 
 // EMQX writes item sizes that are 4 too small.
 func TestBatch_IgnoresItemSizes(t *testing.T) {
-	t.Parallel()
-	c, topic := dialBroker(t), suite.Name(t, "t")
+	c, topic := parallelConn(t), suite.Name(t, "t")
 	c.MustCreateTopic(t, topic, 1)
 	var batch []byte
 	want := []string{"-4", "0", "9"}
@@ -49,8 +48,7 @@ func TestBatch_IgnoresItemSizes(t *testing.T) {
 }
 
 func TestBatch_FlagAsNumber(t *testing.T) {
-	t.Parallel()
-	c, topic := dialBroker(t), suite.Name(t, "t")
+	c, topic := parallelConn(t), suite.Name(t, "t")
 	c.MustCreateTopic(t, topic, 1)
 	item := wire.BatchItem{Body: []byte("x")}
 	fields := header("topic=%s queueId=0 sysFlag=0 bornTimestamp=1 flag=0 batch=1", topic)
@@ -60,8 +58,7 @@ func TestBatch_FlagAsNumber(t *testing.T) {
 }
 
 func TestHeartbeat_OfTheCppClient(t *testing.T) {
-	t.Parallel()
-	c, group := dialBroker(t), suite.Name(t, "g")
+	c, group := parallelConn(t), suite.Name(t, "g")
 	body := fmt.Appendf(nil, `{"clientID":"cpp","consumerDataSet":[{"consumeFromWhere":4,"consumeType":1,"groupName":%q,`+
 		`"messageModel":0,"subscriptionDataSet":[{"subString":"*","subVersion":"1700000000000","topic":"T"}]}]}`, group)
 	wantCode(t, "heartbeat", c.Call(t, wire.Heartbeat, nil, body), wire.Success)
@@ -70,8 +67,7 @@ func TestHeartbeat_OfTheCppClient(t *testing.T) {
 }
 
 func TestBodies_AreReadLikeFastjson(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	const refused = ""
 	for _, tc := range []struct {
 		member, want string
@@ -108,8 +104,7 @@ func TestBodies_AreReadLikeFastjson(t *testing.T) {
 }
 
 func TestBodies_MissingMembersHaveJavasDefaults(t *testing.T) {
-	t.Parallel()
-	c, name := dialBroker(t), suite.Name(t, "t")
+	c, name := parallelConn(t), suite.Name(t, "t")
 	c.Call(t, codeTopicList, nil, fmt.Appendf(nil, `{"topicConfigList":[{"topicName":%q}]}`, name))
 	wantInBody(t, "topic", c.Call(t, codeTopicConfig, header("topic=%s", name), nil), `"perm":6`, `"readQueueNums":16`)
 	mode := fmt.Appendf(nil, `{"topic":%q,"consumerGroup":%[1]q}`, name)
@@ -117,8 +112,7 @@ func TestBodies_MissingMembersHaveJavasDefaults(t *testing.T) {
 }
 
 func TestHeaders_MissingFields(t *testing.T) {
-	t.Parallel()
-	broker, ns, name := dialBroker(t), dialNameServer(t), suite.Name(t, "t")
+	broker, ns, name := parallelConn(t), dialNameServer(t), suite.Name(t, "t")
 	fill(t, broker, name, 1)
 	for _, tc := range []struct {
 		to         *wire.Conn
@@ -159,8 +153,7 @@ func TestHeaders_MissingFields(t *testing.T) {
 
 // A .NET client sends no clientID when it stops.
 func TestUnregister_WithoutClientID(t *testing.T) {
-	t.Parallel()
-	c, group := dialBroker(t), suite.Name(t, "g")
+	c, group := parallelConn(t), suite.Name(t, "g")
 	wantCode(t, "heartbeat", c.Heartbeat(t, wire.Member{ClientID: "net", Group: group}), wire.Success)
 	wantCode(t, "unregister", c.Call(t, wire.UnregisterClient, header("consumerGroup=%s", group), nil), wire.Success)
 	ids, _ := c.ConsumerIDs(t, group)

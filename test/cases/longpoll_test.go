@@ -14,8 +14,7 @@ import (
 // TestMessageArrivingWhileAPullParks_WakesIt covers a report: a message that came between "nothing there" and "parked"
 // waited for the next scan, 5 s or more.
 func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
-	t.Parallel()
-	consumer, producer := dialBroker(t), dialBroker(t)
+	consumer, producer := parallelConn(t), dialBroker(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	producer.MustCreateTopic(t, topic, 1)
 	const rounds = 40
@@ -49,16 +48,13 @@ func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
 		worst = max(worst, w.at.Sub(sent))
 	}
 	t.Logf("slowest wake-up: %v", worst)
-	if worst > limit {
-		t.Errorf("a pull woke up %v after the send, want at most %v", worst, limit)
-	}
+	assert.AtMost(t, worst, limit, "a pull woke up %v after the send, want at most %v", worst, limit)
 }
 
 // TestSuspendedPull_IsAnsweredInTime covers a report: a pull on an idle queue was never answered: MustPull waits for
 // wire.Timeout on top.
 func TestSuspendedPull_IsAnsweredInTime(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 2)
 	const suspend = 3 * time.Second
@@ -68,7 +64,5 @@ func TestSuspendedPull_IsAnsweredInTime(t *testing.T) {
 	wantCode(t, "pull", got.Frame, wire.PullNotFound)
 	assert.Equal(t, got.NextBeginOffset, 2, "next offset")
 	// A millisecond clock may cut off a part of the first millisecond.
-	if took < suspend-2*time.Millisecond {
-		t.Errorf("answered after %v, want after %v", took, suspend)
-	}
+	assert.AtLeast(t, took, suspend-2*time.Millisecond, suspend)
 }

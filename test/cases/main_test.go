@@ -22,6 +22,12 @@ func dialBroker(t *testing.T) *wire.Conn {
 	return wire.Dial(t, suite.Server().BrokerAddr)
 }
 
+// parallelConn is dialBroker for a test that runs beside others.
+func parallelConn(t *testing.T) *wire.Conn {
+	t.Parallel()
+	return dialBroker(t)
+}
+
 func newTopic(t *testing.T, c *wire.Conn, queues int) string {
 	t.Helper()
 	topic := suite.Name(t, "topic")

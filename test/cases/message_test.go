@@ -20,16 +20,13 @@ const maxBody = 4 << 20
 
 // TestBodySizeLimit_IsInclusive covers a report: nobody knew the exact limit of a body.
 func TestBodySizeLimit_IsInclusive(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	body := bytes.Repeat([]byte("0123456789abcdef"), maxBody/16)
 	c.MustSend(t, wire.Send{Topic: topic, Body: body})
 	answer := c.Send(t, wire.Send{Topic: topic, Body: append(body, 'x')})
 	wantCode(t, "one byte more", answer, wire.MessageIllegal)
-	if !strings.Contains(answer.Remark, "4194304B") {
-		t.Errorf("remark %q, want it to name the limit 4194304B", answer.Remark)
-	}
+	assert.Contains(t, answer.Remark, "4194304B", "remark %q, want it to name the limit 4194304B", answer.Remark)
 	c.Settle(t, topic, 0, 1)
 	got := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
 	if len(got) != 1 || !bytes.Equal(got[0].Body, body) {
@@ -39,8 +36,7 @@ func TestBodySizeLimit_IsInclusive(t *testing.T) {
 
 // TestPropertiesTooLong_AreRefused covers a report: a length above 32767 became negative and broke the record.
 func TestPropertiesTooLong_AreRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	ofLength := func(n int) string {
 		return wire.Properties("pad", strings.Repeat("p", n-len(wire.Properties("pad", ""))))
@@ -54,9 +50,7 @@ func TestPropertiesTooLong_AreRefused(t *testing.T) {
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next"), Properties: wire.Properties("k", "v")})
 	c.Settle(t, topic, 0, 2)
 	got := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
-	if found := strings.Join(bodies(got), " "); found != "32000 next" {
-		t.Fatalf("stored %q, want \"32000 next\"", found)
-	}
+	require.Equal(t, strings.Join(bodies(got), " "), "32000 next")
 	if !strings.Contains(got[0].RawProperties, ofLength(32000)) || got[1].Properties["k"] != "v" {
 		t.Error("the properties did not come back unchanged")
 	}
@@ -64,15 +58,13 @@ func TestPropertiesTooLong_AreRefused(t *testing.T) {
 
 // TestEmptyBody_IsRefusedPlainly covers a report: an empty body got no clear answer.
 func TestEmptyBody_IsRefusedPlainly(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic})
 	require.NotEqual(t, answer.Code, wire.Success, "accepted: %v", answer)
 	suite.Differs(t, "cases/empty-body", answer.Code == wire.MessageIllegal && !internalText(answer.Remark), answer.String())
-	if sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")}); sent.QueueOffset != 0 {
-		t.Errorf("the next message has offset %d, want 0: nothing was stored", sent.QueueOffset)
-	}
+	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next")})
+	assert.Equal(t, sent.QueueOffset, 0, "the next message has offset %d, want 0: nothing was stored", sent.QueueOffset)
 }
 
 // internalText recognises a remark that shows a server's insides instead of a reason.
@@ -87,8 +79,7 @@ func internalText(remark string) bool {
 
 // TestProperties_ComeBackUnchanged covers a report: unicode, control characters and quotes in values.
 func TestProperties_ComeBackUnchanged(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	want := map[string]string{
 		"KEYS": "订单-1 🚀",
@@ -110,8 +101,7 @@ func TestProperties_ComeBackUnchanged(t *testing.T) {
 // TestSeparatorsInsideProperties_DoNotTear covers a report: split at 0x02, then at the first 0x01, drop what has no
 // 0x01.
 func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	raw := "KEYS\x01a\x02broken\x02=\x01x\x01y\x02z\x01last"
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("x"), Properties: raw})
 	m, answer := c.View(t, sent.CommitLogOffset)
@@ -125,8 +115,7 @@ func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 
 // TestZerosInsideProperties_AreRefused: after a power cut they would tell that a record was not written.
 func TestZerosInsideProperties_AreRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	answer := c.Send(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("KEYS", "a\x00b")})
 	suite.Differs(t, "cases/properties-without-nul", answer.Code == wire.MessageIllegal, answer.String())
@@ -134,8 +123,7 @@ func TestZerosInsideProperties_AreRefused(t *testing.T) {
 
 // TestMessageID_LeadsToTheMessage covers a report: a message ID led to the wrong host or offset.
 func TestMessageID_LeadsToTheMessage(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("by id")})
 	host, offset, err := wire.ParseMsgID(sent.MsgID)
 	require.NoError(t, err)
@@ -155,8 +143,7 @@ func TestMessageID_LeadsToTheMessage(t *testing.T) {
 // TestMessageIDInsideARecord_IsNotFound covers a report: an offset that is no message's must not be answered with the
 // bytes that happen to be there.
 func TestMessageIDInsideARecord_IsNotFound(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("by id")})
 	offset := strconv.FormatInt(sent.CommitLogOffset+7, 10)
 	answer := c.Call(t, wire.ViewMessageByID, map[string]string{"offset": offset}, nil)
@@ -167,8 +154,7 @@ func TestMessageIDInsideARecord_IsNotFound(t *testing.T) {
 
 // TestQueryWithWrongFieldNames_IsAnError covers a report: an empty result hides that the client uses the wrong names.
 func TestQueryWithWrongFieldNames_IsAnError(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("KEYS", "k")})
 	answer := c.Call(t, wire.QueryMessage, map[string]string{
@@ -182,8 +168,7 @@ func TestQueryWithWrongFieldNames_IsAnError(t *testing.T) {
 // TestCompressedBody_IsNotTouched covers a report: the compression bits and the bytes go through as they are, even when
 // they are no compressed data at all.
 func TestCompressedBody_IsNotTouched(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	group := suite.Name(t, "group")
 	body := []byte{0, 1, 2, 0xFF, 0xFE, 'n', 'o', 't', ' ', 'z', 'i', 'p', 0}
@@ -201,8 +186,7 @@ func TestCompressedBody_IsNotTouched(t *testing.T) {
 // TestUnknownRequestCode_IsAnswered covers a report: codes that do not fit the 16 bits of the binary header arrive as
 // others.
 func TestUnknownRequestCode_IsAnswered(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	ctx, cancel := context.WithTimeout(t.Context(), wire.Timeout)
 	defer cancel()
 	for _, code := range []int{3442, 9999} {
@@ -217,8 +201,7 @@ func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 		}
 	}
 	// 200050 (pop) cut to 16 bits is 3442; the connection must go on.
-	answer, err := c.DoBinary(ctx, 200050, nil, nil)
-	require.NoError(t, err)
+	answer := require.Value(c.DoBinary(ctx, 200050, nil, nil))(t)
 	wantCode(t, "200050 in a binary header", answer, wire.NotSupported)
 	assert.Equal(t, c.MaxOffset(t, suite.Name(t, "topic"), 0), 0, "max offset of an unknown topic")
 }
@@ -234,9 +217,8 @@ func TestIPv6BrokerAddress_FitsMessagesAndIDs(t *testing.T) {
 	assert.Equal(t, len(sent.MsgID), 56, "message id %q: digits", sent.MsgID)
 	host, offset, err := wire.ParseMsgID(sent.MsgID)
 	require.NoError(t, err)
-	if !host.Addr().IsLoopback() || !host.Addr().Is6() {
-		t.Errorf("the id names %v, want ::1", host)
-	}
+	require.True(t, host.Addr().IsLoopback(), host)
+	assert.True(t, host.Addr().Is6(), host)
 	viewed, answer := c.View(t, offset)
 	wantCode(t, "view", answer, wire.Success)
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -17,8 +18,7 @@ import (
 // TestNewGroupOnYoungTopic_StartsAtZero covers a report: whatever its policy says, a new group begins at 0 while the
 // first message is still at hand.
 func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	for range 3 {
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("history")})
@@ -34,8 +34,7 @@ func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 // TestNewGroupOnUnknownQueue_HasNoOffset covers a report: nobody knew where a new group starts on a queue that does not
 // exist.
 func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 4), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 	for what, answer := range map[string]*wire.Frame{
@@ -51,8 +50,7 @@ func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
 
 // A client that is told "no offset" asks for the end next, and misses a message that arrives in between.
 func TestNewGroupOnEmptyQueue_StartsAtZero(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 0)
 	answer := c.QueryOffset(t, group, topic, 0, nil)
 	suite.Differs(t, "cases/empty-queue-offset", answer.Ext["offset"] == "0", fmt.Sprint("code ", answer.Code))
@@ -61,8 +59,7 @@ func TestNewGroupOnEmptyQueue_StartsAtZero(t *testing.T) {
 // TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd covers a report: an offset beyond the end was corrected to 0 and
 // everything was consumed again.
 func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	const stored = 5
 	for range stored {
@@ -94,8 +91,7 @@ func TestPullOffsetOutOfRange_IsCorrectedToTheNearestEnd(t *testing.T) {
 
 // TestCommitOfUnknownGroup_IsRefused covers a report: a broker got commits of a group that it did not know.
 func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 
@@ -114,8 +110,7 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 // TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, a negative one is 0, going
 // back is allowed.
 func TestCommit_StoresWhatTheClientSays(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 	join(t, c, group, topic)
@@ -164,8 +159,7 @@ const codeOffsetByTime = 29
 // TestOffsetByTime holds the ends of a search: lower is the first message that was stored at an
 // instant or later, upper the last one that was stored until then.
 func TestOffsetByTime(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 2)
 	const messages = 5
 	for range messages {
@@ -177,9 +171,7 @@ func TestOffsetByTime(t *testing.T) {
 	for _, m := range c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}) {
 		stored = append(stored, m.StoreTimestamp)
 	}
-	if len(stored) != messages || stored[0]+1 >= stored[1] {
-		t.Fatalf("stored at %v", stored)
-	}
+	require.True(t, len(stored) == messages && stored[0]+1 < stored[1], "stored at %v", stored)
 	search := func(at int64, boundary string, queue int) int64 {
 		fields := map[string]string{"topic": topic, "queueId": strconv.Itoa(queue), "timestamp": strconv.FormatInt(at, 10)}
 		if boundary != "" {
@@ -207,8 +199,7 @@ const codeTimeSpan = 303
 
 // TestConsumeTimeSpan tells how far a group is, by the instants at which messages were stored.
 func TestConsumeTimeSpan(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 3)
 	stored := c.PullAll(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: topic})

@@ -51,8 +51,7 @@ func TestRetryPolicy_DelaysSendBacks(t *testing.T) {
 }
 
 func TestGroupNames_HaveAtMost120Characters(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	for length, want := range map[int][2]int{120: {}, 121: {wire.InvalidParameter, wire.GroupNotExist}} {
 		body := fmt.Appendf(nil, `{"groupName":%q}`, strings.Repeat("g", length))
 		wantCode(t, "create", c.Call(t, wire.UpdateSubscriptionGroup, nil, body), want[0])
@@ -76,8 +75,7 @@ func TestMixedTopicsAndSendBacks_FollowTheConfiguration(t *testing.T) {
 }
 
 func TestUnitMode_FlagsNewTopics(t *testing.T) {
-	t.Parallel()
-	c, name := dialBroker(t), suite.Name(t, "t")
+	c, name := parallelConn(t), suite.Name(t, "t")
 	retry := "%RETRY%" + name
 	for _, topic := range []string{name, retry + "1"} {
 		fields := wire.Send{Topic: topic}.Header()

@@ -58,9 +58,8 @@ func popBlocked(t *testing.T, c, other *wire.Conn, p wire.Pop, again wire.Popped
 	back := c.MustPop(t, p)
 	wantPopped(t, "visible again", back, "1", "2", "3")
 	assert.Equal(t, back.Ext["orderCountInfo"], "0 qo0%1 1;0 qo0%2 1;0 0 0", "visible again: %v", back.Frame)
-	if late, want := back.PopTime-again.PopTime, p.Invisible.Milliseconds(); late < want {
-		t.Errorf("visible again after %d ms, want %d at least", late, want)
-	}
+	late, want := back.PopTime-again.PopTime, p.Invisible.Milliseconds()
+	assert.AtLeast(t, late, want, "visible again after %d ms, want %d at least", late, want)
 	waits := waitsInOrder(t, other, p, "a3")
 	for _, m := range back.Messages {
 		wantCode(t, "ack", c.Ack(t, m), wire.Success)

@@ -15,8 +15,7 @@ import (
 
 // A dead consumer holds the head of an ordered queue. A reset frees the queue although the offset stays the same.
 func TestPop_ResetToTheSameOffsetUnblocks(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 3)
 	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 2, Invisible: time.Hour, Order: true}
 	wantPopped(t, "the consumer that dies", c.MustPop(t, p), "0", "1")
@@ -45,8 +44,7 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 		"commit":  {wire.AnyQueue, false, byCommit},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := dialBroker(t)
+			c := parallelConn(t)
 			topic, group := filled(t, c, 1, 2)
 			p := wire.Pop{Group: group, Topic: topic, QueueID: tc.queueID, Invisible: time.Hour, Order: tc.order}
 			wantPopped(t, "first", c.MustPop(t, p), "0", "1")
@@ -68,8 +66,7 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 }
 
 func TestPop_InOrderSkipsAcknowledged(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 5)
 	p := wire.Pop{Group: group, Topic: topic, MaxMsgNums: 3, Invisible: time.Hour, Order: true}
 	first := c.MustPop(t, p)
@@ -90,8 +87,7 @@ func TestPop_InOrderSkipsAcknowledged(t *testing.T) {
 // TestPop_ProgressAndTheEndOfATopic is what tools see of a group that pops: how far it is is what was handed
 // out, or in order what was acknowledged. The retry topic goes with its topic.
 func TestPop_ProgressAndTheEndOfATopic(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 3)
 	retry := "%RETRY%" + group + "_" + topic
 	stats := func(group, topic, want string) {
@@ -137,8 +133,7 @@ func TestPop_OffsetsSurviveARestart(t *testing.T) {
 
 // TestPop_Reset pops from where the offset was reset to (222).
 func TestPop_Reset(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 4)
 	p := wire.Pop{Group: group, Topic: topic}
 	wantPopped(t, "pop", c.MustPop(t, p), "0", "1", "2", "3")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -101,16 +102,14 @@ func wantBack(t *testing.T, got, back wire.Popped, p wire.Pop) {
 	if back.Ext["startOffsetInfo"] != "1 0 0" || back.Ext["msgOffsetInfo"] != "1 0 0" || len(m.Fields()) != 8 {
 		t.Errorf("its offsets: %v, its handle %q", back.Ext, m.Handle)
 	}
-	if after, want := back.PopTime-got.PopTime, p.Invisible.Milliseconds(); after < want {
-		t.Errorf("it came back %d ms after it was popped, want %d at least", after, want)
-	}
+	after, want := back.PopTime-got.PopTime, p.Invisible.Milliseconds()
+	assert.AtLeast(t, after, want, "it came back %d ms after it was popped, want %d at least", after, want)
 }
 
 // TestPop_ChangedInvisibleTime covers a report: a message whose invisible time is changed is visible at its new time,
 // not at the old one.
 func TestPop_ChangedInvisibleTime(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 2)
 	p := wire.Pop{Group: group, Topic: topic, Invisible: slow}
 	got := c.MustPop(t, p)
@@ -132,8 +131,7 @@ func TestPop_ChangedInvisibleTime(t *testing.T) {
 
 // TestPop_Filters pops with tags and with SQL92: what is not wanted is passed over for good.
 func TestPop_Filters(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 6, "A", "B", "C")
 	for _, f := range []struct {
 		kind, expression string
@@ -146,9 +144,7 @@ func TestPop_Filters(t *testing.T) {
 		p := wire.Pop{Group: group + strconv.Itoa(len(f.want)), Topic: topic, ExpressionType: f.kind, Expression: f.expression}
 		got := c.MustPop(t, p)
 		wantPopped(t, f.expression, got, f.want...)
-		if len(f.want) > 0 && got.RestNum != 0 {
-			t.Errorf("%s: %v", f.expression, got.Frame)
-		}
+		assert.False(t, len(f.want) > 0 && got.RestNum != 0, "%s: %v", f.expression, got.Frame)
 		if len(f.want) > 0 {
 			wantCode(t, "ack", c.BatchAck(t, topic, got.Messages...), wire.Success)
 		}
@@ -159,8 +155,7 @@ func TestPop_Filters(t *testing.T) {
 
 // TestPop_SharesAQueue has several consumers on one queue: each message goes to one of them.
 func TestPop_SharesAQueue(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	const n, consumers = 60, 4
 	topic, group := filled(t, c, 1, n)
 	got := make(chan []string, consumers)
@@ -185,15 +180,12 @@ func TestPop_SharesAQueue(t *testing.T) {
 		all = append(all, <-got...)
 	}
 	slices.Sort(all)
-	if len(all) != n || len(slices.Compact(all)) != n {
-		t.Errorf("%d messages were handed out, want %d", len(all), n)
-	}
+	assert.True(t, len(all) == n && len(slices.Compact(all)) == n, "%d messages were handed out, want %d", len(all), n)
 }
 
 // TestPop_NewGroups sees where a group begins that has no offset.
 func TestPop_NewGroups(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 3)
 	// The first message is in memory still, so that the queue counts as young.
 	wantPopped(t, "from the end of a young queue", c.MustPop(t, wire.Pop{Group: group, Topic: topic, FromMax: true}), "0", "1", "2")
@@ -204,8 +196,7 @@ func TestPop_NewGroups(t *testing.T) {
 // TestPop_DeadLetters covers a report: after the group's retry maximum a message goes to the group's dead letters. The
 // real broker leaves that to its clients.
 func TestPop_DeadLetters(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := filled(t, c, 1, 1)
 	wantCode(t, "group", c.Call(t, 200, nil, fmt.Appendf(nil,
 		`{"groupName":%q,"consumeEnable":true,"consumeBroadcastEnable":true,"retryMaxTimes":1,"retryQueueNums":1,"brokerId":0}`, group)), wire.Success)
@@ -271,8 +262,7 @@ func TestPop_NoMoreThanTheThreshold(t *testing.T) {
 
 // TestPop_WaitsForMessages has a pop and a notification wait.
 func TestPop_WaitsForMessages(t *testing.T) {
-	t.Parallel()
-	c, other := dialBroker(t), dialBroker(t)
+	c, other := parallelConn(t), dialBroker(t)
 	topic, group := filled(t, c, 2, 0)
 	// Nobody waits for so long: what is answered was woken.
 	const poll = 2 * time.Minute
@@ -316,12 +306,152 @@ func TestPop_WaitsForMessages(t *testing.T) {
 	begin := time.Now()
 	empty := c.MustPop(t, p)
 	wantPopped(t, "nothing", empty)
-	if took := time.Since(begin); took < 900*time.Millisecond {
-		t.Errorf("answered after %v, want after a second", took)
-	}
+	took := time.Since(begin)
+	assert.AtLeast(t, took, 900*time.Millisecond, "answered after %v, want after a second", took)
 	for name, want := range map[string]string{"startOffsetInfo": "", "msgOffsetInfo": "", "invisibleTime": "60000", "restNum": "0"} {
-		if got, there := empty.Ext[name]; !there || got != want {
-			t.Errorf("nothing: %s is %q %v, want %q", name, got, there, want)
+		got, there := empty.Ext[name]
+		assert.True(t, there && got == want, "nothing: %s is %q %v, want %q", name, got, there, want)
+	}
+}
+
+// popRefusals are requests that must be refused, with code and the beginning of the remark.
+func popRefusals(topic, group string) []struct {
+	name   string
+	code   int
+	header map[string]string
+	want   int
+	remark string
+} {
+	pop := func(change ...string) map[string]string {
+		header := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue}.Header()
+		for i := 0; i < len(change); i += 2 {
+			header[change[i]] = change[i+1]
+		}
+		return header
+	}
+	const good = "0 1796003290480 15000 4 0 broker-a 0 0"
+	handle := func(change ...string) map[string]string {
+		header := map[string]string{
+			"consumerGroup": group, "topic": topic, "queueId": "0", "offset": "0", "extraInfo": good, "invisibleTime": "1000",
+		}
+		for i := 0; i < len(change); i += 2 {
+			header[change[i]] = change[i+1]
+		}
+		return header
+	}
+	return []struct {
+		name   string
+		code   int
+		header map[string]string
+		want   int
+		remark string
+	}{
+		{"late", wire.PopMessage, pop("bornTime", "1000"), wire.PollingTimeout, "the broker["},
+		{"33 messages", wire.PopMessage, pop("maxMsgNums", "33"), wire.InvalidParameter, "the broker["},
+		{"unknown topic", wire.PopMessage, pop("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"bad queue", wire.PopMessage, pop("queueId", "55"), wire.InvalidParameter, "queueId[55] is illegal, topic:["},
+		{"bad SQL", wire.PopMessage, pop("expType", "SQL92", "exp", "a >>> 1"), wire.SubscriptionBroken, "parse the consumer's subscription failed"},
+		{"notification of no topic", wire.Notification, pop("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"notification of a bad queue", wire.Notification, pop("queueId", "55"), wire.InvalidParameter, "queueId[55] is illegal, topic:["},
+		{"peek of no topic", wire.PeekMessage, pop("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"polling info of no topic", wire.PollingInfo, pop("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"ack of no topic", wire.AckMessage, handle("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"ack of a bad queue", wire.AckMessage, handle("queueId", "88"), wire.MessageIllegal, "queueId[88] is illegal, topic:["},
+		{"ack past the end", wire.AckMessage, handle("offset", "99999"), wire.NoMessage, "offset is illegal, key:" + topic + "@0, commit:99999, store:0~1"},
+		{"ack with nonsense", wire.AckMessage, handle("extraInfo", "nonsense"), wire.SystemError, ""},
+		{"ack with half a handle", wire.AckMessage, handle("extraInfo", "0 1796003290480 15000"), wire.SystemError, ""},
+		{"change of no topic", wire.ChangeInvisibleTime, handle("topic", topic+"-nope"), wire.TopicNotExist, "topic["},
+		{"change of a bad queue", wire.ChangeInvisibleTime, handle("queueId", "88"), wire.MessageIllegal, "queueId[88] is illegal, topic:["},
+		{"change past the end", wire.ChangeInvisibleTime, handle("offset", "1"), wire.NoMessage, ""},
+		{"change with nonsense", wire.ChangeInvisibleTime, handle("extraInfo", "nonsense"), wire.SystemError, ""},
+		{"a stale ack", wire.AckMessage, handle(), wire.Success, ""},
+		{"a foreign ack", wire.AckMessage, handle("consumerGroup", "foreign"), wire.Success, ""},
+		{"a stale change", wire.ChangeInvisibleTime, handle(), wire.Success, ""},
+		{"a batch of nothing", wire.BatchAckMessage, nil, wire.NoMessage, ""},
+	}
+}
+
+// TestPop_Refusals sees the answers to pops and handles that are wrong.
+func TestPop_Refusals(t *testing.T) {
+	c := parallelConn(t)
+	topic, group := filled(t, c, 1, 1)
+	for _, r := range popRefusals(topic, group) {
+		answer := c.Call(t, r.code, r.header, nil)
+		if answer.Code != r.want || !strings.HasPrefix(answer.Remark, r.remark) {
+			t.Errorf("%s: %v, want code %d, %s…", r.name, answer, r.want, r.remark)
+		}
+		if r.code == wire.PopMessage && r.want != wire.Success {
+			for _, name := range []string{"popTime", "invisibleTime", "reviveQid", "restNum"} {
+				assert.Equal(t, answer.Ext[name], "0", "%s: %s", r.name, name)
+			}
 		}
 	}
+	writeOnly := suite.Name(t, "write-only")
+	c.CreateTopic(t, wire.Topic{Name: writeOnly, Read: 1, Write: 1, Perm: 2})
+	answer := c.Call(t, wire.PopMessage, wire.Pop{Group: group, Topic: writeOnly}.Header(), nil)
+	wantCode(t, "write only", answer, wire.NoPermission)
+	assert.Equal(t, answer.Remark, "the topic["+writeOnly+"] peeking message is forbidden", "write only")
+}
+
+// Clients derive the retry flag from a message's topic and look its queue up under that flag.
+func TestPop_OfARetryTopicItself(t *testing.T) {
+	c := parallelConn(t)
+	group := suite.Name(t, "g")[20:]
+	topic := "%RETRY%" + group
+	join(t, c, group, topic)
+	fill(t, c, topic, 2)
+	got := c.MustPop(t, wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue})
+	wantPopped(t, "pop", got, "x", "x")
+	assert.Equal(t, got.Ext["startOffsetInfo"], "1 0 0", got.Ext)
+	assert.Equal(t, got.Ext["msgOffsetInfo"], "1 0 0,1", got.Ext)
+	m := got.Messages[0]
+	assert.True(t, m.Topic == topic && m.Properties["POP_CK"] == "", "message of %s with %v, want it as stored", m.Topic, m.Properties)
+	code := c.Ack(t, got.Messages[0]).Code
+	suite.Differs(t, "cases/ack-of-popped-retry-topic", code == wire.Success, "code "+strconv.Itoa(code))
+}
+
+func TestPop_SeparateRetryQueuesKeepPriorities(t *testing.T) {
+	t.Parallel()
+	target := peer.StartTarget(t, map[string]string{"useSeparateRetryQueue": "true"})
+	c := wire.Dial(t, target.BrokerAddr)
+	const topic, group, retry = "jobs", "workers", "%RETRY%workers_jobs"
+	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, Invisible: time.Hour}
+	// failAndRetry gives a message of each queue back, and pops the retries.
+	failAndRetry := func(queues int, ids ...int) wire.Popped {
+		config := wire.Topic{Name: topic, Read: queues, Write: queues, Perm: wire.ReadWrite, Attributes: "+message.type=PRIORITY"}
+		wantCode(t, "topic", c.CreateTopic(t, config), wire.Success)
+		for _, id := range ids {
+			c.MustSend(t, wire.Send{Topic: topic, QueueID: id, Body: []byte(strconv.Itoa(id))})
+			c.Settle(t, topic, id, 1)
+		}
+		for _, m := range c.MustPop(t, p).Messages {
+			wantCode(t, "give back", c.ChangeInvisible(t, &m, time.Second), wire.Success)
+		}
+		for _, id := range ids {
+			c.Settle(t, retry, id, 1)
+		}
+		return c.MustPop(t, p)
+	}
+	got := failAndRetry(3, 0, 1, 2)
+	wantPopped(t, "retries", got, "2", "1", "0")
+	assert.Equal(t, got.Ext["startOffsetInfo"], "1 2 0;1 1 0;1 0 0", "startOffsetInfo")
+	for _, m := range got.Messages {
+		wantCode(t, "ack", c.Ack(t, m), wire.Success)
+	}
+	wantPopped(t, "retries after the topic grew", failAndRetry(5, 3, 4), "4", "3")
+}
+
+func TestPop_OfNoMessages(t *testing.T) {
+	c := parallelConn(t)
+	topic, group := filled(t, c, 1, 2)
+	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue}
+	for _, poll := range []string{"0", "200"} {
+		header := p.Header()
+		header["maxMsgNums"], header["pollTime"] = "0", poll
+		answer := c.Call(t, wire.PopMessage, header, nil)
+		if answer.Code != wire.PollingTimeout || poll == "0" && answer.Ext["restNum"] != "2" {
+			t.Errorf("pollTime %s: %v, want code 210 and restNum 2", poll, answer)
+		}
+	}
+	wantPopped(t, "afterwards", c.MustPop(t, p), "0", "1")
 }

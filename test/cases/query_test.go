@@ -15,8 +15,7 @@ import (
 // TestQueryByKey covers a report: messages are found by each of their keys, by their unique key and by their tags;
 // nothing found is code 22, whose header is empty.
 func TestQueryByKey(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("first"),
 		Properties: wire.Properties("KEYS", "order-1 customer-7", "TAGS", "paid", "UNIQ_KEY", "7F000001000100000000000000000001")})
@@ -66,9 +65,8 @@ func TestQueryByKey(t *testing.T) {
 		t.Errorf("absent key: %v, want %q and zeros", answer, remark)
 	}
 	messages, answer := c.Query(t, wire.Query{Topic: topic, Key: "order-2"})
-	if at := answer.Int64(t, "indexLastUpdatePhyoffset"); at < last.CommitLogOffset {
-		t.Errorf("the index ends at %d, before the message at %d", at, last.CommitLogOffset)
-	}
+	at := answer.Int64(t, "indexLastUpdatePhyoffset")
+	assert.AtLeast(t, at, last.CommitLogOffset, "the index ends at %d, before the message at %d", at, last.CommitLogOffset)
 	if at := answer.Int64(t, "indexLastUpdateTimestamp"); at < messages[0].StoreTimestamp {
 		t.Errorf("the index ends at %d, before the message stored at %d", at, messages[0].StoreTimestamp)
 	}
@@ -77,8 +75,7 @@ func TestQueryByKey(t *testing.T) {
 // TestQueryByKey_IsBounded asks for more than one answer may hold: the newest come, up to
 // maxMsgsNumBatch, and up to defaultQueryMaxNum for a unique key, whatever was asked for.
 func TestQueryByKey_IsBounded(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	const n = 70
 	var want []string
@@ -103,16 +100,14 @@ func TestQueryByKey_IsBounded(t *testing.T) {
 	} {
 		tc.q.Topic = topic
 		messages, answer := c.Query(t, tc.q)
-		if got := bodies(messages); !slices.Equal(got, want[n-tc.want:]) {
-			t.Errorf("%+v: %v %v, want the newest %d", tc.q, answer, got, tc.want)
-		}
+		got := bodies(messages)
+		assert.EqualSlices(t, got, want[n-tc.want:], "%+v: %v %v, want the newest %d", tc.q, answer, got, tc.want)
 	}
 }
 
 // TestQueryByKey_OfABatch finds each message of a batch.
 func TestQueryByKey_OfABatch(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	var items []wire.BatchItem
 	for i := range 5 {
@@ -130,8 +125,7 @@ func TestQueryByKey_OfABatch(t *testing.T) {
 // TestQueryByKey_OfADelayedMessage finds it where it is stored: in the topic of the levels
 // until it is delivered.
 func TestQueryByKey_OfADelayedMessage(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	later, soon := suite.Name(t, "later"), suite.Name(t, "soon")
 	found := func(topic, key string) int {
@@ -149,8 +143,7 @@ func TestQueryByKey_OfADelayedMessage(t *testing.T) {
 
 // TestQueryByKey_OfAnotherKeyWithItsHash asks for one of two keys that have the same hash.
 func TestQueryByKey_OfAnotherKeyWithItsHash(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("right"), Properties: wire.Properties("KEYS", "AaAa")})
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("foreign"), Properties: wire.Properties("KEYS", "BBBB")})
@@ -165,8 +158,7 @@ func TestQueryByKey_OfAnotherKeyWithItsHash(t *testing.T) {
 
 // TestQueryByKey_GivenTwice has a message with one key twice.
 func TestQueryByKey_GivenTwice(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("KEYS", "twice twice")})
 	var got []wire.Message

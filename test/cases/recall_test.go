@@ -24,8 +24,7 @@ func handleOf(text string) string { return base64.URLEncoding.EncodeToString([]b
 
 // TestRecall_Default tells whether an untouched broker takes recalls.
 func TestRecall_Default(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600")
 	mustWait(t, "send", answer)
@@ -41,9 +40,8 @@ func TestRecall_Off(t *testing.T) {
 	topic := suite.Name(t, "topic")
 	answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600")
 	mustWait(t, "send", answer)
-	if got := recall(t, c, topic, answer.Ext["recallHandle"]); got.Code != wire.NoPermission || got.Remark != "recall failed, operation is forbidden" {
-		t.Errorf("got %v, want code 16", got)
-	}
+	got := recall(t, c, topic, answer.Ext["recallHandle"])
+	assert.True(t, got.Code == wire.NoPermission && got.Remark == "recall failed, operation is forbidden", "got %v, want code 16", got)
 }
 
 // TestRecall is about handles, about cancels by property, and about which messages do not come.
@@ -55,8 +53,7 @@ func TestRecall(t *testing.T) {
 	t.Run("handle", func(t *testing.T) {
 		answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600", "UNIQ_KEY", "KEY1")
 		stored, _ := c.View(t, offsetOf(t, answer))
-		out, err := strconv.ParseInt(stored.Properties["TIMER_OUT_MS"], 10, 64)
-		require.NoError(t, err)
+		out := require.Value(strconv.ParseInt(stored.Properties["TIMER_OUT_MS"], 10, 64))(t)
 		want := handleOf(fmt.Sprintf("v1 %s broker-a %d KEY1", topic, out+1))
 		assert.Equal(t, answer.Ext["recallHandle"], want, "the handle")
 		for _, what := range []string{"recall", "second recall"} {
@@ -112,9 +109,8 @@ func refusedRecalls(t *testing.T, c *wire.Conn, topic string) {
 		"no instant":      {topic, handleOf(fmt.Sprintf("v1 %s broker-a x K", topic)), wire.IllegalOperation, "recall failed, timestamp invalid"},
 		"too far":         {topic, handleOf(fmt.Sprintf("v1 %s broker-a %d K", topic, far)), wire.IllegalOperation, "recall failed, timestamp invalid"},
 	} {
-		if got := recall(t, c, tc.topic, tc.handle); got.Code != tc.code || got.Remark != tc.remark {
-			t.Errorf("%s: got %v, want code %d, %q", name, got, tc.code, tc.remark)
-		}
+		got := recall(t, c, tc.topic, tc.handle)
+		assert.True(t, got.Code == tc.code && got.Remark == tc.remark, "%s: got %v, want code %d, %q", name, got, tc.code, tc.remark)
 	}
 	late := timerOf(t, c, topic, "never", "TIMER_DELIVER_MS", "1", "TIMER_DEL_UNIQKEY", "K")
 	wantCode(t, "a cancel that is late", late, wire.MessageIllegal)

@@ -70,9 +70,7 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	}
 	for body, n := range got {
 		// The real broker repeats what it delivered since it saved its progress, up to 10 s.
-		if n > 1 && target.Kind == peer.Ours {
-			t.Errorf("%q is there %d times", body, n)
-		}
+		assert.False(t, n > 1 && target.Kind == peer.Ours, "%q is there %d times", body, n)
 	}
 }
 
@@ -141,12 +139,10 @@ func setAhead(t *testing.T, store string, commitLogOffset int64, by time.Duratio
 		{filepath.Join(store, "checkpoint"), 0}, // of the log
 		{filepath.Join(store, "checkpoint"), 8}, // of the queues
 	} {
-		f, err := os.OpenFile(at.file, os.O_RDWR, 0)
-		require.NoError(t, err)
+		f := require.Value(os.OpenFile(at.file, os.O_RDWR, 0))(t)
 		var b [8]byte
 		binary.BigEndian.PutUint64(b[:], uint64(time.Now().Add(by).UnixMilli()))
-		_, err = f.WriteAt(b[:], at.offset)
-		require.NoError(t, err)
+		require.Value(f.WriteAt(b[:], at.offset))(t)
 		require.NoError(t, f.Close())
 	}
 }

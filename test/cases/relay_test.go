@@ -59,8 +59,7 @@ func consumeHistory(t *testing.T, target *peer.Target, c *wire.Conn) *online {
 // TestRelays ask a Go consumer through the broker what it has, how far it is, and to consume one
 // message now.
 func TestRelays(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	o := consumeHistory(t, suite.Server(), c)
 	who := map[string]string{"consumerGroup": o.group, "clientId": o.clientID, "jstackEnable": "false"}
 	answer := c.Call(t, codeRunningInfo, who, nil)
@@ -94,8 +93,7 @@ func TestRelays(t *testing.T) {
 
 // TestRelay_OfASilentClient waits for the time that a client has to answer.
 func TestRelay_OfASilentClient(t *testing.T) {
-	t.Parallel()
-	silent, c := dialBroker(t), dialBroker(t)
+	silent, c := parallelConn(t), dialBroker(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	join(t, silent, group, topic)
 	began := time.Now()

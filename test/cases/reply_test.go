@@ -103,13 +103,10 @@ func TestReply_IsPushedToItsRequester(t *testing.T) {
 		t.Errorf("the answer is %v", got.Ext)
 	}
 	stored := from.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: replyTopic, Offset: before})
-	if len(stored.Messages) != 1 || string(stored.Messages[0].Body) != "the answer" {
-		t.Fatalf("stored: %v", stored.Frame)
-	}
+	require.True(t, len(stored.Messages) == 1 && string(stored.Messages[0].Body) == "the answer", "stored: %v", stored.Frame)
 	t.Logf("stored properties: %v", stored.Messages[0].Properties)
-	if p := stored.Messages[0].Properties; p["CORRELATION_ID"] != "c-1" || p["REPLY_TO_CLIENT"] != to.id {
-		t.Errorf("stored with %v", p)
-	}
+	p := stored.Messages[0].Properties
+	assert.True(t, p["CORRELATION_ID"] == "c-1" && p["REPLY_TO_CLIENT"] == to.id, "stored with %v", p)
 }
 
 // wantPush checks the request that carries a reply to its requester.
@@ -118,9 +115,7 @@ func wantPush(t *testing.T, push *wire.Frame) {
 	assert.Equal(t, string(push.Body), "the answer", "pushed body")
 	fields := maps.Clone(push.Ext)
 	for _, name := range []string{"bornTimestamp", "storeTimestamp"} {
-		if len(fields[name]) != 13 {
-			t.Errorf("pushed %s is %q, want ms", name, fields[name])
-		}
+		assert.Equal(t, len(fields[name]), 13, "pushed %s is %q, want ms", name, fields[name])
 		delete(fields, name)
 	}
 	for _, name := range []string{"bornHost", "storeHost"} {
@@ -135,9 +130,7 @@ func wantPush(t *testing.T, push *wire.Frame) {
 		properties[name] = value
 	}
 	delete(fields, "properties")
-	if len(properties["PUSH_REPLY_TIME"]) != 13 {
-		t.Errorf("PUSH_REPLY_TIME is %q, want ms", properties["PUSH_REPLY_TIME"])
-	}
+	assert.Equal(t, len(properties["PUSH_REPLY_TIME"]), 13, "PUSH_REPLY_TIME is %q, want ms", properties["PUSH_REPLY_TIME"])
 	delete(properties, "PUSH_REPLY_TIME")
 	delete(properties, "REPLY_TO_CLIENT")
 	wantProperties := map[string]string{"CORRELATION_ID": "c-1", "MSG_TYPE": "reply", "TTL": "8000", "UNIQ_KEY": "U1",

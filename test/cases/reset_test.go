@@ -41,8 +41,7 @@ func wantOffset(t *testing.T, c *wire.Conn, what, group, topic string, want int6
 
 // TestResetOffset_EndsWhereItSays covers a report: a reset to "now" ended one short.
 func TestResetOffset_EndsWhereItSays(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 2)
 	wantCode(t, "reset of an unknown group", reset(t, c, group, topic, -1), wire.GroupNotExist)
@@ -60,8 +59,7 @@ func TestResetOffset_EndsWhereItSays(t *testing.T) {
 
 // TestResetOffset_IsNotOverwritten covers a report: a running consumer overwrote the reset offset with its old one.
 func TestResetOffset_IsNotOverwritten(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 3)
 	join(t, c, group, topic)
@@ -120,8 +118,7 @@ func TestResetOffset_ReachesAGoConsumer(t *testing.T) {
 
 // TestResetOffset_WakesAPull that waits at the end of its queue.
 func TestResetOffset_WakesAPull(t *testing.T) {
-	t.Parallel()
-	c, puller := dialBroker(t), dialBroker(t)
+	c, puller := parallelConn(t), dialBroker(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	fill(t, c, topic, 3)
 	join(t, c, group, topic)
@@ -144,24 +141,21 @@ func TestResetOffset_WakesAPull(t *testing.T) {
 	require.NoError(t, err)
 	took := time.Since(begun)
 	wantCode(t, "pull", got.Frame, wire.PullOffsetMoved)
-	if got.Frame.Remark != "OFFSET_RESET" || got.NextBeginOffset != 0 {
-		t.Errorf("%v, next %d", got.Frame, got.NextBeginOffset)
-	}
+	assert.Equal(t, got.Frame.Remark, "OFFSET_RESET", got.Frame)
+	assert.Equal(t, got.NextBeginOffset, 0, got.Frame)
 	suite.Differs(t, "cases/reset-wakes-pulls", took < suspend, fmt.Sprintf("answered after %v of %v", took.Round(time.Second), suspend))
 }
 
 // TestCloneOffsets copies one group's progress to another.
 func TestCloneOffsets(t *testing.T) {
-	t.Parallel()
-	c, topic := dialBroker(t), suite.Name(t, "topic")
+	c, topic := parallelConn(t), suite.Name(t, "topic")
 	to := cloneGroup(t, c, topic, map[string]string{"topic": topic})
 	wantOffset(t, c, "cloned", to, topic, 7)
 }
 
 // TestCloneOffsets_OfAllTopics leaves the topic out.
 func TestCloneOffsets_OfAllTopics(t *testing.T) {
-	t.Parallel()
-	c, topic := dialBroker(t), suite.Name(t, "topic")
+	c, topic := parallelConn(t), suite.Name(t, "topic")
 	to := cloneGroup(t, c, topic, map[string]string{})
 	cloned := c.QueryOffset(t, to, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
 	suite.Differs(t, "cases/clone-of-all-topics", cloned.Code == wire.Success && cloned.Ext["offset"] == "7", cloned.String())

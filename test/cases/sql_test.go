@@ -19,8 +19,7 @@ const sql92 = "SQL92"
 // TestSQLExpressions_SelectAsMeasured covers a report: what is NULL, what is a number, and what IN, BETWEEN and the
 // rest make of it.
 func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	as := []string{"1", "10", "abc", "3.5", "9223372036854775808", "it's"}
 	for _, a := range as {
@@ -77,8 +76,7 @@ var brokenSQL = []string{"a >", "a BETWEEN 5 AND 1", "a = 'open", "a > 'x'", "a 
 
 // TestBrokenSQL_IsRefused covers a report: nobody knew what an invalid expression selects.
 func TestBrokenSQL_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("a", "1")})
 	c.Settle(t, topic, 0, 1)
@@ -100,8 +98,7 @@ func TestBrokenSQL_IsRefused(t *testing.T) {
 
 // TestSQLWithoutEnd is an expression of 256 KiB.
 func TestSQLWithoutEnd(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("a", "1")})
 	c.Settle(t, topic, 0, 1)
@@ -115,8 +112,7 @@ func TestSQLWithoutEnd(t *testing.T) {
 // TestBrokenSQL_IsToldAtTheStart looks at the question of a client that starts (46), and at a pull
 // whose subscription a heartbeat has announced.
 func TestBrokenSQL_IsToldAtTheStart(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	for _, expression := range brokenSQL {
 		wantCode(t, "check of "+expression, checkClient(t, c, topic, expression, sql92), wire.SubscriptionBroken)
@@ -148,8 +144,7 @@ func checkClient(t *testing.T, c *wire.Conn, topic, expression, expressionType s
 
 // TestHeldPullBySQL_WakesForWhatItWants holds a pull while messages come that it does not want.
 func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
-	t.Parallel()
-	producer := dialBroker(t)
+	producer := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	producer.MustCreateTopic(t, topic, 1)
 	p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Subscription: "a > 5", ExpressionType: sql92, Suspend: wire.Timeout}

@@ -30,9 +30,8 @@ func TestStaticTopic(t *testing.T) {
 	c, pull := wire.Dial(t, target.BrokerAddr), wire.Pull{Group: "G", Topic: "T", QueueID: 7}
 	send := func(body string, queueID int, want int64) {
 		t.Helper()
-		if sent := c.MustSend(t, wire.Send{Topic: "T", QueueID: queueID, Body: []byte(body)}); sent.QueueID != 7 || sent.QueueOffset != want {
-			t.Errorf("%s: %+v, want offset %d of queue 7", body, sent, want)
-		}
+		sent := c.MustSend(t, wire.Send{Topic: "T", QueueID: queueID, Body: []byte(body)})
+		assert.True(t, sent.QueueID == 7 && sent.QueueOffset == want, "%s: %+v, want offset %d of queue 7", body, sent, want)
 	}
 	wantCode(t, "create", putStatic(t, c, 1, 0), wire.Success)
 	wantCode(t, "another broker's queue", c.Send(t, wire.Send{Topic: "T", Body: []byte("x")}), 501)
@@ -54,14 +53,11 @@ func TestStaticTopic(t *testing.T) {
 	all := c.PullAll(t, pull)
 	require.Equal(t, fmt.Sprint(bodies(all)), "[before during after]", "after the remapping")
 	pull.Offset, pull.Suspend = 102, 50*time.Millisecond
-	if held := c.MustPull(t, pull); held.NextBeginOffset != 102 || held.Ext["offsetDelta"] != "100" {
-		t.Errorf("held pull: %v", held.Frame)
-	}
+	held := c.MustPull(t, pull)
+	assert.True(t, held.NextBeginOffset == 102 && held.Ext["offsetDelta"] == "100", "held pull: %v", held.Frame)
 	for _, offset := range []int64{1, 101} {
 		c.Commit(t, "G", "T", 7, offset)
-		if got := c.QueryOffset(t, "G", "T", 7, nil).Int64(t, "offset"); got != offset {
-			t.Errorf("committed %d, got %d", offset, got)
-		}
+		assert.Equal(t, c.QueryOffset(t, "G", "T", 7, nil).Int64(t, "offset"), offset)
 	}
 	found := c.Call(t, 29, header("topic=T queueId=7 timestamp=%d", all[2].StoreTimestamp), nil).Int64(t, "offset")
 	suite.Differs(t, "cases/static-topic-search", found == 101, fmt.Sprint("offset ", found))

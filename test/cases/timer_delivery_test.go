@@ -74,9 +74,8 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 	}
 	assert.Equal(t, len(due), 0, "lost: %v", due)
 	offset := l.dial().QueryOffset(t, "kill-with-pending", l.topic, 0, nil)
-	if offset.Code != wire.Success || offset.Ext["offset"] != "3" {
-		t.Errorf("the committed offset is %v, want 3", offset)
-	}
+	assert.Equal(t, offset.Code, wire.Success, offset)
+	assert.Equal(t, offset.Ext["offset"], "3", offset)
 }
 
 // TestTimersOfOneSecond_AllArrive covers a report: delivery drifted by tens of seconds.
@@ -117,8 +116,7 @@ func wantInTime(t *testing.T, got []wire.Message, due map[string]int64) {
 // TestTimerDelivered_CarriesTheInstant is about the properties of a delivered message. A copy that a
 // consumer forwards as it is must not wait again; one that is given a new delay must.
 func TestTimerDelivered_CarriesTheInstant(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	mustWait(t, "send", timerOf(t, c, topic, "first", "TIMER_DELAY_SEC", "1", "UNIQ_KEY", suite.Name(t, "key"), "TAGS", "A"))
 	got := awaitStored(t, c, topic, 0, 1)[0]
@@ -144,8 +142,7 @@ func TestTimerDelivered_CarriesTheInstant(t *testing.T) {
 
 // TestTimerInRetryTopic_MeansNothing since the time was served when the message came to its group.
 func TestTimerInRetryTopic_MeansNothing(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	group := suite.Name(t, "group")
 	wire.Introduce(t, suite.Server().BrokerAddr, group, suite.Name(t, "topic"))
 	sent := c.MustSend(t, wire.Send{Topic: "%RETRY%" + group, Body: []byte("again"), Properties: wire.Properties("TIMER_DELAY_SEC", "3600")})
@@ -156,8 +153,7 @@ func TestTimerInRetryTopic_MeansNothing(t *testing.T) {
 
 // TestTimerSentBack_WaitsItsLevelOnly is a retry of a delivered timer message.
 func TestTimerSentBack_WaitsItsLevelOnly(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	wire.Introduce(t, suite.Server().BrokerAddr, group, topic)
 	mustWait(t, "send", timerOf(t, c, topic, "retried", "TIMER_DELAY_MS", "1500"))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -32,8 +33,7 @@ func mustWait(t *testing.T, what string, answer *wire.Frame) {
 
 // TestTimer_LimitIsInclusive covers a report: three days are the limit, and a message that is taken can be recalled.
 func TestTimer_LimitIsInclusive(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	for _, tc := range []struct{ name, value string }{
 		{"TIMER_DELAY_SEC", "259199"}, {"TIMER_DELAY_SEC", "259200"}, {"TIMER_DELAY_MS", "259200000"}, {"TIMER_DELAY_MS", "500000"},
@@ -54,8 +54,7 @@ func TestTimer_LimitIsInclusive(t *testing.T) {
 
 // TestTimer_Overflow covers a report: what is too long in ms is too long.
 func TestTimer_Overflow(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	answer := timerOf(t, c, suite.Name(t, "topic"), "never", "TIMER_DELAY_SEC", "9223372036854775807")
 	suite.Differs(t, "cases/timer-delay-overflow", answer.Code == wire.MessageIllegal, answer.String())
 }
@@ -67,27 +66,23 @@ func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 		{"TIMER_DELAY_SEC", "0"}, {"TIMER_DELAY_SEC", "-5"}, {"TIMER_DELIVER_MS", "1"}, {"TIMER_DELIVER_MS", "-1"}, {"TIMER_DELIVER_MS", ""},
 	} {
 		t.Run(tc.name+tc.value, func(t *testing.T) {
-			t.Parallel()
-			c := dialBroker(t)
+			c := parallelConn(t)
 			topic := suite.Name(t, "topic")
 			answer := timerOf(t, c, topic, "now", tc.name, tc.value)
 			wantCode(t, "send", answer, wire.Success)
 			assert.Equal(t, answer.Ext["recallHandle"], "", "a message that does not wait has the recall handle")
 			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-			if len(got.Messages) != 1 || string(got.Messages[0].Body) != "now" {
-				t.Fatalf("pulled %v, want the message", got.Frame)
-			}
-			if kept := got.Messages[0].Properties[tc.name]; kept != tc.value {
-				t.Errorf("%s is %q on the message, want it kept", tc.name, kept)
-			}
+			require.Len(t, got.Messages, 1, got.Frame)
+			require.Equal(t, string(got.Messages[0].Body), "now", got.Frame)
+			kept := got.Messages[0].Properties[tc.name]
+			assert.Equal(t, kept, tc.value, "%s is %q on the message, want it kept", tc.name, kept)
 		})
 	}
 }
 
 // TestTimer_NotANumber_IsRefused covers a report: a delivery time was not a number.
 func TestTimer_NotANumber_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	for _, tc := range []struct{ name, value string }{
 		{"TIMER_DELAY_SEC", "abc"}, {"TIMER_DELIVER_MS", "12.5"}, {"TIMER_DELAY_MS", " 5"}, {"TIMER_DELAY_SEC", "9223372036854775808"},
@@ -114,17 +109,15 @@ func TestTimer_LimitOfThirtyDays(t *testing.T) {
 
 // TestTimer_LevelWins covers a report: a message with both is delivered once, after its level's delay.
 func TestTimer_LevelWins(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := newTopic(t, c, 1)
 	begin := time.Now()
 	answer := timerOf(t, c, topic, "once", "DELAY", "1", "TIMER_DELAY_SEC", "3600")
 	wantCode(t, "send", answer, wire.Success)
 	assert.Equal(t, answer.Ext["recallHandle"], "", "a message of a level has the recall handle")
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	if len(got.Messages) != 1 || string(got.Messages[0].Body) != "once" {
-		t.Fatalf("pulled %v, want the message", got.Frame)
-	}
+	require.Len(t, got.Messages, 1, got.Frame)
+	require.Equal(t, string(got.Messages[0].Body), "once", got.Frame)
 	if waited := time.Since(begin); waited < time.Second {
 		t.Errorf("delivered after %v, before its level's second", waited)
 	}
@@ -138,8 +131,7 @@ func TestBatchWithDelay_IsRefused(t *testing.T) {
 	for _, property := range []string{"DELAY=1", "TIMER_DELAY_SEC=3"} {
 		name, value, _ := strings.Cut(property, "=")
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			c := dialBroker(t)
+			c := parallelConn(t)
 			topic := newTopic(t, c, 1)
 			item := func(body string) wire.BatchItem {
 				return wire.BatchItem{Body: []byte(body), Properties: wire.Properties(name, value)}
@@ -166,9 +158,8 @@ func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 	}
 	assert.Equal(t, c.MaxOffset(t, topic, 0), 0, "messages are visible")
 	for code, want := range map[int]string{wire.GetTimerCheckPoint: "The checkpoint is null", wire.GetTimerMetrics: "The timer message store is null"} {
-		if answer := c.Call(t, code, nil, nil); answer.Code != wire.SystemError || answer.Remark != want {
-			t.Errorf("code %d: got %v, want code 1, %q", code, answer, want)
-		}
+		answer := c.Call(t, code, nil, nil)
+		assert.True(t, answer.Code == wire.SystemError && answer.Remark == want, "code %d: got %v, want code 1, %q", code, answer, want)
 	}
 	level := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("of a level"), Properties: wire.Properties("DELAY", "1")})
 	stored, _ := c.View(t, level.CommitLogOffset)
@@ -177,13 +168,11 @@ func TestTimerWheelOff_RefusesTimers(t *testing.T) {
 
 // TestLightQueues_WaitForTheDelay covers a report: a delayed message to light queues was dispatched at once.
 func TestLightQueues_WaitForTheDelay(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic, queue := suite.Name(t, "topic"), "%LMQ%"+suite.Name(t, "queue")
 	for _, delay := range [][]string{{"DELAY", "18"}, {"TIMER_DELAY_SEC", "3600"}, {"DELAY", "0"}} {
-		if answer := timerOf(t, c, topic, "m", append(delay, "INNER_MULTI_DISPATCH", queue)...); answer.Code != wire.Success {
-			t.Fatal(answer)
-		}
+		answer := timerOf(t, c, topic, "m", append(delay, "INNER_MULTI_DISPATCH", queue)...)
+		require.Equal(t, answer.Code, wire.Success, answer)
 	}
 	c.Settle(t, topic, 0, 1)
 	end := c.MaxOffset(t, queue, 0)
@@ -214,9 +203,8 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 			t.Errorf("%s: got %v, want code 0 and no recall handle", name, answer)
 		}
 	}
-	if n := on.MaxOffset(t, topic, 0); n != 1 {
-		t.Errorf("%d messages where the key is on, want the one at once", n)
-	}
+	n := on.MaxOffset(t, topic, 0)
+	assert.Equal(t, n, 1, "%d messages where the key is on, want the one at once", n)
 	assert.Equal(t, off.MaxOffset(t, topic, 0), 1, "messages where the key is off")
 	target.Advance(t, time.Hour)
 	awaitStored(t, on, topic, 0, 3)
@@ -252,17 +240,14 @@ func TestTimer_CongestedSecond(t *testing.T) {
 
 // TestTimer_IsWhereToolsLook tells where and how a message waits.
 func TestTimer_IsWhereToolsLook(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	at := time.Now().Add(time.Hour).Truncate(time.Second).UnixMilli()
 	for _, tc := range []struct{ due, out int64 }{{at, at - 1000}, {at + 1, at}, {at + 999, at}} {
 		deliver := strconv.FormatInt(tc.due, 10)
 		sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 2, Body: []byte("later"), Properties: wire.Properties(
 			"TIMER_DELIVER_MS", deliver, "TAGS", "A")})
-		if sent.QueueID != 2 {
-			t.Errorf("the answer names queue %d, want the real queue 2", sent.QueueID)
-		}
+		assert.Equal(t, sent.QueueID, 2, "the answer names queue %d, want the real queue 2", sent.QueueID)
 		stored, answer := c.View(t, sent.CommitLogOffset)
 		wantCode(t, "view", answer, wire.Success)
 		if stored.Topic != wire.TimerTopic || stored.QueueID != 0 || stored.QueueOffset != sent.QueueOffset {
@@ -274,9 +259,8 @@ func TestTimer_IsWhereToolsLook(t *testing.T) {
 			assert.Equal(t, stored.Properties[name], want, "property %s", name)
 		}
 	}
-	if n := c.MaxOffset(t, topic, 2); n != 0 {
-		t.Errorf("the real queue holds %d messages, want none before the time", n)
-	}
+	n := c.MaxOffset(t, topic, 2)
+	assert.Equal(t, n, 0, "the real queue holds %d messages, want none before the time", n)
 }
 
 // TestTimerTopic_IsClosed to clients: a foreign record there stopped every timer.

@@ -20,8 +20,7 @@ import (
 
 // TestBadTopicName_IsRefused covers a report: topic names had dots, blanks, plus signs or Chinese characters.
 func TestBadTopicName_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	long := strings.Repeat("t", 128)
 	for _, name := range []string{"a.b", "a b", "中文", "a+b", long, "", "TBW102", wire.ScheduleTopic} {
 		t.Run(fmt.Sprintf("%.20q", name), func(t *testing.T) {
@@ -42,8 +41,7 @@ func TestBadTopicName_IsRefused(t *testing.T) {
 
 // TestQueueIDOutOfRange_IsRefused covers a report: a send named a queue that the topic does not have.
 func TestQueueIDOutOfRange_IsRefused(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	four, one := suite.Name(t, "four"), suite.Name(t, "one")
 	c.MustCreateTopic(t, four, 4)
 	c.MustCreateTopic(t, one, 1)
@@ -52,17 +50,15 @@ func TestQueueIDOutOfRange_IsRefused(t *testing.T) {
 	wantCode(t, "pull of queue 5 of 1", got.Frame, wire.InvalidParameter)
 	for range 8 {
 		sent := c.MustSend(t, wire.Send{Topic: four, QueueID: -1, Body: []byte("x")})
-		if sent.QueueID < 0 || sent.QueueID > 3 {
-			t.Errorf("queue -1 became %d, want one of 0..3", sent.QueueID)
-		}
+		assert.AtLeast(t, sent.QueueID, 0)
+		assert.AtMost(t, sent.QueueID, 3)
 	}
 }
 
 // TestTopicPermissions_AreObeyed covers a report: a topic that is not writable has no queue to write to in its route,
 // one that is not readable refuses pulls.
 func TestTopicPermissions_AreObeyed(t *testing.T) {
-	t.Parallel()
-	c, ns := dialBroker(t), dialNameServer(t)
+	c, ns := parallelConn(t), dialNameServer(t)
 	group := suite.Name(t, "group")
 	for _, tc := range []struct {
 		perm, pull int
@@ -84,9 +80,8 @@ func TestTopicPermissions_AreObeyed(t *testing.T) {
 			}
 			wantCode(t, "pull", c.MustPull(t, wire.Pull{Group: group, Topic: topic}).Frame, tc.pull)
 			if tc.perm == 4 || tc.perm == 0 {
-				if err := sendWithClient(t, topic); err == nil || !strings.Contains(err.Error(), "route info not found") {
-					t.Errorf("a producer got %v, want it to find no queue to write to", err)
-				}
+				err := sendWithClient(t, topic)
+				assert.ErrorContains(t, err, "route info not found", "a producer got %v, want it to find no queue to write to", err)
 			}
 		})
 	}
@@ -113,8 +108,7 @@ func sendWithClient(t *testing.T, topic string) error {
 // TestSendWithoutDefaultQueueNumber_MakesAUsableTopic covers a report: a client leaves out defaultTopicQueueNums, and
 // the topic got no queue.
 func TestSendWithoutDefaultQueueNumber_MakesAUsableTopic(t *testing.T) {
-	t.Parallel()
-	c, ns := dialBroker(t), dialNameServer(t)
+	c, ns := parallelConn(t), dialNameServer(t)
 	topic := suite.Name(t, "topic")
 	header := wire.Send{Topic: topic, Body: []byte("x")}.Header()
 	delete(header, "d")
@@ -140,8 +134,7 @@ func TestSendWithoutDefaultQueueNumber_MakesAUsableTopic(t *testing.T) {
 
 // TestDefaultQueueNumber_IsCapped covers a report: a client cannot make more queues than the broker's default.
 func TestDefaultQueueNumber_IsCapped(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	c.MustSend(t, wire.Send{Topic: topic, DefaultQueues: 16, QueueID: 7, Body: []byte("x")})
 	wantCode(t, "send to queue 9", c.Send(t, wire.Send{Topic: topic, DefaultQueues: 16, QueueID: 9, Body: []byte("x")}), wire.InvalidParameter)
@@ -150,8 +143,7 @@ func TestDefaultQueueNumber_IsCapped(t *testing.T) {
 // TestBatchToUnknownTopic_CreatesIt covers a report: a batch failed where a single message would have created the
 // topic.
 func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
-	t.Parallel()
-	c, ns := dialBroker(t), dialNameServer(t)
+	c, ns := parallelConn(t), dialNameServer(t)
 	topic := suite.Name(t, "topic")
 	answer := c.SendBatch(t, wire.Send{Topic: topic, QueueID: 1},
 		wire.BatchItem{Body: []byte("one")}, wire.BatchItem{Body: []byte("two")}, wire.BatchItem{Body: []byte("three")})
@@ -171,9 +163,8 @@ func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
 	}
 	c.Settle(t, topic, 1, 3)
 	got := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, QueueID: 1})
-	if found := strings.Join(bodies(got), " "); found != "one two three" {
-		t.Errorf("pulled %q, want the three in order", found)
-	}
+	found := strings.Join(bodies(got), " ")
+	assert.Equal(t, found, "one two three", "pulled %q, want the three in order", found)
 	suite.Eventually(t, wire.Timeout, "the topic has a route", func() bool {
 		_, route := ns.Route(t, topic)
 		return route.Code == wire.Success
@@ -215,8 +206,7 @@ func wantNoRoute(t *testing.T, topic string, answer *wire.Frame) {
 // TestRetryTopicOfNewGroup_IsRoutedAtOnce covers a report: a consumer could not start because %RETRY%group had no route
 // before the next registration.
 func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
-	t.Parallel()
-	c, ns := dialBroker(t), dialNameServer(t)
+	c, ns := parallelConn(t), dialNameServer(t)
 	topic := newTopic(t, c, 1)
 	// Groups one after the other that waited for a registration, every 30 s, would take 90 s at least.
 	const groups, limit = 4, time.Minute
@@ -243,8 +233,7 @@ const codeDeleteTopic = 215
 // TestTopicThatIsCreatedAgain_IsReadFromItsBeginning has a consumer online all the time, which
 // remembers its place in the topic that is no more.
 func TestTopicThatIsCreatedAgain_IsReadFromItsBeginning(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	o := consumeHistory(t, suite.Server(), c)
 	wantCode(t, "delete", c.Call(t, codeDeleteTopic, map[string]string{"topic": o.topic}, nil), wire.Success)
 	wantCode(t, "offset of the deleted topic",
@@ -276,15 +265,12 @@ func waited(limit time.Duration, ok func() bool) bool {
 // TestSystemTopics_AreForTools keeps consumers from what is not visible yet; mqadmin and
 // dashboards pull by their own group.
 func TestSystemTopics_AreForTools(t *testing.T) {
-	t.Parallel()
-	c := dialBroker(t)
+	c := parallelConn(t)
 	c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("later"), Properties: wire.Properties("DELAY", "18")})
 	for _, topic := range []string{wire.ScheduleTopic, "RMQ_SYS_TRANS_HALF_TOPIC", "RMQ_SYS_TRANS_OP_HALF_TOPIC", "rmq_sys_wheel_timer"} {
-		pulled, err := c.Pull(context.Background(), wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
-		require.NoError(t, err)
+		pulled := require.Value(c.Pull(context.Background(), wire.Pull{Group: suite.Name(t, "group"), Topic: topic}))(t)
 		suite.Differs(t, "cases/system-topics-for-tools", pulled.Frame.Code == wire.NoPermission, pulled.Frame.String())
-		tools, err := c.Pull(context.Background(), wire.Pull{Group: "TOOLS_CONSUMER", Topic: topic})
-		require.NoError(t, err)
+		tools := require.Value(c.Pull(context.Background(), wire.Pull{Group: "TOOLS_CONSUMER", Topic: topic}))(t)
 		assert.NotEqual(t, tools.Frame.Code, wire.NoPermission, "%s: the tools get %v", topic, tools.Frame)
 	}
 }

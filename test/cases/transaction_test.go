@@ -173,9 +173,8 @@ func transactionRefused(t *testing.T, d *dealer) {
 		"The producer group wrong": group, "The transaction state table offset wrong": offset, "Find prepared transaction message failed": log,
 	} {
 		for _, how := range []int{wire.CommitTransaction, wire.RollbackTransaction} {
-			if answer := d.End(t, wrong, how, false); answer.Code != wire.SystemError || answer.Remark != remark {
-				t.Errorf("got %v, want code 1, %q", answer, remark)
-			}
+			answer := d.End(t, wrong, how, false)
+			assert.True(t, answer.Code == wire.SystemError && answer.Remark == remark, "got %v, want code 1, %q", answer, remark)
 		}
 	}
 	wantCode(t, "roll back", d.End(t, h, wire.RollbackTransaction, false), wire.Success)
@@ -276,9 +275,7 @@ func TestTransaction_OverARestart(t *testing.T) {
 	d.Conn = wire.Dial(t, server.BrokerAddr)
 	d.HeartbeatProducer(t, suite.Name(t, "client"), d.group)
 	q := d.asked(t)
-	if q.Half.UniqKey != open.UniqKey || q.Half.QueueOffset < open.QueueOffset {
-		t.Errorf("asked about %+v, want %+v", q.Half, open)
-	}
+	assert.True(t, q.Half.UniqKey == open.UniqKey && q.Half.QueueOffset >= open.QueueOffset, "asked about %+v, want %+v", q.Half, open)
 	wantCode(t, "commit", d.End(t, q.Half, wire.CommitTransaction, true), wire.Success)
 	d.Settle(t, d.topic, 0, 1)
 }

@@ -34,9 +34,7 @@ func TestChaos(t *testing.T) {
 	var total history.Report
 	t.Cleanup(func() {
 		t.Log(&total, waits.table())
-		if *withLanes && total.Counts[history.HandedOver] == 0 {
-			t.Error("no lane has handed anything over")
-		}
+		assert.False(t, *withLanes && total.Counts[history.HandedOver] == 0, "no lane has handed anything over")
 	})
 	*rounds = suite.Sized(2, *rounds)
 	first := *seed
@@ -68,8 +66,7 @@ func TestChaos(t *testing.T) {
 
 // TestPlantedFault shows that the rounds and the checker find a master that does not wait for its slaves.
 func TestPlantedFault(t *testing.T) {
-	_, err := overlaid([]patch{plantedFault})
-	require.NoError(t, err)
+	require.Value(overlaid([]patch{plantedFault}))(t)
 	if !*plant {
 		t.Skip("runs with -plant")
 	}
@@ -85,8 +82,7 @@ func TestPlantedFault(t *testing.T) {
 
 // TestHastyHeir shows that the rounds and the checker find a new master that shows what the next election takes back.
 func TestHastyHeir(t *testing.T) {
-	_, err := overlaid([]patch{hastyHeir})
-	require.NoError(t, err)
+	require.Value(overlaid([]patch{hastyHeir}))(t)
 	if !*plant {
 		t.Skip("runs with -plant")
 	}
@@ -101,8 +97,7 @@ func TestHastyHeir(t *testing.T) {
 // TestHastyDuplicates shows that the rounds and the checker find a master that answers a duplicate before its slaves have
 // the first message. The answer then names a message that the failover removes.
 func TestHastyDuplicates(t *testing.T) {
-	_, err := overlaid([]patch{hastyDuplicates})
-	require.NoError(t, err)
+	require.Value(overlaid([]patch{hastyDuplicates}))(t)
 	if !*plant || !*withClients {
 		t.Skip("runs with -plant and -clients")
 	}

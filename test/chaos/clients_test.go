@@ -105,8 +105,7 @@ func (r *run) noteSilence(n *group.Node, dropsConnections bool) {
 		return
 	}
 	r.clients.dropped = dropsConnections
-	sockets, err := exec.Command("ss", "--tcp", "--numeric", "--processes", "state", "established", "dst", n.IP).Output()
-	require.NoError(r.t, err)
+	sockets := require.Value(exec.Command("ss", "--tcp", "--numeric", "--processes", "state", "established", "dst", n.IP).Output())(r.t)
 	hold := func(program string, clients ...string) {
 		if regexp.MustCompile(fmt.Sprintf(`:8081 +users:\(\(%q`, program)).Match(sockets) {
 			for _, client := range clients {

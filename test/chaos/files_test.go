@@ -84,8 +84,7 @@ func (r *run) damageRecord(n *group.Node) {
 // damageQueue flips a bit in the log offset of a queue unit.
 func (r *run) damageQueue(n *group.Node) {
 	const unitSize, lastOffsetByte, sizeEnd = 20, 7, 12
-	files, err := filepath.Glob(filepath.Join(n.Store, "consumequeue", traffic.Topic, "*", "0*"))
-	require.NoError(r.t, err)
+	files := require.Value(filepath.Glob(filepath.Join(n.Store, "consumequeue", traffic.Topic, "*", "0*")))(r.t)
 	for _, file := range slices.Backward(files) {
 		content := r.read(file)
 		for at := len(content) - unitSize; at >= 0; at -= unitSize {
@@ -141,8 +140,7 @@ func (r *run) expireLog() {
 	time.Sleep(time.Second) // for the slaves
 	r.awaitCommand("config", "set", "cleanFileForciblyEnable=false", "diskSpaceCleanForciblyRatio=85")
 	master = r.AwaitInSync()
-	end, err := master.LogEnd()
-	require.NoError(r.t, err)
+	end := require.Value(master.LogEnd())(r.t)
 	r.ForgetLog(end / group.LogFileSize * group.LogFileSize)
 	r.t.Logf("    the log of %s begins at %s", master, filepath.Base(master.LogFiles()[0]))
 	r.load.Resume()
@@ -158,7 +156,5 @@ func (r *run) awaitCommand(args ...string) {
 }
 
 func (r *run) read(file string) []byte {
-	content, err := os.ReadFile(file)
-	require.NoError(r.t, err)
-	return content
+	return require.Value(os.ReadFile(file))(r.t)
 }

@@ -32,8 +32,7 @@ type mappedPort struct {
 
 func mapPort(t *testing.T) *mappedPort {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	m := &mappedPort{Listener: l}
 	t.Cleanup(func() { m.Close() })
 	go m.serve(t.Context())
@@ -87,9 +86,8 @@ func TestAdvertise(t *testing.T) {
 
 			p := goclient.Producer(t, names.Addr().String())
 			sent, err := p.SendSync(t.Context(), primitive.NewMessage(topic, []byte("through a mapped port")))
-			if err != nil || sent.Status != primitive.SendOK {
-				t.Fatalf("sent %v: %v", sent, err)
-			}
+			require.NoError(t, err, "sent %v", sent)
+			require.Equal(t, sent.Status, primitive.SendOK, "sent %v", sent)
 			var got atomic.Pointer[string]
 			goclient.Consumer(t, names.Addr().String(), group, topic, func(m *primitive.MessageExt) consumer.ConsumeResult {
 				text := string(m.Body)
@@ -98,9 +96,8 @@ func TestAdvertise(t *testing.T) {
 			})
 			suite.Eventually(t, 2*patience, "the message arrives", func() bool { return got.Load() != nil })
 			assert.AtLeast(t, broker.passed.Load(), 2, "connections through the broker's mapped port")
-			if o := runOn(t, names.Addr().String(), "", "doctor", topic); o.code != 0 || !strings.Contains(o.stdout, "broker-a answers at "+told) {
-				t.Errorf("%+v", o)
-			}
+			o := runOn(t, names.Addr().String(), "", "doctor", topic)
+			assert.True(t, o.code == 0 && strings.Contains(o.stdout, "broker-a answers at "+told), "%+v", o)
 			broker.Close()
 			if o := runOn(t, names.Addr().String(), "", "doctor", topic); o.code != exitNobody || !strings.Contains(o.stderr, "clients are told that broker-a is at "+told) {
 				t.Errorf("when the port is not mapped any more: %+v", o)

@@ -26,11 +26,9 @@ type goingOn struct {
 
 func begin(t *testing.T, args ...string) *goingOn {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	g := &goingOn{t: t, cmd: exec.Command(bin, append(args, "--namesrv", suite.Server().NameServerAddr, "--timeout", await.Request.String())...)}
-	out, err := g.cmd.StdoutPipe()
-	require.NoError(t, err)
+	out := require.Value(g.cmd.StdoutPipe())(t)
 	g.lines = bufio.NewScanner(out)
 	require.NoError(t, g.cmd.Start())
 	t.Cleanup(func() {
@@ -91,9 +89,8 @@ func TestLag_Watch(t *testing.T) {
 	for _, want := range []int64{1, 0} {
 		for lag := int64(-1); lag != want; {
 			var seen struct{ Groups []struct{ Lag int64 } }
-			if err := json.Unmarshal([]byte(g.line()), &seen); err != nil || len(seen.Groups) != 1 {
-				t.Fatalf("%+v, %v", seen, err)
-			}
+			require.NoError(t, json.Unmarshal([]byte(g.line()), &seen), seen)
+			require.Len(t, seen.Groups, 1, seen)
 			lag = seen.Groups[0].Lag
 		}
 		c.Commit(t, group, name, 0, 1)
@@ -106,8 +103,7 @@ func TestCompletion(t *testing.T) {
 	name, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	dial(t).MustCreateTopic(t, name, 1)
 	wire.Introduce(t, suite.Server().BrokerAddr, group, name)
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	for want, words := range map[string][]string{name: {"tail", ""}, group: {"lag", ""}, "messageDelayLevel": {"config", "print", ""}} {
 		suite.Eventually(t, patience, strings.Join(words, " ")+" is completed", func() bool {
 			cmd := exec.Command(bin, append([]string{"__complete"}, words...)...)

@@ -30,9 +30,8 @@ func TestGroupsAndLag(t *testing.T) {
 		Members []struct{ ClientID string }
 	}
 	must(t, &g, "groups", group)
-	if g.Name != group || g.Lag < 3 {
-		t.Errorf("got %+v, want a lag of 3", g)
-	}
+	assert.Equal(t, g.Name, group, g)
+	assert.AtLeast(t, g.Lag, 3, g)
 	var seen struct {
 		Groups []struct {
 			Group  string
@@ -45,9 +44,8 @@ func TestGroupsAndLag(t *testing.T) {
 		}
 	}
 	must(t, &seen, "lag", group)
-	if len(seen.Groups) != 1 || seen.Groups[0].Lag != 3 {
-		t.Fatalf("got %+v", seen)
-	}
+	require.Len(t, seen.Groups, 1, seen)
+	require.Equal(t, seen.Groups[0].Lag, 3, seen)
 	if q := seen.Groups[0].Queues[0]; q.Topic != name || q.Committed != 2 || q.End != 5 {
 		t.Errorf("got %+v", q)
 	}

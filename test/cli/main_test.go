@@ -48,16 +48,14 @@ func run(t *testing.T, args ...string) outcome {
 
 func runOn(t *testing.T, nameServer, stdin string, args ...string) outcome {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	var out, errs bytes.Buffer
 	// A busy machine is no reason to fail.
 	cmd := exec.Command(bin, append(args, "--namesrv", nameServer, "--timeout", await.Request.String())...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
 	var exit *exec.ExitError
-	if err := cmd.Run(); err != nil && !errors.As(err, &exit) {
-		t.Fatal(err)
-	}
+	err := cmd.Run()
+	require.False(t, err != nil && !errors.As(err, &exit), err)
 	return outcome{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
 }
 
@@ -65,12 +63,9 @@ func runOn(t *testing.T, nameServer, stdin string, args ...string) outcome {
 func must(t *testing.T, got any, args ...string) {
 	t.Helper()
 	o := run(t, append(args, "--json")...)
-	if o.code != 0 {
-		t.Fatalf("%v: exit code %d, %s", args, o.code, o.stderr)
-	}
-	if err := json.Unmarshal([]byte(o.stdout), got); err != nil {
-		t.Fatalf("%v: %v: %s", args, err, o.stdout)
-	}
+	require.Equal(t, o.code, 0, "%v: exit code %d, %s", args, o.code, o.stderr)
+	err := json.Unmarshal([]byte(o.stdout), got)
+	require.NoError(t, err, "%v: %v: %s", args, err, o.stdout)
 }
 
 // fails runs a command that is to fail with an exit code and one line.
@@ -85,4 +80,14 @@ func fails(t *testing.T, code int, says string, args ...string) {
 func dial(t *testing.T) *wire.Conn {
 	t.Helper()
 	return wire.Dial(t, suite.Server().BrokerAddr)
+}
+
+func TestConfigPrint_OfARunningBroker(t *testing.T) {
+	t.Parallel()
+	var list []struct{ Key, Value, Source string }
+	must(t, &list, "config", "print", "--running", "brokerName", "enablePropertyFilter", "messageDelayLevel")
+	if len(list) != 3 || list[0].Value != "broker-a" || list[1].Value != "true" {
+		t.Errorf("got %+v", list)
+	}
+	fails(t, exitNotFound, "is not known", "config", "print", "--running", "noSuchKey")
 }

@@ -119,9 +119,8 @@ func TestSend_ManyAndDelayed(t *testing.T) {
 	t.Parallel()
 	name := suite.Name(t, "topic")
 	o := runOn(t, suite.Server().NameServerAddr, "a\nb\nc\n", "send", name, "--lines", "--count", "2", "--json")
-	if o.code != 0 || strings.Count(o.stdout, "SEND_OK") != 6 {
-		t.Fatalf("%+v", o)
-	}
+	require.Equal(t, o.code, 0, o)
+	require.Equal(t, strings.Count(o.stdout, "SEND_OK"), 6, o)
 	for _, args := range [][]string{{"--in", "1s"}, {"--level", "1"}} {
 		if o := run(t, append([]string{"send", name, "later"}, args...)...); o.code != 0 {
 			t.Errorf("%v: %+v", args, o)

@@ -57,9 +57,8 @@ func TestTopics_ForPeople(t *testing.T) {
 	name := suite.Name(t, "topic")
 	dial(t).MustCreateTopic(t, name, 3)
 	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).code == 0 })
-	if o := run(t, "topics", name); strings.Count(o.stdout, "broker-a") != 3 || !strings.HasPrefix(o.stdout, "BROKER") {
-		t.Errorf("printed\n%s", o.stdout)
-	}
+	o := run(t, "topics", name)
+	assert.True(t, strings.Count(o.stdout, "broker-a") == 3 && strings.HasPrefix(o.stdout, "BROKER"), "printed\n%s", o.stdout)
 }
 
 func TestTopicsCreate_Perm(t *testing.T) {
@@ -69,9 +68,8 @@ func TestTopicsCreate_Perm(t *testing.T) {
 		t.Helper()
 		o := run(t, append([]string{"topics", "create", name}, flags...)...)
 		require.Equal(t, o.code, 0, "%v: %+v", flags, o)
-		if got := topics(t)[name]; got.Perm != want || got.WriteQueues != 2 {
-			t.Errorf("%v: got %+v, want %s and two queues", flags, got, want)
-		}
+		got := topics(t)[name]
+		assert.True(t, got.Perm == want && got.WriteQueues == 2, "%v: got %+v, want %s and two queues", flags, got, want)
 	}
 	create("r", "--queues", "2", "--perm", "r")
 	create("r")

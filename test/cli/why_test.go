@@ -74,9 +74,8 @@ func (s *story) why(id, state, says string) explanation {
 // wantLateness waits until a delayed message is delivered and checks that why says how late.
 func (s *story) wantLateness(id string) {
 	s.t.Helper()
-	if got := s.why(id, "stored", "in queue 0").Timing; got.DueMs == 0 || got.LateMs != got.DeliveredMs-got.DueMs {
-		s.t.Errorf("timing %+v", got)
-	}
+	got := s.why(id, "stored", "in queue 0").Timing
+	assert.True(s.t, got.DueMs != 0 && got.LateMs == got.DeliveredMs-got.DueMs, "timing %+v", got)
 }
 
 func TestWhy_StoredThenConsumed(t *testing.T) {
@@ -90,9 +89,7 @@ func TestWhy_StoredThenConsumed(t *testing.T) {
 	s.why(second, "consumed", "group "+s.group+" has consumed it")
 	var e explanation
 	must(t, &e, "why", at.MsgID)
-	if e.State != "consumed" || e.Topic != s.topic {
-		t.Errorf("by the record's id: %+v", e)
-	}
+	assert.True(t, e.State == "consumed" && e.Topic == s.topic, "by the record's id: %+v", e)
 	fails(t, exitNotFound, "not found", "why", newID(), "--topic", s.topic)
 }
 
@@ -132,9 +129,8 @@ func TestWhy_Traced(t *testing.T) {
 func TestWhy_Delayed(t *testing.T) {
 	s := newStory(t)
 	id, _ := s.send("DELAY", "5")
-	if e := s.why(id, "delayed", "level 5, queue 4, due "); e.DueMs == 0 || !strings.Contains(e.Sentence, ", in ") {
-		t.Errorf("got %+v", e)
-	}
+	e := s.why(id, "delayed", "level 5, queue 4, due ")
+	assert.True(t, e.DueMs != 0 && strings.Contains(e.Sentence, ", in "), "got %+v", e)
 	short, _ := s.send("DELAY", "1")
 	s.wantLateness(short)
 }
@@ -302,4 +298,18 @@ func sendOld(t *testing.T, nameServer string) (s sent) {
 	o := runOn(t, nameServer, "", "send", "orders", "old", "--json")
 	require.NoError(t, json.Unmarshal([]byte(o.stdout), &s), o)
 	return s
+}
+
+func TestDoctor(t *testing.T) {
+	t.Parallel()
+	o := run(t, "doctor")
+	assert.True(t, o.code == 0 && strings.Contains(o.stdout, "everything answers"), "%+v", o)
+	o = run(t, "doctor", "SELF_TEST_TOPIC")
+	assert.True(t, o.code == 0 && strings.Contains(o.stdout, "clients can use SELF_TEST_TOPIC"), "%+v", o)
+	fails(t, exitNotFound, "does not exist", "doctor", suite.Name(t, "none"))
+	fails(t, exitNotFound, "does not exist", "doctor", "--topic", suite.Name(t, "none"))
+	o = runOn(t, suite.Server().BrokerAddr, "", "doctor")
+	assert.True(t, o.code == exitNobody && strings.Contains(o.stderr, "is the port of a broker"), "at the broker's port: %+v", o)
+	o = runOn(t, "127.0.0.1:1", "", "doctor")
+	assert.True(t, o.code == exitNobody && strings.Contains(o.stderr, "nothing listens at 127.0.0.1:1"), "at a closed port: %+v", o)
 }

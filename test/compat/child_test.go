@@ -76,15 +76,12 @@ func (l *lab) startChild(t *testing.T) *child { return l.startChildOf(t, false) 
 
 func (l *lab) startChildOf(t *testing.T, inOrder bool) *child {
 	t.Helper()
-	self, err := os.Executable()
-	require.NoError(t, err)
+	self := require.Value(os.Executable())(t)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join([]string{l.server.NameServerAddr, l.group, l.topic, goclient.InstanceName(), strconv.FormatBool(inOrder)}, " "))
 	cmd.Stderr = os.Stderr
-	stdin, err := cmd.StdinPipe()
-	require.NoError(t, err)
-	stdout, err := cmd.StdoutPipe()
-	require.NoError(t, err)
+	stdin := require.Value(cmd.StdinPipe())(t)
+	stdout := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	c := &child{cmd: cmd, stdin: stdin, bodies: make(map[string]int)}
 	c.ended.Go(func() {

@@ -38,6 +38,12 @@ type lab struct {
 // newLab makes the topic with the given number of queues on the common server.
 func newLab(t *testing.T, queues int) *lab { return newLabOn(t, suite.Server(), queues) }
 
+// parallelLab is newLab for a test that runs beside others.
+func parallelLab(t *testing.T, queues int) *lab {
+	t.Parallel()
+	return newLab(t, queues)
+}
+
 func newLabOn(t *testing.T, server *peer.Target, queues int) *lab {
 	t.Helper()
 	l := &lab{
@@ -151,8 +157,7 @@ func (l *lab) stored(t *testing.T) (sum int64) {
 // send stores one message and ends the test when that fails.
 func send(t *testing.T, p rocketmq.Producer, m ...*primitive.Message) *primitive.SendResult {
 	t.Helper()
-	result, err := p.SendSync(t.Context(), m...)
-	require.NoError(t, err)
+	result := require.Value(p.SendSync(t.Context(), m...))(t)
 	require.Equal(t, result.Status, primitive.SendOK, "send: %v", result)
 	return result
 }

@@ -24,8 +24,7 @@ import (
 // TestPushConcurrently_RunsInParallelAndCommits holds every message until
 // several are in hand at once.
 func TestPushConcurrently_RunsInParallelAndCommits(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	p := l.producer(t)
 	want := numbered("concurrent", 200)
 	for _, body := range want {
@@ -55,8 +54,7 @@ func TestPushConcurrently_RunsInParallelAndCommits(t *testing.T) {
 // TestPushOrderly_KeepsTheOrderOfEachKey lets one message fail twice: it comes
 // again before its successors.
 func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	p := l.producer(t, producer.WithQueueSelector(producer.NewHashQueueSelector()))
 	const each = 25
 	keys := []string{"anna", "bert", "cleo", "dora"}
@@ -95,8 +93,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 }
 
 func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	p := l.producer(t)
 	want := numbered("broadcast", 20)
 	for _, body := range want {
@@ -108,8 +105,7 @@ func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
 }
 
 func TestPushWithTags_GetsOnlyThose(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	p := l.producer(t)
 	var want []string
 	for i := range 30 {
@@ -125,8 +121,7 @@ func TestPushWithTags_GetsOnlyThose(t *testing.T) {
 }
 
 func TestPullConsumer_PullsAndPolls(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	p := l.producer(t)
 	want := numbered("pull", 40)
 	for _, body := range want {
@@ -146,8 +141,7 @@ func TestPullConsumer_PullsAndPolls(t *testing.T) {
 	pulled := 0
 	for queue := range l.queues {
 		mq := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: queue}
-		result, err := c.PullFrom(t.Context(), mq, 0, 32)
-		require.NoError(t, err)
+		result := require.Value(c.PullFrom(t.Context(), mq, 0, 32))(t)
 		if result.Status != primitive.PullFound || result.NextBeginOffset != int64(len(result.GetMessageExts())) {
 			t.Errorf("pull of queue %d: status %d, next %d, %d messages", queue, result.Status, result.NextBeginOffset, len(result.GetMessageExts()))
 		}
@@ -162,8 +156,7 @@ func TestConsumeFromWhere_ClusteringOnYoungTopic(t *testing.T) {
 	t.Parallel()
 	for name, where := range policies {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t, 1)
+			l := parallelLab(t, 1)
 			want := numbered("history", 10)
 			p := l.producer(t)
 			for _, body := range want {
@@ -197,8 +190,7 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 		"timestamp after the history": {consumer.ConsumeFromTimestamp, time.Hour, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			l := newLab(t, 1)
+			l := parallelLab(t, 1)
 			p := l.producer(t)
 			history := numbered("history", 10)
 			for _, body := range history {
@@ -230,8 +222,7 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 // TestNextMember_GoesOnWhereTheLastOneCommitted hands over from one member to
 // the next without repetition.
 func TestNextMember_GoesOnWhereTheLastOneCommitted(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	p := l.producer(t)
 	const each = 10
 	for round := range 3 {
@@ -248,8 +239,7 @@ func TestNextMember_GoesOnWhereTheLastOneCommitted(t *testing.T) {
 
 // TestPushWithSQL_GetsWhatTheExpressionTakes of what was stored before and of what arrives.
 func TestPushWithSQL_GetsWhatTheExpressionTakes(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	p := l.producer(t)
 	var want []string
 	sendAll := func(when string) {
@@ -277,8 +267,7 @@ func TestPushWithSQL_GetsWhatTheExpressionTakes(t *testing.T) {
 // TestAssignedQueues_AreReadFromAnywhere: a pull consumer that names its queues reads from the place it
 // seeks, finds places by time, and keeps its offsets on the broker.
 func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	p := l.producer(t)
 	all := numbered("seek", 20)
 	for _, body := range all {
@@ -294,18 +283,15 @@ func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 	require.NoError(t, c.Start())
 	t.Cleanup(func() { _ = c.Shutdown() })
 
-	if got := poll(t, c, len(all)); !slices.Equal(got, all) {
-		t.Errorf("polled %q, want all in order", got)
-	}
+	got := poll(t, c, len(all))
+	assert.EqualSlices(t, got, all, "polled %q, want all in order", got)
 	c.SeekOffset(queue, 15)
-	if got := poll(t, c, 5); !slices.Equal(got, all[15:]) {
-		t.Errorf("polled %q behind a seek to 15, want %q", got, all[15:])
-	}
+	got = poll(t, c, 5)
+	assert.EqualSlices(t, got, all[15:], "polled %q behind a seek to 15, want %q", got, all[15:])
 	for at, want := range map[int64]int64{1: 0, time.Now().Add(time.Hour).UnixMilli(): int64(len(all))} {
 		got, err := c.OffsetForTimestamp(queue, at)
-		if err != nil || got != want {
-			t.Errorf("offset at %d: %d, %v; want %d", at, got, err, want)
-		}
+		require.NoError(t, err, "offset at %d", at)
+		assert.Equal(t, got, want, "offset at %d", at)
 	}
 	require.NoError(t, c.UpdateOffset(queue, 7))
 	require.NoError(t, c.PersistOffset(t.Context(), l.topic))

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -60,9 +61,8 @@ func TestDelayLevelsUnderLoad(t *testing.T) {
 			t.Errorf("message %d arrived %d times", i, len(m.arrivals))
 			continue
 		}
-		if waited := m.arrivals[0].Sub(m.begin); waited < delayOf(m.level) {
-			t.Errorf("message %d of level %d arrived after %v: early", i, m.level, waited)
-		}
+		waited := m.arrivals[0].Sub(m.begin)
+		assert.AtLeast(t, waited, delayOf(m.level), "message %d of level %d arrived after %v: early", i, m.level, waited)
 	}
 	assert.Equal(t, l.stored(t), int64(len(messages)), "messages are in the topic, %d were sent", len(messages))
 	report(t, rate, seconds, messages)
@@ -133,8 +133,7 @@ func setting(t *testing.T, name string, standard int) int {
 		return standard
 	}
 	n, err := strconv.Atoi(text)
-	if err != nil || n < 1 {
-		t.Fatalf("%s=%q: want a positive number", name, text)
-	}
+	require.NoError(t, err, "%s=%q", name, text)
+	require.AtLeast(t, n, 1, "%s=%q", name, text)
 	return n
 }

@@ -16,8 +16,7 @@ import (
 // TestNamespaces_AreApart: two instances with one topic and one group name see only what is their own,
 // retries included.
 func TestNamespaces_AreApart(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	boxes := make(map[string]*inbox)
 	for _, instance := range []string{"MQ_INST_1", "MQ_INST_2"} {
 		topic, group := instance+"%"+l.topic, instance+"%"+l.group

@@ -38,22 +38,18 @@ func TestOnePort_IsEnough(t *testing.T) {
 		return consumer.ConsumeSuccess
 	})
 	delayed := primitive.NewMessage("orders", []byte("hello")).WithDelayTimeLevel(1)
-	_, err := goclient.Producer(t, s.NameServerAddr).SendSync(t.Context(), delayed)
-	require.NoError(t, err)
+	require.Value(goclient.Producer(t, s.NameServerAddr).SendSync(t.Context(), delayed))(t)
 	suite.Eventually(t, limit, "the delayed message", received.Load)
 }
 
 func TestRemotingListenPort_OfAProxy_IsEnough(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	cfg := wheelmq.Config{Config: config.Default(), WithoutBroker: true, WithoutNameServer: true}
 	cfg.Log, _ = test.NewNullLogger()
 	cfg.BindAddress, cfg.NamesrvAddr, cfg.GRPCPort, cfg.HTTPPort = "127.0.0.1", l.server.NameServerAddr, config.FreePort, 0
-	port, err := freeport.Take(1)
-	require.NoError(t, err)
+	port := require.Value(freeport.Take(1))(t)
 	cfg.RemotingListenPort = port
-	proxy, err := wheelmq.Start(t.Context(), cfg)
-	require.NoError(t, err)
+	proxy := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 	t.Cleanup(func() { _ = proxy.Close(context.Background()) })
 	addr := freeport.Address(cfg.RemotingListenPort)
 	var received atomic.Bool

@@ -7,6 +7,7 @@ import (
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -23,9 +24,8 @@ func inOrder(t *testing.T, name string, arrivals []arrival) {
 	last := make(map[int]int64)
 	for _, a := range arrivals {
 		queue := a.Queue.QueueId
-		if before, seen := last[queue]; seen && a.QueueOffset > before+1 {
-			t.Errorf("%s: queue %d: message %d came after %d", name, queue, a.QueueOffset, before)
-		}
+		before, seen := last[queue]
+		assert.False(t, seen && a.QueueOffset > before+1, "%s: queue %d: message %d came after %d", name, queue, a.QueueOffset, before)
 		last[queue] = a.QueueOffset
 	}
 }
@@ -47,8 +47,7 @@ func (l *lab) fillInOrder(t *testing.T, round int) (bodies []string) {
 // locked until a minute after its last renewal; then the survivor goes on, and nothing is left out.
 func TestOrderlyMemberIsKilled_TheOtherTakesOver(t *testing.T) {
 	suite.Nightly(t)
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	survivor := l.consume(t, consumer.WithConsumerOrder(true))
 	victim := l.startChildOf(t, true)
 	var all []string
@@ -71,9 +70,7 @@ func TestOrderlyMemberIsKilled_TheOtherTakesOver(t *testing.T) {
 		return consumedOf(last, survivor.counts()) == len(last)
 	})
 	t.Logf("taken over after %v", time.Since(killed).Round(time.Millisecond))
-	if n := consumedOf(all, survivor.counts(), victim.counts()); n != len(all) {
-		t.Errorf("%d of %d messages were consumed", n, len(all))
-	}
+	assert.Equal(t, consumedOf(all, survivor.counts(), victim.counts()), len(all))
 	inOrder(t, "survivor", survivor.all())
 }
 

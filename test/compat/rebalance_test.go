@@ -26,8 +26,7 @@ var takeover = limit
 
 // TestMemberCloses_TheOtherTakesOver has two members of this process.
 func TestMemberCloses_TheOtherTakesOver(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 8)
+	l := parallelLab(t, 8)
 	survivor, leaver := l.consume(t), l.consume(t)
 	l.balance(t, survivor.counts, leaver.counts)
 	// takeOver measures from the end of the call, so the wait in it does not count.
@@ -37,8 +36,7 @@ func TestMemberCloses_TheOtherTakesOver(t *testing.T) {
 // TestMemberIsKilled_TheOtherTakesOver kills a member in a process of its own:
 // its sockets are closed by the kernel, nothing is said to the broker.
 func TestMemberIsKilled_TheOtherTakesOver(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 8)
+	l := parallelLab(t, 8)
 	survivor := l.consume(t)
 	victim := l.startChild(t)
 	l.balance(t, survivor.counts, victim.counts)
@@ -48,8 +46,7 @@ func TestMemberIsKilled_TheOtherTakesOver(t *testing.T) {
 // TestMemberIsReset_TheOtherTakesOver kills a member that has unread bytes in
 // its sockets, so that its connections end with RST.
 func TestMemberIsReset_TheOtherTakesOver(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 8)
+	l := parallelLab(t, 8)
 	survivor := l.consume(t)
 	victim := l.startChild(t)
 	l.balance(t, survivor.counts, victim.counts)
@@ -128,17 +125,14 @@ func (l *lab) takeOver(t *testing.T, survivor *inbox, end func(), left func() ma
 	now := left()
 	assert.True(t, maps.Equal(before, now), "the member that ended consumed %d more bodies", len(now)-len(before))
 	for _, a := range survivor.all() {
-		if strings.HasPrefix(string(a.Body), "after") && a.Topic != l.topic {
-			t.Errorf("%q came from %s", a.Body, a.Topic)
-		}
+		assert.False(t, strings.HasPrefix(string(a.Body), "after") && a.Topic != l.topic, "%q came from %s", a.Body, a.Topic)
 	}
 }
 
 // TestJoiningMember_SharesTheQueues: nothing is lost while queues move, and no
 // queue is consumed by both at the end.
 func TestJoiningMember_SharesTheQueues(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	p := l.producer(t)
 	first := l.consume(t)
 	var sent []string

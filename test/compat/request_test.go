@@ -18,8 +18,7 @@ import (
 // TestRequest_GetsItsAnswer over the topic of replies. The client's own maker of replies leaves the body
 // out: a broker refuses such a reply, and says so.
 func TestRequest_GetsItsAnswer(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	replier := l.producer(t)
 	var mu sync.Mutex
 	var empty error
@@ -42,8 +41,7 @@ func TestRequest_GetsItsAnswer(t *testing.T) {
 	l.push(t, box, consumer.MessageSelector{})
 	asking := l.producer(t)
 	for _, body := range numbered("question", 3) {
-		got, err := asking.Request(t.Context(), limit, primitive.NewMessage(l.topic, []byte(body)))
-		require.NoError(t, err)
+		got := require.Value(asking.Request(t.Context(), limit, primitive.NewMessage(l.topic, []byte(body))))(t)
 		assert.Equal(t, string(got.Body), "answer to "+body, "the answer")
 	}
 	mu.Lock()
@@ -68,8 +66,7 @@ func answer(ctx context.Context, p rocketmq.Producer, reply *primitive.Message) 
 
 // TestRequestThatNobodyAnswers_EndsInTime.
 func TestRequestThatNobodyAnswers_EndsInTime(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	_, err := l.producer(t).Request(t.Context(), time.Second, l.message("anybody?"))
 	assert.Error(t, err, "a request that nobody reads was answered")
 	l.settle(t, 1)

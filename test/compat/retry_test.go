@@ -10,6 +10,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -26,8 +27,7 @@ func alwaysFails(ctx context.Context, _ *primitive.MessageExt) consumer.ConsumeR
 // TestRetriesThenDeadLetterQueue fails a message until its two retries are used
 // up; a message beside it succeeds at the second attempt.
 func TestRetriesThenDeadLetterQueue(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	p := l.producer(t)
 	box := newInbox()
 	box.decide = func(ctx context.Context, m *primitive.MessageExt) consumer.ConsumeResult {
@@ -46,9 +46,7 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 	dead := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%DLQ%" + l.group, Suspend: limit})
 	for dead.Code != wire.Success {
 		// The queue did not exist yet, or nothing came within the suspend time.
-		if dead.Code != wire.TopicNotExist && dead.Code != wire.PullNotFound {
-			t.Fatalf("dead letter queue: %v", dead.Frame)
-		}
+		require.False(t, dead.Code != wire.TopicNotExist && dead.Code != wire.PullNotFound, "dead letter queue: %v", dead.Frame)
 		time.Sleep(50 * time.Millisecond)
 		dead = c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%DLQ%" + l.group, Suspend: limit})
 	}

@@ -18,8 +18,7 @@ import (
 )
 
 func TestSendSync_ArrivesOnce(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	box := l.consume(t)
 	p := l.producer(t)
 	want := numbered("sync", 20)
@@ -33,8 +32,7 @@ func TestSendSync_ArrivesOnce(t *testing.T) {
 }
 
 func TestSendAsync_CallsBackAndArrivesOnce(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	box := l.consume(t)
 	p := l.producer(t)
 	want := numbered("async", 50)
@@ -43,9 +41,7 @@ func TestSendAsync_CallsBackAndArrivesOnce(t *testing.T) {
 		calls.Add(1)
 		err := p.SendAsync(t.Context(), func(_ context.Context, result *primitive.SendResult, err error) {
 			defer calls.Done()
-			if err != nil || result.Status != primitive.SendOK {
-				t.Errorf("callback: %v, %v", result, err)
-			}
+			assert.True(t, err == nil && result.Status == primitive.SendOK, "callback: %v, %v", result, err)
 		}, primitive.NewMessage(l.topic, []byte(body)))
 		if err != nil {
 			calls.Done()
@@ -57,8 +53,7 @@ func TestSendAsync_CallsBackAndArrivesOnce(t *testing.T) {
 }
 
 func TestSendOneWay_ArrivesOnce(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	box := l.consume(t)
 	p := l.producer(t)
 	want := numbered("oneway", 50)
@@ -69,8 +64,7 @@ func TestSendOneWay_ArrivesOnce(t *testing.T) {
 }
 
 func TestSendBatch_KeepsOrderAndProperties(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	p := l.producer(t)
 	want := numbered("batch", 30)
 	var batch []*primitive.Message
@@ -95,15 +89,13 @@ func TestSendBatch_KeepsOrderAndProperties(t *testing.T) {
 }
 
 func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 4)
+	l := parallelLab(t, 4)
 	manual := l.producer(t, producer.WithQueueSelector(producer.NewManualQueueSelector()))
 	for queue := range l.queues {
 		m := l.message("manual %d", queue)
 		m.Queue = &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: queue}
-		if result := send(t, manual, m); result.MessageQueue.QueueId != queue || result.QueueOffset != 0 {
-			t.Errorf("sent to queue %d: %v", queue, result)
-		}
+		result := send(t, manual, m)
+		assert.True(t, result.MessageQueue.QueueId == queue && result.QueueOffset == 0, "sent to queue %d: %v", queue, result)
 	}
 	robin := l.producer(t, producer.WithQueueSelector(producer.NewRoundRobinQueueSelector()))
 	for i := range l.queues {
@@ -119,16 +111,14 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 	assert.Equal(t, len(used), 1, "one sharding key went to this many queues")
 	for queue := range l.queues {
 		n := l.wire.MaxOffset(t, l.topic, queue)
-		if want := int64(2); !used[queue] && n != want {
-			t.Errorf("queue %d holds %d messages, want one manual and one of the round robin", queue, n)
-		}
+		want := int64(2)
+		assert.False(t, !used[queue] && n != want, "queue %d holds %d messages, want one manual and one of the round robin", queue, n)
 	}
 }
 
 // TestSendToUnknownTopic_CreatesIt is what a first program does.
 func TestSendToUnknownTopic_CreatesIt(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	l.topic = suite.Name(t, "fresh")
 	want := numbered("first", 8)
 	p := l.producer(t)
@@ -159,8 +149,7 @@ func TestLargeBodies_UpToTheLimit(t *testing.T) {
 
 // TestCompressedBody_ArrivesUnpacked sends what the client compresses by itself.
 func TestCompressedBody_ArrivesUnpacked(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	body := bytes.Repeat([]byte("compress me "), 10_000)
 	send(t, l.producer(t), primitive.NewMessage(l.topic, body))
 	l.settle(t, 1)
@@ -175,8 +164,7 @@ func TestCompressedBody_ArrivesUnpacked(t *testing.T) {
 }
 
 func TestUnicode_SurvivesTheWholeWay(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	m := primitive.NewMessage(l.topic, []byte("正文 🚀 \x00\xff")).WithTag("标签")
 	m.WithKeys([]string{"订单-1", "🛰"})
 	m.WithProperty("名字", "Жук \"quoted\" \\ \n\t;,=")
@@ -193,11 +181,9 @@ func TestUnicode_SurvivesTheWholeWay(t *testing.T) {
 // TestViewByMessageID reads a message by the id that the client was given,
 // taken apart by the client's own library.
 func TestViewByMessageID(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	result := send(t, l.producer(t), l.message("look at me").WithTag("t"))
-	id, err := primitive.UnmarshalMsgID([]byte(result.OffsetMsgID))
-	require.NoError(t, err)
+	id := require.Value(primitive.UnmarshalMsgID([]byte(result.OffsetMsgID)))(t)
 	assert.Equal(t, fmt.Sprintf("%s:%d", id.Addr, id.Port), l.server.BrokerAddr, "the id names")
 	m, answer := l.wire.View(t, id.Offset)
 	if answer.Code != wire.Success || string(m.Body) != "look at me" || m.QueueID != result.MessageQueue.QueueId ||

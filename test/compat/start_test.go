@@ -58,8 +58,7 @@ func newLabWithExpiredHead(t *testing.T) (l *lab, sent int) {
 		l.wire.MustSend(t, wire.Send{Topic: l.topic, Body: []byte("history"), Properties: padding})
 	}
 	if l.server.Kind == peer.Ours {
-		reply, err := http.Post("http://"+l.server.HTTPAddr+"/test/clock/advance?duration=100h", "", nil)
-		require.NoError(t, err)
+		reply := require.Value(http.Post("http://"+l.server.HTTPAddr+"/test/clock/advance?duration=100h", "", nil))(t)
 		_ = reply.Body.Close()
 	}
 	suite.Eventually(t, limit, "the head of the queue is deleted", func() bool {

@@ -18,8 +18,7 @@ const traceTopic = "RMQ_SYS_TRACE_TOPIC"
 
 // TestTrace_IsFoundByMessageID: the send and both ends of the consumption of a message.
 func TestTrace_IsFoundByMessageID(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	conf := &primitive.TraceConfig{Access: primitive.Local, NamesrvAddrs: l.nameServer(), Resolver: primitive.NewPassthroughResolver(l.nameServer())}
 	box := l.consume(t, consumer.WithTrace(conf))
 	p := l.producer(t, producer.WithTrace(conf))

@@ -46,8 +46,7 @@ func (d *decisions) CheckLocalTransaction(m *primitive.MessageExt) primitive.Loc
 
 // TestTransactions_ArriveWhenCommitted at once, or when the broker asks; never when rolled back.
 func TestTransactions_ArriveWhenCommitted(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 2)
+	l := parallelLab(t, 2)
 	box := l.consume(t)
 	d := &decisions{asked: make(map[string]int)}
 	p := l.transactionProducer(t, d)
@@ -56,8 +55,7 @@ func TestTransactions_ArriveWhenCommitted(t *testing.T) {
 		for _, body := range numbered(tag, 5) {
 			m := primitive.NewMessage(l.topic, []byte(body)).WithTag(tag).WithKeys([]string{"key " + body})
 			m.WithProperty("mine", "yes")
-			result, err := p.SendMessageInTransaction(t.Context(), m)
-			require.NoError(t, err)
+			result := require.Value(p.SendMessageInTransaction(t.Context(), m))(t)
 			require.Equal(t, result.Status, primitive.SendOK, "send of %q: %v", body, result)
 			if tag == "commit" || tag == "commit later" {
 				want = append(want, body)
@@ -102,13 +100,11 @@ func (c *checkCounter) CheckLocalTransaction(*primitive.MessageExt) primitive.Lo
 }
 
 func TestTransactions_ChecksGoToTheSenderUntilItIsGone(t *testing.T) {
-	t.Parallel()
-	l := newLab(t, 1)
+	l := parallelLab(t, 1)
 	box := l.consume(t)
 	send := func(p rocketmq.TransactionProducer, bodies ...string) {
 		for _, body := range bodies {
-			_, err := p.SendMessageInTransaction(t.Context(), primitive.NewMessage(l.topic, []byte(body)))
-			require.NoError(t, err)
+			require.Value(p.SendMessageInTransaction(t.Context(), primitive.NewMessage(l.topic, []byte(body))))(t)
 		}
 	}
 	// The commit of its own message proves that the broker knows the other member.

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -63,9 +64,8 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 	s.holds("%RETRY%billing", 300)
 
 	s.open("groups").press("billing").press("To the start").sees("Received again\n300").press("Reset offsets")
-	if lag, err := s.control.Lag("billing", "invoices"); lag.Lag != 300 {
-		t.Errorf("lag %d after the reset, %v", lag.Lag, err)
-	}
+	lag, err := s.control.Lag("billing", "invoices")
+	assert.Equal(t, lag.Lag, 300, err)
 }
 
 func TestParked(t *testing.T) {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -18,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/network"
 	"github.com/chromedp/chromedp"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
@@ -75,14 +75,12 @@ func newTab(t *testing.T, base string) *tab {
 			if err != nil {
 				return
 			}
-			if !b.refused.Load() || !strings.Contains(entry.Text, "status of 4") {
-				t.Errorf("the browser logs %v", entry)
-			}
+			require.True(t, b.refused.Load(), entry)
+			assert.Contains(t, entry.Text, "status of 4", entry)
 		}
 	})
 	t.Cleanup(func() { cancel(); reader.Wait() })
-	_, err := chromedp.Call(ctx, network.ClearBrowserCookies, struct{}{})
-	require.NoError(t, err)
+	require.Value(chromedp.Call(ctx, network.ClearBrowserCookies, struct{}{}))(t)
 	b.zone("UTC")
 	b.display(1400, "light")
 	return b
@@ -92,14 +90,11 @@ func run[T any](b *tab, action chromedp.Action[T]) T {
 	b.t.Helper()
 	ctx, cancel := context.WithTimeout(b.ctx, patience)
 	defer cancel()
-	result, err := chromedp.Run(ctx, action)
-	require.NoError(b.t, err)
-	return result
+	return require.Value(chromedp.Run(ctx, action))(b.t)
 }
 
 func (b *tab) zone(name string) {
-	_, err := chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name})
-	require.NoError(b.t, err)
+	require.Value(chromedp.Call(b.ctx, emulation.SetTimezoneOverride, emulation.SetTimezoneOverrideParams{TimezoneID: name}))(b.t)
 }
 
 func (b *tab) display(width int64, scheme string) {

@@ -89,8 +89,7 @@ func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
 	paths = append(paths, run(s.tab, chromedp.Evaluate[[]string](
 		`[...document.querySelectorAll('#stored a, #pending a')].map((a) => a.getAttribute('href'))`))...)
 	for _, rule := range []fault.Rule{{DiskFull: true}, {SchedulerStalled: true}} {
-		_, err := s.control.AddFault(rule)
-		require.NoError(t, err)
+		require.Value(s.control.AddFault(rule))(t)
 	}
 	commands := regexp.MustCompile(`wheelmq( [a-z]+)+`)
 	sentences := regexp.MustCompile(`.*\b[A-Za-z]+ [a-z]{2,} [a-z]+\b.*|(?m)^[A-Z][a-z]+ [a-z]+$`)
@@ -140,8 +139,7 @@ func TestMarkupAndControlCharactersStayText(t *testing.T) {
 	}
 
 	s.open("send?id="+id).fill("topic", "copies").press("Send").sees("The message was sent.")
-	copies, err := s.control.Messages("copies")
-	require.NoError(t, err)
+	copies := require.Value(s.control.Messages("copies"))(t)
 	if c := copies[0]; c.Keys != p.Keys || c.Tags != p.Tags || c.Properties[markup] != markup || !bytes.Equal(c.Body, p.Body) {
 		t.Errorf("the form altered the message: %#v", c)
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -47,10 +46,8 @@ func newShop(t *testing.T, token string) *shop {
 	cfg := localConfig()
 	cfg.AdminToken = token
 	cfg.Test = &wheelmq.TestConfig{Memory: true, API: true, VirtualClock: true, VirtualStart: opening}
-	_, err := cfg.SetFrom("shop.conf", "brokerName", "broker-a")
-	require.NoError(t, err)
-	mq, err := wheelmq.Start(t.Context(), cfg)
-	require.NoError(t, err)
+	require.Value(cfg.SetFrom("shop.conf", "brokerName", "broker-a"))(t)
+	mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 	operator := admin.New(admin.Options{NameServers: []string{mq.NameServerAddr()}, Timeout: patience})
 	t.Cleanup(func() { require.NoError(t, errors.Join(operator.Close(), mq.Close(context.Background()))) })
 	return &shop{newTab(t, "http://"+mq.HTTPAddr()+"/console/"), mq, mq.Control(), operator}
@@ -72,16 +69,13 @@ func (s *shop) send(topic string, p control.Produce, properties ...string) contr
 		name, value, _ := strings.Cut(property, "=")
 		p.Properties[name] = value
 	}
-	sent, err := s.control.Produce(s.t.Context(), p)
-	require.NoError(s.t, err)
-	return sent
+	return require.Value(s.control.Produce(s.t.Context(), p))(s.t)
 }
 
 func after(d time.Duration) string { return fmt.Sprint("TIMER_DELAY_MS=", d.Milliseconds()) }
 
 func (s *shop) advance(d time.Duration) {
-	_, err := s.control.Advance(s.t.Context(), d)
-	require.NoError(s.t, err)
+	require.Value(s.control.Advance(s.t.Context(), d))(s.t)
 }
 
 // call sends "name=value" fields to the broker.
@@ -92,8 +86,7 @@ func (s *shop) call(code int32, fields string, args ...any) {
 		name, value, _ := strings.Cut(field, "=")
 		ext.String(name, value)
 	}
-	reply, err := s.control.Broker().Call(s.t.Context(), code, &ext, nil)
-	require.NoError(s.t, err)
+	reply := require.Value(s.control.Broker().Call(s.t.Context(), code, &ext, nil))(s.t)
 	if reply.Code != remoting.Success {
 		s.t.Fatal(reply.Remark)
 	}
@@ -151,8 +144,7 @@ func (s *shop) stock(p control.Produce) string {
 		Selection: control.Selection{Topic: "orders", Properties: map[string]string{"KEYS": p.Keys}},
 	}, "maria")
 	require.NoError(s.t, err)
-	_, err = s.control.AddFault(fault.Rule{Topic: "refunds", Respond: remoting.SystemBusy, Remark: p.Keys})
-	require.NoError(s.t, err)
+	require.Value(s.control.AddFault(fault.Rule{Topic: "refunds", Respond: remoting.SystemBusy, Remark: p.Keys}))(s.t)
 	goclient.Consumer(s.t, s.mq.NameServerAddr(), "shipping", "orders", goclient.Succeeds,
 		consumer.WithInstance(goclient.InstanceName()+p.Tags))
 	return id
@@ -166,13 +158,10 @@ func (s *shop) holds(topic string, n int64) {
 // waits checks the due times of all pending messages, in minutes after the opening.
 func (s *shop) waits(want ...int64) {
 	s.t.Helper()
-	pending, err := s.control.Pending(s.t.Context())
-	require.NoError(s.t, err)
+	pending := require.Value(s.control.Pending(s.t.Context()))(s.t)
 	var got []int64
 	for _, p := range pending {
 		got = append(got, (p.DueMs-opening.UnixMilli())/60_000)
 	}
-	if !slices.Equal(got, want) {
-		s.t.Fatalf("messages are due after %v minutes, want %v", got, want)
-	}
+	require.EqualSlices(s.t, got, want, "messages are due after %v minutes, want %v", got, want)
 }

@@ -43,11 +43,9 @@ func newChain(t *testing.T) *chain {
 			keys = append(keys, "namesrvAddr="+c.shops[0].mq.NameServerAddr())
 		}
 		for _, key := range keys {
-			_, err := cfg.Set(key)
-			require.NoError(t, err)
+			require.Value(cfg.Set(key))(t)
 		}
-		mq, err := wheelmq.Start(t.Context(), cfg)
-		require.NoError(t, err)
+		mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 		t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
 		c.shops = append(c.shops, &shop{mq: mq, control: mq.Control()})
 	}
@@ -116,8 +114,7 @@ func (c *chain) work() {
 		// The order is delayed, delivered, and given up by the mailer.
 		s.send("orders", order(1), after(time.Second))
 		s.advance(time.Second)
-		delivered, err := s.control.Messages("orders")
-		require.NoError(c.t, err)
+		delivered := require.Value(s.control.Messages("orders"))(c.t)
 		i := slices.IndexFunc(delivered, func(m control.Message) bool { return m.Keys == order(1).Keys })
 		s.call(remoting.ConsumerSendMsgBack, "group=mailer delayLevel=-1 offset=%d", delivered[i].CommitLogOffset)
 		s.send("reminders", order(1), after(70*time.Hour))
@@ -194,9 +191,7 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 			user := c.clientOf(t, "checkout", "open sesame")
 			for _, s := range c.shops {
 				require.NoError(t, user.CheckSend(t.Context(), s.mq.BrokerAddr(), "orders"))
-				if user.CheckSend(t.Context(), s.mq.BrokerAddr(), "reminders") == nil {
-					t.Error("the user may send to any topic")
-				}
+				assert.Error(t, user.CheckSend(t.Context(), s.mq.BrokerAddr(), "reminders"), "the user may send to any topic")
 			}
 		}},
 	} {

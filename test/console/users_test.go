@@ -20,11 +20,9 @@ func TestUsers(t *testing.T) {
 	for _, key := range []string{
 		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"hush"}`,
 	} {
-		_, err := cfg.Set(key)
-		require.NoError(t, err)
+		require.Value(cfg.Set(key))(t)
 	}
-	mq, err := wheelmq.Start(t.Context(), cfg)
-	require.NoError(t, err)
+	mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 	t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
 	b := newTab(t, "http://root:hush@"+mq.HTTPAddr()+"/console/")
 	b.refused.Store(true) // the browser sends its credentials after a 401

@@ -33,8 +33,7 @@ func TestClient(t *testing.T) {
 		t.Skip("the package bundles the C++ library for linux/amd64 only")
 	}
 	peer.RequireTools(t, "python3")
-	python, err := peer.Python(t.Context(), "requirements.txt")
-	require.NoError(t, err)
+	python := require.Value(peer.Python(t.Context(), "requirements.txt"))(t)
 	for scenario, want := range map[string][]string{
 		"concurrent": {"compressed", "oneway", "sync 消息"},
 		"batch":      {"batch 0", "batch 1"},

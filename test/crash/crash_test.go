@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -45,9 +46,8 @@ func TestKill(t *testing.T) {
 	kills := suite.Sized(4, 20)
 	if text := os.Getenv("WHEELMQ_CRASH_KILLS"); text != "" {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1 {
-			t.Fatalf("WHEELMQ_CRASH_KILLS=%q: want a number of kills", text)
-		}
+		require.NoError(t, err, "WHEELMQ_CRASH_KILLS=%q", text)
+		require.AtLeast(t, n, 1, "WHEELMQ_CRASH_KILLS=%q", text)
 		kills = n
 	}
 	if peer.TargetKind() == peer.Real {
@@ -146,8 +146,7 @@ func (h *history) round(t *testing.T) {
 // offsets checks what the server kept of the consumer's commits, and goes on from there.
 func (h *history) offsets(t *testing.T, consumer *worker) {
 	t.Helper()
-	c, err := wire.Open(h.target.BrokerAddr)
-	require.NoError(t, err)
+	c := require.Value(wire.Open(h.target.BrokerAddr))(t)
 	defer c.Close()
 	maps.Copy(h.reads, consumer.reads)
 	h.commits += len(consumer.commits)
@@ -172,9 +171,8 @@ func (h *history) offsets(t *testing.T, consumer *worker) {
 			t.Errorf("round %d: the offset of queue %d is %d, want at least %d, which was kept or on disk before the kill, and at most %d",
 				h.rounds, q, got, atLeast, atMost)
 		}
-		if end := c.MaxOffset(t, topic, q); got > end {
-			t.Errorf("round %d: the offset of queue %d is %d, past its end %d", h.rounds, q, got, end)
-		}
+		end := c.MaxOffset(t, topic, q)
+		assert.AtMost(t, got, end, "round %d: the offset of queue %d is %d, past its end %d", h.rounds, q, got, end)
 	}
 }
 
@@ -210,8 +208,7 @@ func (h *history) savedOffsets(t *testing.T) (offsets [queues]int64) {
 // logFiles counts the log files.
 func (h *history) logFiles(t *testing.T) int {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(h.target.StoreDir, "commitlog", "*"))
-	require.NoError(t, err)
+	files := require.Value(filepath.Glob(filepath.Join(h.target.StoreDir, "commitlog", "*")))(t)
 	return len(files)
 }
 

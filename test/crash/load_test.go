@@ -59,8 +59,7 @@ func (h *history) workers(t *testing.T) []*worker {
 	}
 	var list []*worker
 	for i, step := range steps {
-		conn, err := wire.Open(h.target.BrokerAddr)
-		require.NoError(t, err)
+		conn := require.Value(wire.Open(h.target.BrokerAddr))(t)
 		list = append(list, &worker{
 			conn: conn, rng: rand.New(rand.NewPCG(h.rng.Uint64(), 0)), name: fmt.Sprintf("%d.%d", h.rounds, i), step: step,
 			next: h.resume, reads: make(map[place]string), waiting: h.waiting(), deals: h.deals,

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -57,9 +58,8 @@ func TestPopKill(t *testing.T) {
 	total := suite.Sized(2000, 20_000)
 	if text := os.Getenv("WHEELMQ_POP_MESSAGES"); text != "" {
 		n, err := strconv.Atoi(text)
-		if err != nil || n < 1000 {
-			t.Fatalf("WHEELMQ_POP_MESSAGES=%q: want a number of messages", text)
-		}
+		require.NoError(t, err, "WHEELMQ_POP_MESSAGES=%q", text)
+		require.AtLeast(t, n, 1000, "WHEELMQ_POP_MESSAGES=%q", text)
 		total = n
 	}
 	p := &poppers{total: total, got: make(map[string][]*delivery), open: make(map[string]bool)}

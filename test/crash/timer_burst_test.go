@@ -201,8 +201,7 @@ func (b *burst) drain(t *testing.T) *found {
 // take takes in a message, and returns where in the log the one lies that it is a copy of.
 func (f *found) take(t *testing.T, m *wire.Message, at, last int64) (source int64) {
 	t.Helper()
-	i, err := strconv.Atoi(strings.TrimPrefix(string(m.Body), timerID))
-	require.NoError(t, err)
+	i := require.Value(strconv.Atoi(strings.TrimPrefix(string(m.Body), timerID)))(t)
 	f.total++
 	f.times[i]++
 	if m.StoreTimestamp < at {
@@ -212,8 +211,7 @@ func (f *found) take(t *testing.T, m *wire.Message, at, last int64) (source int6
 	if len(parts) < 2 {
 		return last // it was sent when its instant was past
 	}
-	source, err = strconv.ParseInt(parts[1], 10, 64)
-	require.NoError(t, err)
+	source = require.Value(strconv.ParseInt(parts[1], 10, 64))(t)
 	if source <= last {
 		f.disorder++
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -174,9 +175,7 @@ func (h *history) awaitCheckpoint(t *testing.T) {
 func (h *history) checkpoint(t *testing.T) []byte {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(h.target.StoreDir, "timer", "checkpoint"))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		t.Fatal(err)
-	}
+	require.False(t, err != nil && !errors.Is(err, fs.ErrNotExist), err)
 	return b
 }
 

@@ -211,11 +211,9 @@ func (h *history) settleTransactions(t *testing.T) {
 // openTransactions reads our server's wheelmq_transaction_open.
 func (h *history) openTransactions(t *testing.T) int {
 	t.Helper()
-	reply, err := http.Get("http://" + h.target.HTTPAddr + "/metrics")
-	require.NoError(t, err)
+	reply := require.Value(http.Get("http://" + h.target.HTTPAddr + "/metrics"))(t)
 	defer reply.Body.Close()
-	text, err := io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	text := require.Value(io.ReadAll(reply.Body))(t)
 	_, rest, _ := strings.Cut(string(text), "\nwheelmq_transaction_open{")
 	line, _, _ := strings.Cut(rest, "\n")
 	_, line, _ = strings.Cut(line, "} ")

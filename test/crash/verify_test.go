@@ -27,8 +27,7 @@ type left struct {
 
 func (h *history) drain(t *testing.T) left {
 	t.Helper()
-	c, err := wire.Open(h.target.BrokerAddr)
-	require.NoError(t, err)
+	c := require.Value(wire.Open(h.target.BrokerAddr))(t)
 	defer c.Close()
 	l := left{at: make(map[place]string), byID: make(map[string]int), sources: make(map[string]int), stored: make(map[string]int64)}
 	for q := range queues {
@@ -181,9 +180,8 @@ func (h *history) verifyIndex(t *testing.T, l left) {
 // wantSomething fails a run in which nothing happened that could go wrong.
 func (h *history) wantSomething(t *testing.T, l left) {
 	t.Helper()
-	if missing := h.untried(t); len(missing) > 0 {
-		t.Errorf("nothing was tried of: %q", missing)
-	}
+	missing := h.untried(t)
+	assert.AtMost(t, len(missing), 0, "nothing was tried of: %q", missing)
 	if h.target.Kind == peer.Ours && (l.timers == 0 || len(l.sources) == 0) {
 		t.Errorf("%d delayed copies name their source, %d of them timers", len(l.sources), l.timers)
 	}

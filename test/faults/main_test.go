@@ -74,9 +74,7 @@ func send(t *testing.T, p rocketmq.Producer, bodies ...string) (*primitive.SendR
 func mustSend(t *testing.T, p rocketmq.Producer, body string) *primitive.SendResult {
 	t.Helper()
 	res, err := send(t, p, body)
-	if err != nil || res.Status != primitive.SendOK {
-		t.Fatalf("send %q: %+v, %v", body, res, err)
-	}
+	require.True(t, err == nil && res.Status == primitive.SendOK, "send %q: %+v, %v", body, res, err)
 	return res
 }
 
@@ -86,9 +84,7 @@ func refused(t *testing.T, p rocketmq.Producer, want ...string) {
 	res, err := send(t, p, "refused")
 	require.Error(t, err, "it was sent: %+v", res)
 	for _, part := range want {
-		if !strings.Contains(err.Error(), part) {
-			t.Errorf("the application is told %q, want %q in it", err, part)
-		}
+		assert.ErrorContains(t, err, part, "the application is told %q, want %q in it", err, part)
 	}
 }
 
@@ -138,13 +134,9 @@ func wantBodies(t *testing.T, mq *wheelmqtest.Broker, want string) {
 func wantHealth(t *testing.T, mq *wheelmqtest.Broker, part string, state health.State, reason ...string) {
 	t.Helper()
 	got := mq.Health().Parts[part]
-	if got.State != state {
-		t.Errorf("%s is %s (%s), want %s", part, got.State, got.Reason, state)
-	}
+	assert.Equal(t, got.State, state, "%s is %s (%s), want %s", part, got.State, got.Reason, state)
 	for _, want := range reason {
-		if !strings.Contains(got.Reason, want) {
-			t.Errorf("%s is %s: %q, want %q in it", part, got.State, got.Reason, want)
-		}
+		assert.Contains(t, got.Reason, want, "%s is %s", part, got.State)
 	}
 }
 

@@ -49,8 +49,7 @@ func TestRespond_Batch(t *testing.T) {
 		t.Fatalf("%+v", res)
 	}
 	wantExchange(t, mq, "SEND_BATCH_MESSAGE", "SYSTEM_ERROR", f)
-	_, err := send(t, p, "a", "b")
-	require.NoError(t, err)
+	require.Value(send(t, p, "a", "b"))(t)
 	wantBodies(t, mq, "a b")
 }
 
@@ -180,14 +179,11 @@ func duplicated(t *testing.T, mq *wheelmqtest.Broker) {
 	if len(list) != 2 || list[0].MsgID != res.MsgID || list[1].MsgID != res.MsgID || list[0].OffsetMsgID == list[1].OffsetMsgID {
 		t.Fatalf("sent %s, stored %+v", res.MsgID, list)
 	}
-	if res.OffsetMsgID != list[1].OffsetMsgID {
-		t.Errorf("the answer is of %s, want the second, %s", res.OffsetMsgID, list[1].OffsetMsgID)
-	}
+	assert.Equal(t, res.OffsetMsgID, list[1].OffsetMsgID)
 	wantExchange(t, mq, "SEND_MESSAGE", "dropped", f)
 	got := newConsumer(t, mq, nil)
-	if first, second := got.next(t), got.next(t); first.MsgId != second.MsgId {
-		t.Errorf("consumed %s and %s", first.MsgId, second.MsgId)
-	}
+	first, second := got.next(t), got.next(t)
+	assert.Equal(t, first.MsgId, second.MsgId)
 }
 
 // A consumer whose answer is lost asks again from where it was, after its own timeout of 30 s.
@@ -200,9 +196,8 @@ func TestDropReply_OfHeldPull(t *testing.T) {
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("a")})
 	f.Wait(1, limit)
 	wantExchange(t, mq, "PULL_MESSAGE", "dropped", f)
-	if msg := got.next(t); string(msg.Body) != "a" || len(got) != 0 {
-		t.Fatalf("%s", msg.Body)
-	}
+	msg := got.next(t)
+	require.True(t, string(msg.Body) == "a" && len(got) == 0, "%s", msg.Body)
 }
 
 func TestCloseConn(t *testing.T) {

@@ -120,8 +120,7 @@ func TestBrokerMissing_ForATopic(t *testing.T) {
 	mustSend(t, p, "a")
 	assert.Equal(t, f.Hits(), 0, "hits")
 	f.Remove()
-	_, err := p.SendSync(t.Context(), primitive.NewMessage("another", []byte("b")))
-	require.NoError(t, err)
+	require.Value(p.SendSync(t.Context(), primitive.NewMessage("another", []byte("b"))))(t)
 }
 
 // A stalled scheduler keeps what is due, says so, and delivers it when it goes on.
@@ -132,8 +131,7 @@ func TestSchedulerStalled(t *testing.T) {
 	f := mq.Fault(wheelmqtest.Rule{SchedulerStalled: true})
 	late := primitive.NewMessage(topic, []byte("late"))
 	late.WithDelayTimeLevel(1)
-	_, err := p.SendSync(t.Context(), late)
-	require.NoError(t, err)
+	require.Value(p.SendSync(t.Context(), late))(t)
 	mustSend(t, p, "at once")
 	f.Wait(1, limit)
 	require.Equal(t, string(got.next(t).Body), "at once")

@@ -25,9 +25,8 @@ func TestRolledTimers(t *testing.T) {
 	for i := range 300 {
 		m := message(fmt.Sprintf("timer %03d", i))
 		m.Properties = fmt.Sprintf("UNIQ_KEY\x01%032X\x02TIMER_DELAY_MS\x01%d\x02", i, 2000+100*i)
-		if answer := conn.Send(t, m); answer.Code != wire.Success {
-			t.Fatal(answer)
-		}
+		answer := conn.Send(t, m)
+		require.Equal(t, answer.Code, wire.Success, answer)
 		want = append(want, string(m.Body))
 	}
 	g.AwaitEqualLogs(java)

@@ -102,8 +102,7 @@ func (r *row) failover() {
 	before, err := r.first.LogEnd()
 	r.g.Cut(r.first.Host, r.second.Host)
 	m := message(tail)
-	err = errors.Join(err, wire.Dial(r.t, r.first.Addr).Oneway(wire.SendMessageV2, m.Header(), m.Body))
-	require.NoError(r.t, err)
+	require.NoError(r.t, errors.Join(err, wire.Dial(r.t, r.first.Addr).Oneway(wire.SendMessageV2, m.Header(), m.Body)))
 	r.g.Await("the tail in the master's log", func() error {
 		end, err := r.first.LogEnd()
 		if err == nil && end == before {

@@ -94,8 +94,7 @@ func startClients(t *testing.T, g *group.Group) []client {
 		}
 		return times
 	}
-	classpath, err := peer.Classpath(t.Context())
-	require.NoError(t, err)
+	classpath := require.Value(peer.Classpath(t.Context()))(t)
 	output := filepath.Join(g.Dir, "producers.log")
 	g.Client.Start("", output, slices.Concat([]string{"java"}, peer.DefaultBrokerJVM, []string{
 		"-Duser.home=" + g.Dir, "-cp", classpath, "testdata/Producers.java", g.NameServer.Addr, traffic.Topic,
@@ -105,8 +104,7 @@ func startClients(t *testing.T, g *group.Group) []client {
 
 func javaClient(t *testing.T, output, name string) client {
 	return func(since time.Time) (times []time.Time) {
-		text, err := os.ReadFile(output)
-		require.NoError(t, err)
+		text := require.Value(os.ReadFile(output))(t)
 		for _, line := range slices.Backward(strings.Split(string(text), "\n")) {
 			var began, ended int64
 			if _, err := fmt.Sscanf(line, name+" %d %d", &began, &ended); err != nil {

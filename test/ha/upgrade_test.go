@@ -25,8 +25,7 @@ func TestRollingUpgrade(t *testing.T) {
 		t.Skip("needs WHEELMQ_OLDER_BIN or -older")
 	}
 	t.Parallel()
-	current, err := peer.Binary()
-	require.NoError(t, err)
+	current := require.Value(peer.Binary())(t)
 	g := group.Start(t, group.Options{NameServer: peer.Ours, Controllers: 3, Binary: *older})
 	g.StartBrokers(traffic.Conf(), traffic.SetUp(t), peer.Ours, peer.Ours, peer.Ours)
 	load := traffic.Start(t, g, traffic.Options{Seed: 1})

@@ -6,6 +6,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -106,9 +107,8 @@ func groups(t *testing.T, c *wire.Conn) map[string]settings {
 func ask(t *testing.T, c *wire.Conn, code int, body any) {
 	t.Helper()
 	answer := c.Call(t, code, nil, nil)
-	if err := json.Unmarshal(answer.Body, body); err != nil || answer.Code != wire.Success {
-		t.Fatalf("request %d: %v, %v", code, answer, err)
-	}
+	err := json.Unmarshal(answer.Body, body)
+	require.True(t, err == nil && answer.Code == wire.Success, "request %d: %v, %v", code, answer, err)
 }
 
 // wantSame fails the test unless another server serves at least what one did: the same
@@ -117,9 +117,8 @@ func (before contents) wantSame(t *testing.T, after contents) {
 	t.Helper()
 	for q, want := range before.messages {
 		got := after.messages[q]
-		if after.min[q] != before.min[q] || after.max[q] < before.max[q] {
-			t.Errorf("%v holds [%d, %d), before [%d, %d)", q, after.min[q], after.max[q], before.min[q], before.max[q])
-		}
+		assert.Equal(t, after.min[q], before.min[q], q)
+		assert.AtLeast(t, after.max[q], before.max[q], q)
 		if len(got) < len(want) {
 			t.Errorf("%v serves %d messages, before %d", q, len(got), len(want))
 			continue
@@ -132,18 +131,13 @@ func (before contents) wantSame(t *testing.T, after contents) {
 		}
 	}
 	for p, want := range before.positions {
-		if got := after.positions[p]; got != want {
-			t.Errorf("%v is at %d, before at %d", p, got, want)
-		}
+		assert.Equal(t, after.positions[p], want, p)
 	}
 	for _, name := range named {
-		if got, want := after.topics[name], before.topics[name]; !reflect.DeepEqual(got, want) || want == nil {
-			t.Errorf("topic %s is %v, before %v", name, got, want)
-		}
+		got, want := after.topics[name], before.topics[name]
+		assert.True(t, reflect.DeepEqual(got, want) && want != nil, "topic %s is %v, before %v", name, got, want)
 	}
 	for name, want := range before.groups {
-		if got := after.groups[name]; !reflect.DeepEqual(got, want) {
-			t.Errorf("group %s is %v, before %v", name, got, want)
-		}
+		assert.DeepEqual(t, after.groups[name], want, name)
 	}
 }

@@ -63,8 +63,7 @@ func TestImport_Recorded(t *testing.T) {
 	for name := range foreignStores {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			files, err := zip.OpenReader(recording(name))
-			require.NoError(t, err)
+			files := require.Value(zip.OpenReader(recording(name)))(t)
 			defer files.Close()
 			home := peer.HomeDir(t)
 			require.NoError(t, os.CopyFS(home, files))
@@ -79,18 +78,15 @@ var unrecorded = regexp.MustCompile(`/(timerwheel|LOG[^/]*|OPTIONS-\d+|dledger-n
 func pack(t *testing.T, home, file string) {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o755))
-	out, err := os.Create(file)
-	require.NoError(t, err)
+	out := require.Value(os.Create(file))(t)
 	archive := zip.NewWriter(out)
 	require.NoError(t, fs.WalkDir(os.DirFS(home), ".", func(name string, d fs.DirEntry, err error) error {
 		wanted := name == writtenFile || strings.HasPrefix(name, "store/")
 		if err != nil || d.IsDir() || !wanted || unrecorded.MatchString(name) {
 			return err
 		}
-		content, err := os.ReadFile(filepath.Join(home, name))
-		require.NoError(t, err)
-		entry, err := archive.Create(name)
-		require.NoError(t, err)
+		content := require.Value(os.ReadFile(filepath.Join(home, name)))(t)
+		entry := require.Value(archive.Create(name))(t)
 		_, err = entry.Write(content)
 		return err
 	}))
@@ -127,9 +123,7 @@ func wantImported(t *testing.T, home string) {
 		wantLight(t, c)
 	}
 	// A kill loses deletions of queues, in RocketMQ too.
-	if !killed && c.MaxOffset(t, dropped, 0)+c.MaxOffset(t, lite("gone"), 0) > 0 {
-		t.Error("a deleted queue is back")
-	}
+	assert.False(t, !killed && c.MaxOffset(t, dropped, 0)+c.MaxOffset(t, lite("gone"), 0) > 0, "a deleted queue is back")
 	wantOpenDeal(t, c)
 	w.wantLate(t, c)
 	retried, fresh := []string{"parcel 1", "parcel 3"}, []string{"parcel 4", "parcel 5"}
@@ -142,9 +136,7 @@ func wantImported(t *testing.T, home string) {
 	c = wire.Dial(t, server.BrokerAddr)
 	w.wantLate(t, c)
 	wantBodies(t, c, "Deals", "yes", "open")
-	if n := c.MaxOffset(t, "%RETRY%"+popGroup+"_"+popTopic, 0); n != int64(len(retried)) {
-		t.Errorf("%d parcels were retried, want %q", n, retried)
-	}
+	assert.Equal(t, c.MaxOffset(t, "%RETRY%"+popGroup+"_"+popTopic, 0), int64(len(retried)), retried)
 	server.Stop()
 	wantSound(t, server.StoreDir)
 }
@@ -222,9 +214,7 @@ func wantOpenDeal(t *testing.T, c *wire.Conn) {
 	t.Helper()
 	c.HeartbeatProducer(t, "dealer", producers)
 	q, ok := c.Question(t, producers, patience)
-	if !ok || q.Half.UniqKey != "open" {
-		t.Fatalf("asked about %q, %v, want the open transaction", q.Half.UniqKey, ok)
-	}
+	require.True(t, ok && q.Half.UniqKey == "open", "asked about %q, %v, want the open transaction", q.Half.UniqKey, ok)
 	succeeds(t, c.End(t, q.Half, wire.CommitTransaction, true))
 	c.Settle(t, "Deals", 0, 2)
 }
@@ -244,7 +234,5 @@ func (w *written) wantLate(t *testing.T, c *wire.Conn) {
 func wantParcels(t *testing.T, c *wire.Conn, want []string) {
 	t.Helper()
 	all := popped(t, c, len(want), wire.Pop{Group: popGroup, Topic: popTopic, QueueID: wire.AnyQueue, Invisible: time.Hour})
-	if got := slices.Sorted(maps.Keys(all)); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("popped %q, want %q", got, want)
-	}
+	assert.EqualSlices(t, slices.Sorted(maps.Keys(all)), slices.Sorted(slices.Values(want)), want)
 }

@@ -55,8 +55,7 @@ func (m *member) store() string { return filepath.Join(m.home, "store") }
 
 func startMember(t *testing.T, home string, keys map[string]string) *member {
 	t.Helper()
-	port, err := peer.FreeBrokerPort()
-	require.NoError(t, err)
+	port := require.Value(peer.FreeBrokerPort())(t)
 	m := &member{home: home, addr: peer.Address(port)}
 	conf := foreignConf()
 	maps.Copy(conf, map[string]string{
@@ -64,8 +63,7 @@ func startMember(t *testing.T, home string, keys map[string]string) *member {
 		"storePathRootDir": m.store(), "mappedFileSizeTimerLog": "52000",
 	})
 	maps.Copy(conf, keys)
-	line, err := peer.Broker.Command(t.Context(), peer.Real, home, conf)
-	require.NoError(t, err)
+	line := require.Value(peer.Broker.Command(t.Context(), peer.Real, home, conf))(t)
 	m.cmd = exec.Command(line[0], line[1:]...)
 	m.cmd.Dir, m.cmd.Stderr = home, os.Stderr
 	require.NoError(t, m.cmd.Start())
@@ -99,9 +97,7 @@ func leaderOf(t *testing.T, members ...*member) (leader *member) {
 
 func succeeds(t *testing.T, answer *wire.Frame) {
 	t.Helper()
-	if answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	require.Equal(t, answer.Code, wire.Success, answer)
 }
 
 // written is what the test must know of a store, beyond what every store of these tests holds.
@@ -118,8 +114,7 @@ const writtenFile = "written.json"
 
 func (w *written) save(t *testing.T, home string) {
 	t.Helper()
-	b, err := json.Marshal(w)
-	require.NoError(t, err)
+	b := require.Value(json.Marshal(w))(t)
 	require.NoError(t, os.WriteFile(filepath.Join(home, writtenFile), b, 0o600))
 }
 
@@ -248,8 +243,7 @@ func startDLedger(t *testing.T, homes ...string) (members []*member) {
 	t.Helper()
 	var peers []string
 	for i := range homes {
-		port, err := peer.FreePort()
-		require.NoError(t, err)
+		port := require.Value(peer.FreePort())(t)
 		peers = append(peers, fmt.Sprintf("n%d-%s", i, peer.Address(port)))
 	}
 	for i, home := range homes {

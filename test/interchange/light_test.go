@@ -64,9 +64,8 @@ func TestStore_LightQueuesThereAndBack(t *testing.T) {
 	want(deleted, "")
 	server.Stop()
 	copied := peer.HomeDir(t)
-	if out, errs, code := command(t, "store", "export", "--to", filepath.Join(copied, "store"), server.StoreDir); code != 0 {
-		t.Fatalf("store export: exit code %d\n%s%s", code, out, errs)
-	}
+	out, errs, code := command(t, "store", "export", "--to", filepath.Join(copied, "store"), server.StoreDir)
+	require.Equal(t, code, 0, "store export: exit code %d\n%s%s", code, out, errs)
 	wantSound(t, filepath.Join(copied, "store"))
 
 	server = start(peer.Real, copied)

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -14,8 +15,7 @@ import (
 // command runs WheelMQ's binary to its end.
 func command(t *testing.T, args ...string) (stdout, stderr string, code int) {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	out, err := exec.CommandContext(t.Context(), bin, args...).Output()
 	var exit *exec.ExitError
 	switch {
@@ -31,9 +31,7 @@ func command(t *testing.T, args ...string) (stdout, stderr string, code int) {
 func wantSound(t *testing.T, store string) {
 	t.Helper()
 	out, errs, code := command(t, "store", "check", store)
-	if code != 0 {
-		t.Errorf("store check: exit code %d\n%s%s", code, out, errs)
-	}
+	assert.Equal(t, code, 0, "store check: exit code %d\n%s%s", code, out, errs)
 }
 
 // brokerConf is the configuration of these tests with the file sizes that wheelmq store inspect
@@ -42,15 +40,12 @@ func brokerConf(t *testing.T, store string) map[string]string {
 	t.Helper()
 	out, errs, code := command(t, "store", "inspect", "-o", "json", store)
 	var report struct{ BrokerConf map[string]int64 }
-	if err := json.Unmarshal([]byte(out), &report); err != nil || code != 0 {
-		t.Fatalf("store inspect: exit code %d, %v\n%s%s", code, err, out, errs)
-	}
+	err := json.Unmarshal([]byte(out), &report)
+	require.True(t, err == nil && code == 0, "store inspect: exit code %d, %v\n%s%s", code, err, out, errs)
 	conf := configuration()
 	for key, made := range sizes {
 		found := strconv.FormatInt(report.BrokerConf[key], 10)
-		if found != made {
-			t.Errorf("store inspect: %s=%s, the store was made with %s", key, found, made)
-		}
+		assert.Equal(t, found, made, "store inspect: %s=%s, the store was made with %s", key, found, made)
 		conf[key] = found
 	}
 	return conf

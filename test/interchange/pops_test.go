@@ -112,9 +112,8 @@ func (w *writer) wantBlocked(t *testing.T) {
 		t.Errorf("another attempt pops %v", got.Frame)
 	}
 	got := w.c.MustPop(t, inOrder("a1"))
-	if len(got.Messages) != 3 || string(got.Messages[0].Body) != "step 1" {
-		t.Errorf("the same attempt pops %v", got.Frame)
-	}
+	require.Len(t, got.Messages, 3, got.Frame)
+	assert.Equal(t, string(got.Messages[0].Body), "step 1", got.Frame)
 	if again := w.c.MustPop(t, inOrder("a2")); len(again.Messages) > 0 {
 		t.Errorf("another attempt pops %v", again.Frame)
 	}
@@ -130,9 +129,7 @@ func TestPops_ToTheRealBroker(t *testing.T) {
 	left := w.fly(t)
 	w.server.Stop()
 	out, errs, code := command(t, "store", "export", "--broker-name", "broker-a", "--to", filepath.Join(copied, "store"), w.server.StoreDir)
-	if code != 0 {
-		t.Fatalf("store export: exit code %d\n%s%s", code, out, errs)
-	}
+	require.Equal(t, code, 0, "store export: exit code %d\n%s%s", code, out, errs)
 	wantSound(t, filepath.Join(copied, "store"))
 	r := newWriter(t, peer.StartIn(t, peer.Real, copied, configuration()))
 	r.wantBlocked(t)
@@ -152,4 +149,50 @@ func TestPops_FromTheRealBroker(t *testing.T) {
 	r := newWriter(t, peer.StartIn(t, peer.Ours, dir, configuration()))
 	r.wantBlocked(t)
 	r.wantBack(t, left)
+}
+
+// TestResets has a reset that no client has followed yet outlive a restart of WheelMQ; the real
+// broker reads the offsets, and passes over what is said about the reset.
+func TestResets(t *testing.T) {
+	requireRocketMQ(t)
+	dir := peer.HomeDir(t)
+	const topic, group, messages = "Resets", "ResetGroup", 3
+	ours := peer.StartIn(t, peer.Ours, dir, configuration())
+	c := wire.Dial(t, ours.BrokerAddr)
+	c.MustCreateTopic(t, topic, 1)
+	for range messages {
+		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
+	}
+	wire.Introduce(t, ours.BrokerAddr, group, topic)
+	must := func(what string, answer *wire.Frame) {
+		t.Helper()
+		require.Equal(t, answer.Code, wire.Success, "%s: %v", what, answer)
+	}
+	reset := func() {
+		t.Helper()
+		must("commit", c.Commit(t, group, topic, 0, messages))
+		must("reset", c.Call(t, 222, map[string]string{"topic": topic, "group": group, "timestamp": "0", "isForce": "true"}, nil))
+	}
+	offset := func() int64 {
+		t.Helper()
+		answer := c.QueryOffset(t, group, topic, 0, nil)
+		must("query", answer)
+		return answer.Int64(t, "offset")
+	}
+	reset()
+	ours.Restart()
+	c = wire.Dial(t, ours.BrokerAddr)
+	must("commit of the time before", c.Commit(t, group, topic, 0, messages))
+	assert.Equal(t, offset(), 0, "after a restart the offset")
+	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: messages})
+	if got.Frame.Code != wire.PullOffsetMoved || got.Frame.Remark != "OFFSET_RESET" || got.NextBeginOffset != 0 {
+		t.Errorf("pull: %v", got.Frame)
+	}
+	ours.Stop()
+
+	theirs := peer.StartIn(t, peer.Real, dir, configuration())
+	c = wire.Dial(t, theirs.BrokerAddr)
+	assert.Equal(t, offset(), 0, "the real broker reads the offset as")
+	must("commit", c.Commit(t, group, topic, 0, 2))
+	assert.Equal(t, offset(), 2, "the real broker does not take a commit")
 }

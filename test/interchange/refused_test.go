@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,14 +41,11 @@ func TestStore_WithTimersLeftAlone(t *testing.T) {
 	conf["timerWheelEnable"] = "false"
 	ours := peer.StartIn(t, peer.Ours, dir, conf)
 	for _, want := range []string{"any-time delayed messages of RocketMQ are left undelivered", "recovered open transactions", "open=1", "timers=2"} {
-		if log := ours.Log(); !strings.Contains(log, want) {
-			t.Errorf("%q is not told:\n%s", want, log)
-		}
+		assert.Contains(t, ours.Log(), want)
 	}
 	ours.Stop()
-	if after := timerFiles(t, ours.StoreDir); after != before {
-		t.Errorf("the timers' files were\n%s and are\n%s", before, after)
-	}
+	after := timerFiles(t, ours.StoreDir)
+	assert.Equal(t, after, before, "the timers' files were\n%s and are\n%s", before, after)
 }
 
 // timerFiles lists the files of the real broker's timers with their contents.

@@ -181,9 +181,8 @@ func TestTimers_FromTheRealBroker(t *testing.T) {
 			wantTimers(t, r.c, from, want)
 			from = ordersEnds(t, r.c)
 			ours.Stop()
-			if _, err := os.Stat(filepath.Join(ours.StoreDir, "timerwheel")); !os.IsNotExist(err) {
-				t.Errorf("the real broker is kept out although nothing waits: %v", err)
-			}
+			_, err := os.Stat(filepath.Join(ours.StoreDir, "timerwheel"))
+			assert.True(t, os.IsNotExist(err), "the real broker is kept out although nothing waits: %v", err)
 			wantSound(t, ours.StoreDir)
 			back := newWriter(t, peer.StartIn(t, peer.Real, dir, timerConf()))
 			back.sent = w.sent

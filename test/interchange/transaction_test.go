@@ -37,9 +37,7 @@ func TestStore_HalfMessagesThroughTheOther(t *testing.T) {
 			r := wire.Dial(t, second.BrokerAddr)
 			r.HeartbeatProducer(t, "dealer", producers)
 			q, ok := r.Question(t, producers, patience)
-			if !ok || q.Half.UniqKey != "open" {
-				t.Fatalf("asked about %q, %v, want the open one", q.Half.UniqKey, ok)
-			}
+			require.True(t, ok && q.Half.UniqKey == "open", "asked about %q, %v, want the open one", q.Half.UniqKey, ok)
 			answer := r.End(t, q.Half, wire.CommitTransaction, true)
 			require.Equal(t, answer.Code, wire.Success, "commit: %v", answer)
 			r.Settle(t, topic, 0, 2)

@@ -109,8 +109,7 @@ type result struct {
 func play(t *testing.T, client, suite, pattern string, target *peer.Target) {
 	t.Helper()
 	pattern = cmp.Or(os.Getenv(scenarioEnv), pattern)
-	project, err := peer.BuildMaven(t.Context(), ".", profile(client)...)
-	require.NoError(t, err)
+	project := require.Value(peer.BuildMaven(t.Context(), ".", profile(client)...))(t)
 	names, results := run(t, project.Classpath, suite, pattern, target)
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) { judge(t, target.Kind, exceptionSuite(suite)+"/"+name, results[name]) })
@@ -119,9 +118,7 @@ func play(t *testing.T, client, suite, pattern string, target *peer.Target) {
 	if pattern == "" && client == clients[0] {
 		checkExceptions(t, suite, names)
 	}
-	if len(names) == 0 && os.Getenv(scenarioEnv) == "" {
-		t.Fatalf("no scenario of suite %q was played", suite)
-	}
+	require.False(t, len(names) == 0 && os.Getenv(scenarioEnv) == "", "no scenario of suite %q was played", suite)
 }
 
 // profile are the arguments that make Maven compile against a client.
@@ -185,17 +182,14 @@ func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([
 	cmd.Stderr = &stderr
 	// A process that the JVM started and left behind has its standard error.
 	cmd.WaitDelay = time.Minute
-	stdin, err := cmd.StdinPipe()
-	require.NoError(t, err)
+	stdin := require.Value(cmd.StdinPipe())(t)
 	stdout, err := cmd.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, cmd.Start())
 	names, results, summary := read(t, stdout, stdin, target)
 	err = cmd.Wait()
 	var exit *exec.ExitError
-	if err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay) {
-		t.Errorf("java: %v", err)
-	}
+	assert.False(t, err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay), "java: %v", err)
 	assert.NotEqual(t, summary, "", "the JVM ended without a summary (%v)", err)
 	if summary == "" || failed(results) {
 		t.Logf("end of standard error, of the JVM and of those that it started:\n%s", peer.LastLines(stderr.String()))

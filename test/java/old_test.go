@@ -15,14 +15,12 @@ func TestClient430_CreatesTopics(t *testing.T) {
 	if peer.TargetKind() != peer.Ours {
 		t.Skip("RocketMQ has no route for AUTO_CREATE_TOPIC_KEY")
 	}
-	project, err := peer.BuildMaven(t.Context(), "old")
-	require.NoError(t, err)
+	project := require.Value(peer.BuildMaven(t.Context(), "old"))(t)
 	target := peer.StartTarget(t, nil)
 	const forOldNetty = "--add-opens=java.base/java.nio=ALL-UNNAMED"
 	cmd := peer.JavaClient(t.Context(), t.TempDir(), project.Classpath, forOldNetty, "CreateTopics", target.NameServerAddr)
-	if output, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v: %.4000s", err, output)
-	}
+	output, err := cmd.CombinedOutput()
+	require.NoError(t, err, "%v: %.4000s", err, output)
 	for _, topic := range []string{"sent", "created"} {
 		_, answer := wire.Dial(t, target.NameServerAddr).Route(t, topic)
 		assert.Equal(t, answer.Code, wire.Success, "%s has no route: %v", topic, answer)

@@ -27,8 +27,7 @@ func TestMaven(t *testing.T) {
 	if peer.TargetKind() != peer.Ours {
 		t.Skip("the extension starts WheelMQ only")
 	}
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	for _, module := range suite.Sized(modules[:1], modules) {
 		removeReports(t, module)
 	}
@@ -36,9 +35,7 @@ func TestMaven(t *testing.T) {
 	for _, module := range suite.Sized(modules[:1], modules) {
 		t.Run(module, func(t *testing.T) { judge(t, module) })
 	}
-	if err != nil {
-		t.Fatalf("mvn: %v\n%s", err, log)
-	}
+	require.NoError(t, err, "mvn: %v\n%s", err, log)
 }
 
 // run plays all tests; those that fail do not end it, the reports tell them.
@@ -64,8 +61,7 @@ func reportDir(module string) string {
 }
 
 func judge(t *testing.T, module string) {
-	suites, err := readReports(reportDir(module))
-	require.NoError(t, err)
+	suites := require.Value(readReports(reportDir(module)))(t)
 	require.NotEqual(t, len(suites), 0, "Maven left no report")
 	for _, s := range suites {
 		t.Run(s.shortName(), func(t *testing.T) {

@@ -29,17 +29,14 @@ func TestOneServer_StaysInItsServiceOnAFullDisk(t *testing.T) {
 	c.wheelmq("send", "T", "before the disk filled")
 	server.disk.Fill()
 	await.Until(t, "the full disk to show", func() bool { return server.get("http", "/health") == http.StatusServiceUnavailable })
-	if !server.passes(server.Readiness) || !server.passes(server.Liveness) {
-		t.Error("a probe fails, although consumers can read")
-	}
+	assert.True(t, server.passes(server.Readiness) && server.passes(server.Liveness), "a probe fails, although consumers can read")
 	assert.Contains(t, c.wheelmq("tail", "T", "--last", "1"), "before the disk filled", "tail printed")
 }
 
 func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
 	c := install(t, "groups: [a, b]\nstopLingerSeconds: 600"+smallFiles)
 	for _, service := range []string{"mq.shop.svc:9876", "mq-grpc.shop.svc:8081"} {
-		conn, err := net.Dial("tcp", service)
-		require.NoError(t, err)
+		conn := require.Value(net.Dial("tcp", service))(t)
 		require.NoError(t, conn.Close())
 	}
 	c.wheelmq("topics", "create", "T")
@@ -103,9 +100,8 @@ func TestGroups_EachSetIsSpreadAndHasABudget(t *testing.T) {
 		assert.EqualSlices(t, got, want, "%s selects", what)
 	}
 	budgets := ofKind(objects, "PodDisruptionBudget")
-	if len(sets) != 3 || len(budgets) != 3 {
-		t.Fatalf("%d sets and %d budgets, want 3 of each", len(sets), len(budgets))
-	}
+	require.Len(t, sets, 3)
+	require.Len(t, budgets, 3)
 	for _, o := range slices.Concat(sets, budgets) {
 		want(o.Kind+" "+o.Metadata.Name, selected(o.selector(t)), o.Metadata.Name)
 	}

@@ -138,9 +138,7 @@ func helmTemplate(values string) ([]byte, error) {
 func render(t *testing.T, values string) (objects []*object) {
 	t.Helper()
 	out, err := helmTemplate(values)
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	require.NoError(t, err, "%s", out)
 	for decoder := yaml.NewDecoder(bytes.NewReader(out)); ; {
 		o := new(object)
 		err := decoder.Decode(o)
@@ -292,9 +290,7 @@ func (p *pod) terminate() { p.process.Signal(syscall.SIGTERM) }
 func (p *pod) awaitEnd() {
 	p.t.Helper()
 	await.Until(p.t, p.name+" to end", func() bool {
-		ended, err := p.process.Ended()
-		require.NoError(p.t, err)
-		return ended
+		return require.Value(p.process.Ended())(p.t)
 	})
 }
 
@@ -303,8 +299,6 @@ func (c *cluster) wheelmq(args ...string) string {
 	c.t.Helper()
 	args = append(args, "--timeout", await.Request.String(), "-n", "mq.shop.svc:9876")
 	out, err := exec.Command(os.Getenv("WHEELMQ_BIN"), args...).CombinedOutput()
-	if err != nil {
-		c.t.Fatalf("wheelmq %v: %v: %s", args, err, out)
-	}
+	require.NoError(c.t, err, "wheelmq %v: %v: %s", args, err, out)
 	return string(out)
 }

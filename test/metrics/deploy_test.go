@@ -58,8 +58,7 @@ func succeeds(t *testing.T, dir string, args ...string) bool {
 
 func read(t *testing.T, name string) string {
 	t.Helper()
-	b, err := os.ReadFile(filepath.Join(deploy, name))
-	require.NoError(t, err)
+	b := require.Value(os.ReadFile(filepath.Join(deploy, name)))(t)
 	return string(b)
 }
 
@@ -69,9 +68,7 @@ func TestAlerts(t *testing.T) {
 	tests := read(t, "prometheus/alerts_test.yml")
 	for _, found := range regexp.MustCompile(`- alert: (\w+)`).FindAllStringSubmatch(read(t, "prometheus/alerts.yml"), -1) {
 		for _, want := range []string{" fires\n", " does not fire\n"} {
-			if !strings.Contains(tests, "name: "+found[1]+want) {
-				t.Errorf("alerts_test.yml has no test that %s%s", found[1], want)
-			}
+			assert.Contains(t, tests, "name: "+found[1]+want, "alerts_test.yml has no test that %s%s", found[1], want)
 		}
 	}
 	dir := filepath.Join(deploy, "prometheus")
@@ -114,16 +111,14 @@ func TestDeploy_EveryMetricExists(t *testing.T) {
 // addLimits gives the server what only some topics and groups have series for.
 func (s *server) addLimits(t *testing.T) {
 	t.Helper()
-	binary, err := peer.Binary()
-	require.NoError(t, err)
+	binary := require.Value(peer.Binary())(t)
 	for _, line := range []string{
 		"topics create Limited --set max.send.tps=5", "groups create Limited --set max.receive.tps=5",
 		"lanes open Limited gray",
 	} {
 		command := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "--timeout", limit.String(), "-n", s.NameServerAddr)...)
-		if out, err := command.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", line, err, out)
-		}
+		out, err := command.CombinedOutput()
+		require.NoError(t, err, "%s: %v: %s", line, err, out)
 	}
 }
 

@@ -30,8 +30,7 @@ type server struct {
 
 func start(t *testing.T) *server {
 	t.Helper()
-	port, err := peer.FreePort()
-	require.NoError(t, err)
+	port := require.Value(peer.FreePort())(t)
 	conf := map[string]string{"metricsExporterType": "PROM", "metricsPromExporterHost": "127.0.0.1", "metricsPromExporterPort": strconv.Itoa(port)}
 	if peer.TargetKind() == peer.Real {
 		conf["recallMessageEnable"], conf["timerWheelEnable"] = "true", "true"
@@ -42,13 +41,10 @@ func start(t *testing.T) *server {
 // scrape is the text of /metrics.
 func (s *server) scrape(t *testing.T) string {
 	t.Helper()
-	reply, err := http.Get("http://" + s.metrics + "/metrics")
-	require.NoError(t, err)
+	reply := require.Value(http.Get("http://" + s.metrics + "/metrics"))(t)
 	defer reply.Body.Close()
-	text, err := io.ReadAll(reply.Body)
-	if err != nil || reply.StatusCode != http.StatusOK {
-		t.Fatalf("status %d, %v", reply.StatusCode, err)
-	}
+	text := require.Value(io.ReadAll(reply.Body))(t)
+	require.Equal(t, reply.StatusCode, http.StatusOK)
 	return string(text)
 }
 
@@ -75,11 +71,9 @@ func (s *server) load(t *testing.T) {
 	c.Settle(t, topic, 0, 8)
 	got := c.PullAll(t, wire.Pull{Group: group, Topic: topic})
 	c.Commit(t, group, topic, 0, 3)
-	if answer := c.SendBack(t, group, topic, got[0].CommitLogOffset, 0); answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
-	if answer := c.SendBack(t, group, topic, got[1].CommitLogOffset, -1); answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	answer := c.SendBack(t, group, topic, got[0].CommitLogOffset, 0)
+	require.Equal(t, answer.Code, wire.Success, answer)
+	answer = c.SendBack(t, group, topic, got[1].CommitLogOffset, -1)
+	require.Equal(t, answer.Code, wire.Success, answer)
 	suite.Eventually(t, limit, "the dead letter", func() bool { return c.MaxOffset(t, "%DLQ%"+group, 0) == 1 })
 }

@@ -74,8 +74,7 @@ func (c *collector) has(parts ...string) bool {
 }
 
 func TestOTLP_ACollectorGetsRocketMQsNames(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	c, service := &collector{lines: make(map[string]bool)}, grpc.NewServer()
 	pmetricotlp.RegisterGRPCServer(service, c)
 	go func() { _ = service.Serve(listener) }() // it ends with Stop

@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,7 +12,13 @@ import (
 	"github.com/prometheus/common/expfmt"
 	"github.com/prometheus/common/model"
 
+	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -107,9 +114,7 @@ var sameForBoth = map[string]float64{
 func parse(t *testing.T, text string) map[string]*dto.MetricFamily {
 	t.Helper()
 	parser := expfmt.NewTextParser(model.UTF8Validation)
-	families, err := parser.TextToMetricFamilies(strings.NewReader(text))
-	require.NoError(t, err)
-	return families
+	return require.Value(parser.TextToMetricFamilies(strings.NewReader(text)))(t)
 }
 
 // labels are the names and the values of a metric's labels but the common ones.
@@ -157,9 +162,7 @@ func TestScrape_HasEveryName(t *testing.T) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(families)) {
-		if s.Kind == peer.Ours && families[name].GetHelp() == "" {
-			t.Errorf("%s does not say what it is", name)
-		}
+		assert.False(t, s.Kind == peer.Ours && families[name].GetHelp() == "", "%s does not say what it is", name)
 	}
 }
 
@@ -176,8 +179,26 @@ func TestScrape_HasTheFigures(t *testing.T) {
 		}
 	}
 	for name, want := range sameForBoth {
-		if n, ok := got[name]; !ok || n != want {
-			t.Errorf("%s is %v (there: %v), want %v", name, n, ok, want)
-		}
+		n, ok := got[name]
+		assert.True(t, ok && n == want, "%s is %v (there: %v), want %v", name, n, ok, want)
+	}
+}
+
+// addReplicaFamilies adds the metrics of a controller, a master and its slave.
+func addReplicaFamilies(t *testing.T, families map[string]*dto.MetricFamily) {
+	controller := freeport.Addr(t)
+	for i, awaited := range []string{"wheelmq_replica_in_sync_brokers", "wheelmq_replica_in_sync"} {
+		cfg := config.Default()
+		cfg.BindAddress, cfg.StorePathRootDir = freeport.Loopback, t.TempDir()
+		cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.GRPCPort = 0, 0, 0, 0
+		cfg.EnableControllerMode, cfg.ControllerAddr, cfg.ControllerDLegerPeers = true, controller, "n0-"+controller
+		instance, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: testlog.Quiet(), WithController: i == 0})
+		require.NoError(t, err)
+		defer instance.Close(context.Background())
+		await.Until(t, awaited, func() bool {
+			got := parse(t, (&server{metrics: instance.HTTPAddr()}).scrape(t))
+			maps.Copy(families, got)
+			return got[awaited] != nil
+		})
 	}
 }

@@ -41,8 +41,7 @@ func spring(t *testing.T) *trap {
 	s, log := &trap{T: t}, logrus.New()
 	log.SetOutput(io.Discard)
 	log.AddHook(&s.log)
-	i, err := wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, Test: &wheelmq.TestConfig{Memory: true}})
-	require.NoError(t, err)
+	i := require.Value(wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, Test: &wheelmq.TestConfig{Memory: true}}))(t)
 	t.Cleanup(func() {
 		assert.NoError(t, i.Close(context.Background()))
 	})
@@ -73,11 +72,9 @@ func (s *said) has(text string) bool {
 
 func (s *trap) get(path string) (status int, body string) {
 	s.Helper()
-	reply, err := http.Get("http://" + s.HTTPAddr() + path)
-	require.NoError(s, err)
+	reply := require.Value(http.Get("http://" + s.HTTPAddr() + path))(s)
 	defer reply.Body.Close()
-	b, err := io.ReadAll(reply.Body)
-	require.NoError(s, err)
+	b := require.Value(io.ReadAll(reply.Body))(s)
 	return reply.StatusCode, string(b)
 }
 
@@ -98,9 +95,7 @@ func (s *trap) gauge(name string, want ...string) float64 {
 func backlog(t *testing.T, c *wire.Conn, topic string) int64 {
 	t.Helper()
 	answer := c.Call(t, wire.GetTopicStatsInfo, map[string]string{"topic": topic}, nil)
-	if answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	require.Equal(t, answer.Code, wire.Success, answer)
 	// The keys are objects, as the real broker writes them.
 	at := bytes.Index(answer.Body, []byte(`"queueId":0`))
 	if at < 0 {
@@ -116,8 +111,7 @@ func backlog(t *testing.T, c *wire.Conn, topic string) int64 {
 func (s *trap) fires(alert string) bool {
 	s.Helper()
 	dir := s.TempDir()
-	rules, err := filepath.Abs(filepath.Join(deploy, "prometheus", "alerts.yml"))
-	require.NoError(s, err)
+	rules := require.Value(filepath.Abs(filepath.Join(deploy, "prometheus", "alerts.yml")))(s)
 	var b strings.Builder
 	fmt.Fprintf(&b, "rule_files: [%q]\nevaluation_interval: 15s\ntests:\n  - interval: 15s\n    input_series:\n", rules)
 	_, text := s.get("/metrics")
@@ -143,11 +137,9 @@ func TestSilentTrap(t *testing.T) {
 	c := wire.Dial(t, s.BrokerAddr())
 	defer c.Close()
 	c.MustCreateTopic(t, topic, 1)
-	if status, body := s.get("/health"); status != http.StatusOK || s.gauge("rocketmq_schedule_service_status") != 1 {
-		t.Fatalf("before: %d %s", status, body)
-	}
-	f, err := s.Control().AddFault(fault.Rule{SchedulerStalled: true})
-	require.NoError(t, err)
+	status, body := s.get("/health")
+	require.True(t, status == http.StatusOK && s.gauge("rocketmq_schedule_service_status") == 1, "before: %d %s", status, body)
+	f := require.Value(s.Control().AddFault(fault.Rule{SchedulerStalled: true}))(t)
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("level"), Properties: wire.Properties("DELAY", "1")})
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("timer"), Properties: wire.Properties("TIMER_DELAY_MS", "1000")})
 
@@ -157,16 +149,14 @@ func TestSilentTrap(t *testing.T) {
 	})
 	for _, path := range []string{"/health", "/actuator/health"} {
 		status, body := s.get(path)
-		if status != http.StatusServiceUnavailable || !strings.Contains(body, "due messages are withheld by fault rule") {
-			t.Errorf("%s: %d %s", path, status, body)
-		}
+		assert.Equal(t, status, http.StatusServiceUnavailable, path)
+		assert.Contains(t, body, "due messages are withheld by fault rule", path)
 	}
 	for _, name := range []string{"rocketmq_schedule_service_status", "rocketmq_timer_service_status"} {
 		assert.Equal(t, s.gauge(name), 0, name)
 	}
-	if lag, pending := s.gauge("rocketmq_delay_queue_lag", "0"), s.gauge("rocketmq_delay_pending", "0"); lag != 1 || pending != 1 {
-		t.Errorf("lag %v, pending %v", lag, pending)
-	}
+	lag, pending := s.gauge("rocketmq_delay_queue_lag", "0"), s.gauge("rocketmq_delay_pending", "0")
+	assert.True(t, lag == 1 && pending == 1, "lag %v, pending %v", lag, pending)
 	suite.Eventually(t, limit, "one message of a level pends for the topic", func() bool {
 		_, text := s.get("/metrics")
 		return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
@@ -194,7 +184,5 @@ func TestSilentTrap(t *testing.T) {
 	if s.gauge("rocketmq_schedule_service_status") != 1 || s.gauge("rocketmq_delay_queue_lag", "0") != 0 {
 		t.Error("the metrics do not tell that it is over")
 	}
-	if hasPromtool() && s.fires("RocketMQ_DelayServiceDown") {
-		t.Error("the alert fires still")
-	}
+	assert.False(t, hasPromtool() && s.fires("RocketMQ_DelayServiceDown"), "the alert fires still")
 }

@@ -108,8 +108,7 @@ func send(t *testing.T, p rocketmq.Producer, topic string, n, level int) (bodies
 		if level > 0 {
 			m.WithDelayTimeLevel(level)
 		}
-		_, err := p.SendSync(context.Background(), m)
-		require.NoError(t, err)
+		require.Value(p.SendSync(context.Background(), m))(t)
 		bodies = append(bodies, string(m.Body))
 	}
 	return bodies
@@ -130,8 +129,7 @@ func TestOneClusterOfBoth(t *testing.T) {
 
 func (c cluster) administer(t *testing.T) {
 	suite.Nightly(t)
-	admin, err := peer.StartAdmin(t.Context())
-	require.NoError(t, err)
+	admin := require.Value(peer.StartAdmin(t.Context()))(t)
 	t.Cleanup(func() { _ = admin.Close() })
 	look(t, admin, c.ours.NameServerAddr, "MX_Topic0")
 	look(t, admin, c.real.NameServerAddr, "MX_Topic1")
@@ -147,9 +145,8 @@ func exchange(t *testing.T, nameServer, topic string) {
 	p := goclient.Producer(t, nameServer)
 	bodies := append(send(t, p, topic, messages, 0), send(t, p, topic, messages, 1)...)
 	suite.Eventually(t, limit, "everything is consumed", func() bool { return in.brokers(bodies)[""] == 0 })
-	if got := in.brokers(bodies); got[nameOfOurs] == 0 || got[nameOfReal] == 0 {
-		t.Errorf("messages by broker: %v", got)
-	}
+	got := in.brokers(bodies)
+	assert.True(t, got[nameOfOurs] != 0 && got[nameOfReal] != 0, "messages by broker: %v", got)
 }
 
 // look is a Java client: mqadmin sees both brokers, sends to either and reads from both.
@@ -159,9 +156,7 @@ func look(t *testing.T, admin *peer.Admin, nameServer, topic string) {
 	for _, command := range []string{"clusterList", "topicRoute -t " + topic, "topicStatus -t " + topic} {
 		out := run(strings.Fields(command)...)
 		for _, name := range []string{nameOfOurs, nameOfReal} {
-			if !strings.Contains(out, name) {
-				t.Errorf("mqadmin %s does not show %s:\n%s", command, name, out)
-			}
+			assert.Contains(t, out, name, "mqadmin %s does not show %s:\n%s", command, name, out)
 		}
 	}
 	for _, name := range []string{nameOfOurs, nameOfReal} {

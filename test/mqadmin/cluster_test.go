@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -211,9 +212,8 @@ func prepareCluster(t *testing.T, target *peer.Target) *strings.Replacer {
 	c.Settle(t, "CL_Delay", 0, 1)
 	c.MustSend(t, wire.Send{Topic: "TR_Trace", Properties: wire.Properties("KEYS", traceID, "UNIQ_KEY", "7F000001000100000000000000000003"), Body: trace(traceID)})
 	wire.Introduce(t, target.BrokerAddr, "CL_Group", "CL_Topic")
-	if answer := c.Commit(t, "CL_Group", "CL_Topic", 0, 1); answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	answer := c.Commit(t, "CL_Group", "CL_Topic", 0, 1)
+	require.Equal(t, answer.Code, wire.Success, answer)
 	c.HeartbeatProducer(t, "here@client-1", "CL_Producers")
 	dir := t.TempDir()
 	file := filepath.Join(dir, "topics.json")
@@ -275,8 +275,6 @@ func TestExitCodes(t *testing.T) {
 		{"clusterList --bogus", 1},
 	} {
 		_, stderr, exit, err := peer.MQAdmin(t.Context(), strings.Fields(tt.args)...)
-		if err != nil || exit != tt.exit {
-			t.Errorf("mqadmin %s ends with %d, want %d: %v\n%s", tt.args, exit, tt.exit, err, stderr)
-		}
+		assert.True(t, err == nil && exit == tt.exit, "mqadmin %s ends with %d, want %d: %v\n%s", tt.args, exit, tt.exit, err, stderr)
 	}
 }

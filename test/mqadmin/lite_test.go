@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -64,15 +65,13 @@ func prepareLite(t *testing.T, target *peer.Target) {
 	for lite, end := range map[string]int64{"one": 3, "two": 2} {
 		name := "%LMQ%$LT_Parent$" + lite
 		c.Settle(t, name, 0, end)
-		if answer := c.Commit(t, "LT_Group", name, 0, 1); answer.Code != wire.Success {
-			t.Fatal(answer)
-		}
+		answer := c.Commit(t, "LT_Group", name, 0, 1)
+		require.Equal(t, answer.Code, wire.Success, answer)
 	}
 	set := `{"subscriptionSet":[{"action":"COMPLETE_ADD","clientId":"client-1","group":"LT_Group","topic":"LT_Parent",` +
 		`"liteTopicSet":["one","two"],"version":1}]}`
-	if answer := c.Call(t, subscribe, nil, []byte(set)); answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	answer := c.Call(t, subscribe, nil, []byte(set))
+	require.Equal(t, answer.Code, wire.Success, answer)
 }
 
 // TestLiteCommands compares what mqadmin shows of lite topics, their group and its client.

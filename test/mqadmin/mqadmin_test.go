@@ -135,8 +135,7 @@ func TestCommands(t *testing.T) {
 // startAdmin starts a JVM for the commands of one test.
 func startAdmin(t *testing.T) *peer.Admin {
 	t.Helper()
-	admin, err := peer.StartAdmin(t.Context())
-	require.NoError(t, err)
+	admin := require.Value(peer.StartAdmin(t.Context()))(t)
 	t.Cleanup(func() {
 		assert.NoError(t, admin.Close())
 	})
@@ -145,9 +144,7 @@ func startAdmin(t *testing.T) *peer.Admin {
 
 func send(t *testing.T, target *peer.Target, topic, properties, body string) string {
 	t.Helper()
-	id, err := peer.Send(t.Context(), target.BrokerAddr, topic, 0, properties, []byte(body))
-	require.NoError(t, err)
-	return id
+	return require.Value(peer.Send(t.Context(), target.BrokerAddr, topic, 0, properties, []byte(body)))(t)
 }
 
 func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, values *strings.Replacer) {
@@ -178,9 +175,7 @@ func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, value
 		return
 	}
 	recorded, err := os.ReadFile(file)
-	if errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("no recorded answer: run the test with WHEELMQ_TARGET=peer and -update")
-	}
+	require.False(t, errors.Is(err, fs.ErrNotExist), "no recorded answer: run the test with WHEELMQ_TARGET=peer and -update")
 	require.NoError(t, err)
 	want := string(recorded)
 	exception, listed := peer.FindException(t, "mqadmin/"+s.name)

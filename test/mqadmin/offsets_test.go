@@ -139,9 +139,8 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 	id := send(t, target, "OF_Topic", "TAGS\x01b\x02", "look at me")
 	wire.Introduce(t, target.BrokerAddr, "OF_Offline", "OF_Topic")
 	wire.Introduce(t, target.BrokerAddr, "OF_Clone", "OF_Topic")
-	if answer := c.Commit(t, "OF_Offline", "OF_Topic", 0, 1); answer.Code != wire.Success {
-		t.Fatal(answer)
-	}
+	answer := c.Commit(t, "OF_Offline", "OF_Topic", 0, 1)
+	require.Equal(t, answer.Code, wire.Success, answer)
 	goclient.Consumer(t, target.NameServerAddr, "OF_Online", "OF_Topic", goclient.Succeeds, consumer.WithConsumerModel(consumer.Clustering))
 	suite.Eventually(t, await.Scaled(3*time.Minute), "the group commits", func() bool {
 		answer := c.QueryOffset(t, "OF_Online", "OF_Topic", 0, map[string]string{"setZeroIfNotFound": "false"})

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -66,9 +67,8 @@ func view(t *testing.T, c *wire.Conn, name, key string) (statistics, bool) {
 	answer := c.Call(t, viewBrokerStatsData, map[string]string{"statsName": name, "statsKey": key}, nil)
 	var s statistics
 	if answer.Code != wire.Success {
-		if want := fmt.Sprintf("The stats <%s> <%s> not exist", name, key); answer.Code != wire.SystemError || answer.Remark != want {
-			t.Errorf("%s of %s: %v", name, key, answer)
-		}
+		want := fmt.Sprintf("The stats <%s> <%s> not exist", name, key)
+		assert.True(t, answer.Code == wire.SystemError && answer.Remark == want, "%s of %s: %v", name, key, answer)
 		return s, false
 	}
 	if err := json.Unmarshal(answer.Body, &s); err != nil {

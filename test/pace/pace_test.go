@@ -1,14 +1,34 @@
 package pace
 
 import (
+	"bufio"
+	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/apache/rocketmq-client-go/v2/consumer"
+	"github.com/apache/rocketmq-client-go/v2/primitive"
+
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/proxy/clients"
+	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 func TestClients_KeepToALimitAndToPauses(t *testing.T) {
@@ -76,4 +96,216 @@ func (l *lab) limitAfterAPause() {
 			return messages == sent
 		})
 	}
+}
+
+const (
+	topic  = "reminders"
+	queues = 4
+	free   = "free-push" // the group without a limit
+	goPush = "go-push"
+
+	setMessageRequestMode = 401
+)
+
+var patience = await.Scaled(3 * time.Minute)
+
+var (
+	javaGroups = []string{"java-push", "java-pop", "java-ordered", "java-grpc"}
+	limited    = append([]string{goPush}, javaGroups...)
+)
+
+func TestMain(m *testing.M) {
+	goclient.Quiet()
+	m.Run()
+}
+
+// lab has brokers and two members of each group.
+type lab struct {
+	*testing.T
+	brokers []*peer.Target
+	conns   []*wire.Conn
+
+	mu  sync.Mutex
+	got map[[2]string][]receipt // by group and batch
+}
+
+// A receipt is one delivery of a message, whose body is "batch:number".
+type receipt struct {
+	member, number string
+	atMs           int64
+}
+
+func newLab(t *testing.T, brokers ...*peer.Target) *lab {
+	l := &lab{T: t, brokers: brokers, got: make(map[[2]string][]receipt)}
+	for _, b := range brokers {
+		c := wire.Dial(t, b.BrokerAddr)
+		l.conns = append(l.conns, c)
+		c.MustCreateTopic(t, topic, queues)
+		for _, group := range append([]string{free}, limited...) {
+			c.MustCreateGroup(t, wire.Group{Name: group, RetryMax: 16})
+		}
+		mode := fmt.Appendf(nil, `{"topic":%q,"consumerGroup":"java-pop","mode":"POP","popShareQueueNum":0}`, topic)
+		if f := c.Call(t, setMessageRequestMode, nil, mode); f.Code != 0 {
+			t.Fatal(f.Remark)
+		}
+	}
+	nameServer := wire.Dial(t, brokers[0].NameServerAddr)
+	l.await("the route", func() bool {
+		route, _ := nameServer.Route(t, topic)
+		return len(route.Queues) == len(brokers)
+	})
+	l.startJava()
+	for _, member := range []string{"one", "two"} {
+		goclient.Consumer(t, brokers[0].NameServerAddr, goPush, topic, func(m *primitive.MessageExt) consumer.ConsumeResult {
+			l.note(goPush, member, time.Now().UnixMilli(), string(m.Body))
+			return consumer.ConsumeSuccess
+		})
+	}
+	l.awaitMembers()
+	return l
+}
+
+func (l *lab) must(err error) {
+	l.Helper()
+	require.NoError(l, err)
+}
+
+func (l *lab) await(what string, holds func() bool) {
+	l.Helper()
+	suite.Eventually(l, patience, what, holds)
+}
+
+// serverJar matches the jars whose logging configurations would slow the start of a client.
+var serverJar = regexp.MustCompile(`rocketmq-(broker|namesrv|controller|tools)-`)
+
+func (l *lab) startJava() {
+	remoting, err := peer.Classpath(l.Context())
+	l.must(err)
+	grpc, err := clients.Newest(clients.Java).Classpath(l.Context())
+	l.must(err)
+	classpath := strings.Join(slices.DeleteFunc(filepath.SplitList(grpc+":"+remoting), serverJar.MatchString), ":")
+	source := filepath.Join(peer.ModuleDir(), "pace", "testdata", "Consumers.java")
+	classes := l.TempDir()
+	javac := exec.Command("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", classpath, "-d", classes, source)
+	if output, err := javac.CombinedOutput(); err != nil {
+		l.Fatalf("javac: %v: %s", err, output)
+	}
+	first := l.brokers[0]
+	cmd := peer.JavaClient(context.Background(), l.TempDir(), classes+":"+classpath, append([]string{
+		"Consumers", first.NameServerAddr, first.GRPCAddr, topic, free,
+	}, javaGroups...)...)
+	cmd.Stderr = os.Stderr
+	input, err := cmd.StdinPipe()
+	l.must(err)
+	output, err := cmd.StdoutPipe()
+	l.must(err)
+	l.must(cmd.Start())
+	var reading sync.WaitGroup
+	reading.Go(func() {
+		for lines := bufio.NewScanner(output); lines.Scan(); {
+			if f := strings.Fields(lines.Text()); len(f) == 5 && f[0] == "got" {
+				at, _ := strconv.ParseInt(f[3], 10, 64)
+				l.note(f[1], f[2], at, f[4])
+			}
+		}
+	})
+	l.Cleanup(func() {
+		_ = input.Close() // the program ends with it
+		reading.Wait()
+		l.must(cmd.Wait())
+	})
+}
+
+func (l *lab) note(group, member string, atMs int64, body string) {
+	batch, number, _ := strings.Cut(body, ":")
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	key := [2]string{group, batch}
+	l.got[key] = append(l.got[key], receipt{member, number, atMs})
+}
+
+func (l *lab) receipts(group, batch string) []receipt {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clip(l.got[[2]string{group, batch}])
+}
+
+// total counts a group's receipts of all batches.
+func (l *lab) total(group string) (n int) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, receipts := range l.got {
+		if key[0] == group {
+			n += len(receipts)
+		}
+	}
+	return n
+}
+
+// seen returns how many different messages of a batch a group has, and which members have got them.
+func (l *lab) seen(group, batch string) (messages int, members map[string]bool) {
+	numbers, members := make(map[string]bool), make(map[string]bool)
+	for _, r := range l.receipts(group, batch) {
+		numbers[r.number], members[r.member] = true, true
+	}
+	return len(numbers), members
+}
+
+// sendToAll sends n messages to each queue, and returns their number.
+func (l *lab) sendToAll(batch string, n int) (sent int) {
+	for _, c := range l.conns {
+		for i := range n * queues {
+			c.MustSend(l, wire.Send{Topic: topic, QueueID: i % queues, Body: fmt.Appendf(nil, "%s:%d", batch, sent)})
+			sent++
+		}
+	}
+	return sent
+}
+
+// awaitMembers sends batches until each group gets one whole, with both of its members.
+func (l *lab) awaitMembers() {
+	waiting := append([]string{free}, limited...)
+	for pause := 200 * time.Millisecond; len(waiting) > 0; pause += pause / 8 { // a busy machine needs longer for a batch
+		require.AtMost(l, pause, patience/4, "%v do not consume with both members", waiting)
+		batch := suite.Name(l, "probe")
+		sent := l.sendToAll(batch, 2)
+		time.Sleep(pause)
+		waiting = slices.DeleteFunc(waiting, func(group string) bool {
+			messages, members := l.seen(group, batch)
+			return messages == sent && len(members) == 2
+		})
+	}
+}
+
+func (l *lab) command(args ...string) string {
+	l.Helper()
+	binary, err := peer.Binary()
+	l.must(err)
+	output, err := exec.Command(binary, append(args, "--timeout", await.Request.String(), "-n", l.brokers[0].NameServerAddr)...).CombinedOutput()
+	require.NoError(l, err, "wheelmq %v: %v: %s", args, err, output)
+	return string(output)
+}
+
+func (l *lab) http(method, path string) string {
+	l.Helper()
+	request, err := http.NewRequestWithContext(l.Context(), method, "http://"+l.brokers[0].HTTPAddr+path, nil)
+	l.must(err)
+	response, err := http.DefaultClient.Do(request)
+	l.must(err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	l.must(err)
+	require.Equal(l, response.StatusCode, http.StatusOK, "%s %s: %s: %s", method, path, response.Status, body)
+	return string(body)
+}
+
+// heldPolls returns how many polls of a group the first broker has held back.
+func (l *lab) heldPolls(group string) int {
+	series := regexp.MustCompile(`wheelmq_group_held_polls_total\{.*consumer_group="` + group + `".*\} (\d+)`)
+	found := series.FindStringSubmatch(l.http(http.MethodGet, "/metrics"))
+	if found == nil {
+		return 0
+	}
+	n, _ := strconv.Atoi(found[1])
+	return n
 }

@@ -109,9 +109,7 @@ func (l *lab) checkSeconds(group string, from, to time.Time) {
 		}
 	}
 	l.Logf("%s: %d seconds with %d to %d messages", group, len(counts), slices.Min(counts), slices.Max(counts))
-	if slices.Min(counts) < 900 || slices.Max(counts) > 1100 {
-		l.Errorf("%s: %v", group, counts)
-	}
+	assert.True(l, slices.Min(counts) >= 900 && slices.Max(counts) <= 1100, "%s: %v", group, counts)
 }
 
 func (l *lab) cpuTimes() (times []time.Duration) {

@@ -40,9 +40,7 @@ func TestParseExceptions(t *testing.T) {
 			t.Parallel()
 			got, err := parseExceptions(bufio.NewScanner(strings.NewReader(tt.text)))
 			if tt.wantErr != "" {
-				if err == nil || !strings.Contains(err.Error(), tt.wantErr) {
-					t.Fatalf("error %v, want one that says %q", err, tt.wantErr)
-				}
+				require.ErrorContains(t, err, tt.wantErr)
 				return
 			}
 			require.NoError(t, err)

@@ -2,8 +2,8 @@ package peer
 
 import (
 	"context"
+	"net"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -42,9 +42,7 @@ func TestTarget_Lifecycle(t *testing.T) {
 
 func mustSend(t *testing.T, target *Target) string {
 	t.Helper()
-	id, err := Send(t.Context(), target.BrokerAddr, probeTopic, 0, "", []byte("lifecycle"))
-	require.NoError(t, err)
-	return id
+	return require.Value(Send(t.Context(), target.BrokerAddr, probeTopic, 0, "", []byte("lifecycle")))(t)
 }
 
 // TestMQAdmin_OneShot runs mqadmin as its script does, in a JVM of its own.
@@ -53,13 +51,9 @@ func TestMQAdmin_OneShot(t *testing.T) {
 	t.Parallel()
 	target := StartTarget(t, map[string]string{"brokerName": "broker-y", "brokerClusterName": "Other"})
 	out, errOut, exit, err := MQAdmin(t.Context(), "clusterList", "-n", target.NameServerAddr)
-	if err != nil || exit != 0 {
-		t.Fatalf("clusterList: exit %d, %v\n%s", exit, err, errOut)
-	}
+	require.True(t, err == nil && exit == 0, "clusterList: exit %d, %v\n%s", exit, err, errOut)
 	for _, want := range []string{"Other", "broker-y", target.BrokerAddr, "V5_5_0"} {
-		if !strings.Contains(out, want) {
-			t.Errorf("clusterList does not show %q:\n%s", want, out)
-		}
+		assert.Contains(t, out, want, "clusterList does not show %q:\n%s", want, out)
 	}
 }
 
@@ -79,4 +73,22 @@ func TestStart_BadConfiguration_SaysWhy(t *testing.T) {
 		t.Fatal("a broker whose store cannot be made started")
 	}
 	assert.Contains(t, err.Error(), "ended while starting", "error does not say that the broker ended: %v", err)
+}
+
+func TestStart_PortTaken_PlansAnew(t *testing.T) {
+	t.Parallel()
+	l := require.Value(net.Listen("tcp", Loopback+":0"))(t)
+	defer l.Close()
+	target, plans := &Target{Kind: Ours, tb: t}, 0
+	t.Cleanup(target.close)
+	dir := HomeDir(t)
+	target.launchFirst(func() error {
+		plans++
+		err := target.useOurs(dir, nil)
+		if w, ours := target.server.(*wheelmq); plans == 1 && ours {
+			w.listenPort = l.Addr().(*net.TCPAddr).Port
+		}
+		return err
+	})
+	assert.Equal(t, plans, 2, "plans")
 }

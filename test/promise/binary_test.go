@@ -59,8 +59,7 @@ func TestKeys(t *testing.T) {
 	for _, e := range entries {
 		keys = append(keys, e.Key, e.Key+"="+e.Default)
 		if was, raised := raisedLimits[e.Key]; raised {
-			now, err := strconv.ParseInt(e.Default, 10, 64)
-			require.NoError(t, err)
+			now := require.Value(strconv.ParseInt(e.Default, 10, 64))(t)
 			if now > was {
 				lower = append(lower, fmt.Sprint(e.Key, "=", was))
 			}
@@ -164,8 +163,7 @@ func parameters(t *testing.T, path string, operations map[string]yaml.Node, shar
 
 // results returns the exit codes and the JSON members of command lines. RECORD is the id of the log offset record.
 func results(t *testing.T, s *peer.Target, record int64, commandLines ...string) (surface []string) {
-	closed, err := peer.FreePort()
-	require.NoError(t, err)
+	closed := require.Value(peer.FreePort())(t)
 	broker := netip.MustParseAddrPort(s.BrokerAddr)
 	places := map[string][]string{
 		"NAMESRV": {"-n", s.NameServerAddr, "--timeout", await.Request.String()}, "HTTP": {"--http", s.HTTPAddr},

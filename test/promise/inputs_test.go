@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -20,8 +21,7 @@ import (
 func TestInputs(t *testing.T) {
 	t.Parallel()
 	for _, file := range released(t, "inputs.txt") {
-		text, err := os.ReadFile(file)
-		require.NoError(t, err)
+		text := require.Value(os.ReadFile(file))(t)
 		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
 			steps := lines(paragraph)
 			t.Run(filepath.Base(filepath.Dir(file))+"/"+steps[0], func(t *testing.T) {
@@ -29,9 +29,7 @@ func TestInputs(t *testing.T) {
 				for _, step := range steps[1:] {
 					input, want, _ := strings.Cut(step, " => ")
 					got, ok := replay(t, s, input)
-					if !ok || !strings.Contains(strings.Join(strings.Fields(got), " "), want) {
-						t.Errorf("%s: got %.300s", step, got)
-					}
+					assert.True(t, ok && strings.Contains(strings.Join(strings.Fields(got), " "), want), "%s: got %.300s", step, got)
 				}
 			})
 		}
@@ -48,8 +46,7 @@ func replay(t *testing.T, s *peer.Target, input string) (answer string, ok bool)
 	places := strings.NewReplacer("NAMESRV", "--timeout "+await.Request.String()+" -n "+s.NameServerAddr, "HTTP", "--http "+s.HTTPAddr)
 	words := csv.NewReader(strings.NewReader(places.Replace(rest)))
 	words.Comma = ' '
-	args, err := words.Read()
-	require.NoError(t, err)
+	args := require.Value(words.Read())(t)
 	got, err := exec.CommandContext(t.Context(), binary(t), args...).CombinedOutput()
 	return string(got), err == nil
 }

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -47,12 +48,10 @@ func keeps(t *testing.T, name string, current []string, implied ...string) {
 		save(t, name, []byte(strings.Join(current, "\n")+"\n"))
 	}
 	for _, file := range released(t, name) {
-		promised, err := os.ReadFile(file)
-		require.NoError(t, err)
+		promised := require.Value(os.ReadFile(file))(t)
 		for _, line := range lines(string(promised)) {
-			if _, kept := slices.BinarySearch(current, line); !kept && !slices.Contains(implied, line) {
-				t.Errorf("%s: removed or changed: %s", file, line)
-			}
+			_, kept := slices.BinarySearch(current, line)
+			assert.False(t, !kept && !slices.Contains(implied, line), "%s: removed or changed: %s", file, line)
 		}
 	}
 }
@@ -76,9 +75,7 @@ func output(t *testing.T, program string, args ...string) string {
 
 func binary(t *testing.T) string {
 	t.Helper()
-	path, err := peer.Binary()
-	require.NoError(t, err)
-	return path
+	return require.Value(peer.Binary())(t)
 }
 
 func request(t *testing.T, s *peer.Target, method, path string) (*http.Response, []byte) {
@@ -88,13 +85,10 @@ func request(t *testing.T, s *peer.Target, method, path string) (*http.Response,
 
 func requestWith(t *testing.T, s *peer.Target, method, path, content string) (*http.Response, []byte) {
 	t.Helper()
-	r, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, strings.NewReader(content))
-	require.NoError(t, err)
-	reply, err := http.DefaultClient.Do(r)
-	require.NoError(t, err)
+	r := require.Value(http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, strings.NewReader(content)))(t)
+	reply := require.Value(http.DefaultClient.Do(r))(t)
 	defer reply.Body.Close()
-	body, err := io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	body := require.Value(io.ReadAll(reply.Body))(t)
 	return reply, body
 }
 

@@ -34,8 +34,7 @@ func TestGoPackages(t *testing.T) {
 	packages := importer.ForCompiler(token.NewFileSet(), "gc", open)
 	var api goAPI
 	for _, dir := range publicPackages {
-		pkg, err := packages.Import(path.Join(module, dir))
-		require.NoError(t, err)
+		pkg := require.Value(packages.Import(path.Join(module, dir)))(t)
 		for _, name := range pkg.Scope().Names() {
 			object := pkg.Scope().Lookup(name)
 			if _, constant := object.(*types.Const); object.Exported() && (constant || pkg.Name() != "remoting") {
@@ -120,8 +119,7 @@ func unnamed(t types.Type) types.Type {
 func TestJavaClasses(t *testing.T) {
 	t.Parallel()
 	peer.RequireTools(t, "java", "javac")
-	modules, err := filepath.Glob(filepath.Join(*source, "java", "wheelmq-*", "src", "main", "java"))
-	require.NoError(t, err)
+	modules := require.Value(filepath.Glob(filepath.Join(*source, "java", "wheelmq-*", "src", "main", "java")))(t)
 	args := append([]string{"-XX:TieredStopAtLevel=1", "PublicMembers.java"}, modules...)
 	keeps(t, "java.txt", lines(output(t, "java", args...)))
 }

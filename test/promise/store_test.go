@@ -49,8 +49,7 @@ func TestReleasedStores(t *testing.T) {
 func eachStore(t *testing.T, name string, open func(t *testing.T, home string)) {
 	for _, file := range released(t, name) {
 		t.Run(file, func(t *testing.T) {
-			archive, err := zip.OpenReader(file)
-			require.NoError(t, err)
+			archive := require.Value(zip.OpenReader(file))(t)
 			defer archive.Close()
 			home := peer.HomeDir(t)
 			require.NoError(t, os.CopyFS(storeIn(home), archive))

@@ -29,8 +29,7 @@ func compressed(s *stage) {
 	}
 	s.receiveNone(c, time.Millisecond)
 	var packed bytes.Buffer
-	zstdWriter, err := zstd.NewWriter(&packed)
-	require.NoError(s, err)
+	zstdWriter := require.Value(zstd.NewWriter(&packed))(s)
 	var bodies []string
 	for sysFlag, w := range map[int]io.WriteCloser{0x301: zlib.NewWriter(&packed), 0x101: lz4.NewWriter(&packed), 0x201: zstdWriter} {
 		body := strings.Repeat("order ", 1000+sysFlag)

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 )
 
@@ -44,9 +45,7 @@ func delay(s *stage) {
 	due := time.Now().Add(4 * time.Second).Truncate(time.Second)
 	s.send(p, clients.Message{Body: "later", DeliverAt: due.UnixMilli()})
 	m := s.receiveAll(c, 1, time.Minute)["later"]
-	if early := time.Until(due); early > 0 {
-		s.Errorf("comes %v early", early)
-	}
+	assert.AtMost(s, time.Until(due), 0)
 	assert.Equal(s, m.DeliverAt, due.UnixMilli(), "says that it was due at")
 	s.ack(c, m)
 }
@@ -60,12 +59,9 @@ func recall(s *stage) {
 	m := clients.Message{Topic: s.topic, Body: "taken back", DeliverAt: due.UnixMilli()}
 	sent := s.sendOne(&clients.Command{Op: clients.Send, Client: p, Message: &m})
 	recalled, err := s.try(&clients.Command{Op: clients.Recall, Client: p, Topic: s.topic, Handle: sent.RecallHandle})
-	if sent.RecallHandle == "" || err != nil {
-		s.Fatalf("the recall handle is %q, the recall: %v", sent.RecallHandle, err)
-	}
-	if recalled.MessageID != sent.MessageID {
-		s.Errorf("took back %s, sent %s", recalled.MessageID, sent.MessageID)
-	}
+	require.NotEqual(s, sent.RecallHandle, "")
+	require.NoError(s, err)
+	assert.Equal(s, recalled.MessageID, sent.MessageID)
 	s.lab.target.Advance(s, lead)
 	s.receiveNone(c, time.Millisecond)
 }

@@ -146,9 +146,7 @@ func liteDelay(s *stage) {
 	due := time.Now().Add(2 * time.Second)
 	s.send(p, clients.Message{Body: "time-out", DeliverAt: due.UnixMilli(), Properties: map[string]string{"__LITE_TOPIC": "a"}})
 	s.wantLite(c, "a", "time-out")
-	if early := time.Until(due); early > 0 {
-		s.Errorf("the message comes %v early", early)
-	}
+	assert.AtMost(s, time.Until(due), 0)
 }
 
 // liteSuspend: a suspended message comes again before what follows it, and has used no attempt.
@@ -171,9 +169,8 @@ func liteSimple(s *stage) {
 	s.receiveNone(c, pollTime)
 	s.ack(c, first)
 	second := s.receiveAll(c, 1, time.Hour)["1"]
-	if second.LiteTopic != "a" || len(second.Properties) > 0 {
-		s.Errorf("received %+v", second)
-	}
+	assert.Equal(s, second.LiteTopic, "a", second)
+	assert.AtMost(s, len(second.Properties), 0, second)
 	s.invisible(c, second, time.Second)
 	s.ack(c, s.receiveAll(c, 1, time.Minute)["1"])
 }

@@ -19,9 +19,8 @@ func invisibleTime(s *stage) {
 	begin := time.Now()
 	s.invisible(c, s.receiveAll(c, 1, 5*time.Minute)["m"], shorter)
 	m := s.receiveAll(c, 1, time.Minute)["m"]
-	if early := shorter - time.Since(begin); early > 0 || m.Attempt != 2 {
-		s.Errorf("returns as attempt %d, %v early", m.Attempt, early)
-	}
+	early := shorter - time.Since(begin)
+	assert.True(s, early <= 0 && m.Attempt == 2, "returns as attempt %d, %v early", m.Attempt, early)
 	s.ack(c, m)
 }
 
@@ -106,9 +105,7 @@ func pushRetry(s *stage) {
 	attempts := make(map[string]int)
 	for _, m := range s.on.seen(c) {
 		attempts[m.Body]++
-		if m.Attempt != attempts[m.Body] {
-			s.Errorf("delivery %d of %s is attempt %d", attempts[m.Body], m.Body, m.Attempt)
-		}
+		assert.Equal(s, m.Attempt, attempts[m.Body], m.Body)
 	}
 }
 

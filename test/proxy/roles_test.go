@@ -23,8 +23,7 @@ func TestRoles(t *testing.T) {
 		"initAuthenticationUser": `{"username":"alice","password":"` + password + `"}`,
 	})
 	l.admin = clients.Credentials{AccessKey: "alice", SecretKey: password}
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	few := builtIn
 	few.quick = suite.Sized(newestGo, newestJavaOrGo)
 	few.eachClient(t, func(t *testing.T, client clients.Client) {
@@ -33,9 +32,8 @@ func TestRoles(t *testing.T) {
 		user := func(name string, role ...string) clients.Credentials {
 			cmd := exec.CommandContext(t.Context(), bin, append([]string{"users", "create", name, "--timeout", await.Request.String(), "-n", l.target.NameServerAddr}, role...)...)
 			cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY=alice", "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+password)
-			if out, err := cmd.CombinedOutput(); err != nil {
-				t.Fatalf("%v: %s", err, out)
-			}
+			out, err := cmd.CombinedOutput()
+			require.NoError(t, err, "%s", out)
 			return clients.Credentials{AccessKey: name, SecretKey: password}
 		}
 		c := s.create(&clients.Command{Op: clients.Simple, Group: s.group, Credentials: user(s.group, "--consumer", s.topic, "--group", s.group)})

@@ -102,9 +102,8 @@ func (s *stage) ackHalf(producer, consumer string, invisible time.Duration) {
 func (s *stage) wantTheOtherHalf(consumer string, invisible time.Duration) {
 	s.lab.target.Advance(s, invisible)
 	for body, m := range s.receiveAll(consumer, 5, patience) {
-		if body < "m-5" || m.Attempt != 2 {
-			s.Errorf("%s returns as attempt %d", body, m.Attempt)
-		}
+		assert.AtLeast(s, body, "m-5")
+		assert.Equal(s, m.Attempt, 2)
 		s.ack(consumer, m)
 	}
 	s.receiveNone(consumer, time.Millisecond)
@@ -148,9 +147,7 @@ func shared(s *stage) {
 			s.ack(c, m)
 		}
 	}
-	if len(seen) != n {
-		s.Errorf("%d of %d messages", len(seen), n)
-	}
+	assert.Equal(s, len(seen), n)
 }
 
 func tags(s *stage) {
@@ -160,9 +157,8 @@ func tags(s *stage) {
 	s.send(p, clients.Message{Body: "1", Tag: "red"}, clients.Message{Body: "2", Tag: "green"},
 		clients.Message{Body: "3", Tag: "blue"}, clients.Message{Body: "4"})
 	all := s.receiveAll(c, 2, time.Minute)
-	if all["1"].Tag != "red" || all["3"].Tag != "blue" {
-		s.Errorf("received %+v", all)
-	}
+	assert.Equal(s, all["1"].Tag, "red", all)
+	assert.Equal(s, all["3"].Tag, "blue", all)
 	s.receiveNone(c, pollTime)
 }
 

@@ -60,9 +60,7 @@ func (s *stage) setUp(messageType string, group ...wire.Group) {
 
 func (s *stage) do(c *clients.Command) *clients.Reply {
 	s.Helper()
-	r, err := s.try(c)
-	require.NoError(s, err)
-	return r
+	return require.Value(s.try(c))(s)
 }
 
 func (s *stage) try(c *clients.Command) (*clients.Reply, error) {

@@ -32,9 +32,8 @@ type image struct {
 
 func unpack(t *testing.T, r release) *image {
 	archive := r.file("image.tar")
-	if info, err := os.Stat(archive); err != nil || info.Size() >= 25e6 {
-		t.Fatalf("want an image under 25 MB: %+v, %v", info, err)
-	}
+	info, err := os.Stat(archive)
+	require.True(t, err == nil && info.Size() < 25e6, "want an image under 25 MB: %+v, %v", info, err)
 	i := &image{dir: t.TempDir()}
 	host(t).script(`cd "$1"; tar -xf "$2"; mkdir rootfs; tar -xpf ./*.tar.gz -C rootfs; mv sha256:* image.json`, i.dir, archive)
 	readJSON(t, i.dir+"/image.json", i)

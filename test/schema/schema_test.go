@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
@@ -13,6 +14,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -72,16 +74,12 @@ func TestAnswers_KeepToTheDescription(t *testing.T) {
 	}
 	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PYTHONHASHSEED=0", "NO_PROXY=127.0.0.1")
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s", err, out)
-	}
+	assert.NoError(t, err, "%s", out)
 	t.Logf("%s\nprocessor time of the tester: %v", out[max(0, len(out)-600):], cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
 
 	successes := countSuccesses(t, filepath.Join(dir, "requests.har"), operations)
 	t.Log("successes: ", successes)
-	if successes["demote"] > 0 {
-		t.Error("the tester has demoted the only broker, so the later answers depend on timing")
-	}
+	assert.AtMost(t, successes["demote"], 0, "the tester has demoted the only broker, so the later answers depend on timing")
 	for _, o := range operations {
 		if successes[o.id] == 0 && !slices.Contains(unreached, o.id) {
 			t.Errorf("%s was only refused: give it an example, in the description or in fill", o.id)
@@ -152,4 +150,87 @@ func countSuccesses(t *testing.T, archive string, operations []operation) map[st
 		}
 	}
 	return successes
+}
+
+const user, password = "tester", "open-sesame"
+
+// server has users, so that their routes work too.
+type server struct {
+	t   *testing.T
+	url string
+}
+
+func start(t *testing.T) server {
+	target := peer.StartTarget(t, map[string]string{
+		"authenticationEnabled": "true", "authorizationEnabled": "true",
+		"initAuthenticationUser": fmt.Sprintf(`{"username":%q,"password":%q}`, user, password),
+	})
+	return server{t, "http://" + target.HTTPAddr}
+}
+
+// call makes a request that must succeed.
+func (s server) call(method, path, body string) (answer object) {
+	s.t.Helper()
+	r, err := http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body))
+	must(s.t, err)
+	r.SetBasicAuth(user, password)
+	response, err := http.DefaultClient.Do(r)
+	must(s.t, err)
+	defer response.Body.Close()
+	must(s.t, json.NewDecoder(response.Body).Decode(&answer))
+	require.Equal(s.t, response.StatusCode/100, 2, "%s %s: %s %v", method, path, response.Status, answer)
+	return answer
+}
+
+func first(answer object, list string) object { return answer[list].([]any)[0].(object) }
+
+// fill stores something for each operation to work on, and returns the parameters that name it, by operation.
+func (s server) fill() map[string]object {
+	const topic, group = "stock", "clerks"
+	send := func(topic, query string) string {
+		return s.call("POST", "/api/v1/topics/"+topic+"/messages?"+query, "a body")["msgId"].(string)
+	}
+	const consume = "/api/v1/topics/" + topic + "/groups/" + group
+	receive := func() object { return first(s.call("POST", consume+"/receive?wait=1m&invisible=1h", ""), "messages") }
+	values := map[string]object{"send": {"topic": "orders", "delay": "1h", "name": "report"}}
+	send("orders", "")
+	for _, id := range []string{"readMessage", "moveMessage", "cancelMessage"} {
+		values[id] = object{"topic": topic, "id": send(topic, "delay=1h&key=k&tag=t&property=a=b"), "delay": "2h"}
+	}
+	for _, id := range []string{"firePending", "reschedulePending", "cancelPending"} {
+		values[id] = object{"id": first(s.call("GET", "/admin/pending?key="+send(topic, "delay=1h"), ""), "pending")["id"]}
+	}
+	for _, id := range []string{"pauseNamed", "resumeNamed", "changeNamed", "endNamed"} {
+		send(topic, "property=WMQ_REPEAT=@yearly&delay=1h&name="+id)
+		values[id] = object{"topic": topic, "key": id, "times": 9}
+	}
+	for _, id := range []string{"ack", "retry"} {
+		send(topic, "")
+		values[id] = object{"topic": topic, "group": group, "handle": []any{receive()["handle"]}}
+	}
+	send(topic, "")
+	for attempt := 0; attempt <= 16; attempt++ {
+		s.call("POST", consume+"/retry?delay=0&handle="+receive()["handle"].(string), "")
+	}
+	values["unsentDeadLetters"] = object{"group": group}
+	values["resend"] = object{"id": send(topic, "key=k&tag=t&property=a=b")}
+	values["receive"] = object{"topic": topic, "group": group, "max": 16}
+	for _, id := range []string{"getAttributes", "setAttributes", "previewPurge", "purge"} {
+		values[id] = object{"topic": "orders"}
+	}
+
+	send("cancelled", "delay=1h")
+	job := s.call("POST", "/admin/jobs", `{"action":"cancel","topic":"cancelled"}`)["id"]
+	suite.Eventually(s.t, await.Patience, "the end of the job", func() bool {
+		return s.call("GET", fmt.Sprintf("/admin/jobs/%.0f", job), "")["state"] == "done"
+	})
+	for _, id := range []string{"job", "stopJob", "undoJob"} {
+		values[id] = object{"id": job}
+	}
+	for _, name := range []string{"guest", "visitor", "leaver"} {
+		s.call("POST", "/admin/users", `{"name":"`+name+`","producer":["orders"]}`)
+	}
+	values["getUser"] = object{"user": "guest"}
+	values["checkPermission"] = object{"user": "guest", "action": "Pub", "resource": "Topic:orders"}
+	return values
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -35,22 +36,18 @@ type official struct {
 func start(t *testing.T) *official {
 	t.Helper()
 	peer.RequireJava(t)
-	project, err := peer.BuildMaven(t.Context(), ".")
-	require.NoError(t, err)
+	project := require.Value(peer.BuildMaven(t.Context(), "."))(t)
 	// It ends with its input, which is closed after the test's context.
 	cmd := exec.CommandContext(context.WithoutCancel(t.Context()), "java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Dfile.encoding=UTF-8",
 		"-Duser.home="+t.TempDir(), "-cp", project.Classpath, mainClass)
 	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	require.NoError(t, err)
-	out, err := cmd.StdoutPipe()
-	require.NoError(t, err)
+	in := require.Value(cmd.StdinPipe())(t)
+	out := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = in.Close()
-		if err := cmd.Wait(); err != nil && !t.Failed() {
-			t.Errorf("java: %v", err)
-		}
+		err := cmd.Wait()
+		assert.False(t, err != nil && !t.Failed(), "java: %v", err)
 	})
 	return &official{in: in, out: bufio.NewReaderSize(out, 1<<16)}
 }

@@ -63,9 +63,7 @@ func TestRetries_RunToTheDeadLetter(t *testing.T) {
 	begin := s.clock(t).NowMs
 	got := into[moved](t, s.post(t, "/test/clock/advance-until", m{"until": m{"topic": "%DLQ%billing"}, "limit": "5h"}))
 	dead := into[messageList](t, s.get(t, "/test/groups/billing/dlq"))
-	if dead.Total != 1 || string(dead.Messages[0].Body) != "poison" {
-		t.Errorf("dead letters: %+v", dead)
-	}
+	assert.True(t, dead.Total == 1 && string(dead.Messages[0].Body) == "poison", "dead letters: %+v", dead)
 	if calls.Load() != 17 || got.NowMs-begin < 4*hour+30*60_000 {
 		t.Errorf("the listener was called %d times in %v", calls.Load(), time.Duration(got.NowMs-begin)*time.Millisecond)
 	}

@@ -180,8 +180,7 @@ func TestDocument_IsWhatIsServed(t *testing.T) {
 	s := start(t, "--test-api")
 	got := s.get(t, "/test/openapi.yaml").body
 	assert.True(t, bytes.Equal(got, httpapi.OpenAPI), "GET /test/openapi.yaml is another document than httpapi.OpenAPI")
-	served, err := openapi3.NewLoader().LoadFromData(got)
-	require.NoError(t, err)
+	served := require.Value(openapi3.NewLoader().LoadFromData(got))(t)
 	assert.NoError(t, served.Validate(t.Context()))
 }
 

@@ -56,9 +56,8 @@ func stopAndResume(t *testing.T, addr string, n int, consumed func() int) {
 	first, began := command(t, addr, fmt.Sprint("dlq resend g --all --rate ", n/100)), time.Now()
 	require.NoError(t, first.Start())
 	eventually(t, "the first dead letters", func() bool { return consumed() > max(10, n/3-1000) })
-	if err := first.Process.Signal(os.Interrupt); err != nil || first.Wait() == nil {
-		t.Fatalf("the command was not interrupted: %v", err)
-	}
+	require.NoError(t, first.Process.Signal(os.Interrupt), "the command was not interrupted")
+	require.Error(t, first.Wait(), "the command was not interrupted")
 	took := time.Since(began)
 	var stopped struct{ Jobs []job }
 	require.NoError(t, json.Unmarshal(cli(t, addr, "jobs --json", 0, "stopped"), &stopped))

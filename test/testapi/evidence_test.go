@@ -20,13 +20,11 @@ func (s *server) total(t *testing.T, topic string) int {
 func TestEvidence(t *testing.T) {
 	t.Parallel()
 	s := startVirtual(t)
-	if got := into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences; got == nil || len(got) != 0 {
-		t.Errorf("differences of nothing: %v", got)
-	}
+	got := into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences
+	assert.True(t, got != nil && len(got) == 0, "differences of nothing: %v", got)
 	s.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
 	p := goclient.Producer(t, s.NameServer)
-	_, err := p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x")))
-	require.NoError(t, err)
+	require.Value(p.SendSync(t.Context(), primitive.NewMessage("orders", []byte("x"))))(t)
 	s.post(t, "/test/messages", m{"topic": "orders", "text": "late", "delayLevel": 1})
 	s.post(t, "/test/clock/advance?duration=1s", nil)
 	for _, d := range into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences {
@@ -45,8 +43,7 @@ func TestEvidence(t *testing.T) {
 	table := s.get(t, "/test/exchanges?format=text")
 	asked := s.send(t, "GET", "/test/exchanges", nil, false, func(r *http.Request) { r.Header.Set("Accept", "text/plain") })
 	for _, x := range []*exchange{table, asked} {
-		if text := string(x.body); !strings.HasPrefix(text, "TIME ") || !strings.Contains(text, "SEND_MESSAGE") {
-			t.Errorf("as a table:\n%s", text)
-		}
+		text := string(x.body)
+		assert.True(t, strings.HasPrefix(text, "TIME ") && strings.Contains(text, "SEND_MESSAGE"), "as a table:\n%s", text)
 	}
 }

@@ -26,13 +26,10 @@ func TestFault_AppliesAndIsWaitedFor(t *testing.T) {
 		sent <- err
 	}()
 	hit := into[faultState](t, s.get(t, "/test/faults/f1?hits=1&timeout=30s"))
-	if hit.Hits != 1 || !hit.Spent {
-		t.Errorf("after the send: %+v", hit)
-	}
+	assert.True(t, hit.Hits == 1 && hit.Spent, "after the send: %+v", hit)
 	assert.NoError(t, <-sent)
 	// The client has sent again what was stored already: the duplicate to be ready for.
-	if got := into[messageList](t, s.get(t, "/test/messages?topic=orders")); got.Total < 2 || got.Messages[0].MsgID != got.Messages[1].MsgID {
-		t.Errorf("stored: %+v", got)
-	}
+	got := into[messageList](t, s.get(t, "/test/messages?topic=orders"))
+	assert.True(t, got.Total >= 2 && got.Messages[0].MsgID == got.Messages[1].MsgID, "stored: %+v", got)
 	wantError(t, s.send(t, "GET", "/test/faults/f1?hits=2", nil, false, nil), 400, "invalid", "applies 1 time")
 }

@@ -40,8 +40,7 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 		x.sent, err = json.Marshal(body)
 		require.NoError(t, err)
 	}
-	request, err := http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTP+path, bytes.NewReader(x.sent))
-	require.NoError(t, err)
+	request := require.Value(http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTP+path, bytes.NewReader(x.sent)))(t)
 	if body != nil {
 		request.Header.Set("Content-Type", "application/json")
 	}
@@ -51,12 +50,10 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 	if change != nil {
 		change(request)
 	}
-	reply, err := client.Do(request)
-	require.NoError(t, err)
+	reply := require.Value(client.Do(request))(t)
 	defer reply.Body.Close()
 	x.request, x.status, x.header = request, reply.StatusCode, reply.Header
-	x.body, err = io.ReadAll(reply.Body)
-	require.NoError(t, err)
+	x.body = require.Value(io.ReadAll(reply.Body))(t)
 	assert.NoError(t, theContract.check(x, wrong), "%s %s", method, path)
 	return x
 }

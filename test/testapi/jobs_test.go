@@ -28,8 +28,7 @@ func (s *server) job(t *testing.T, id int) job {
 
 func command(t *testing.T, httpAddr, line string) *exec.Cmd {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	return exec.CommandContext(t.Context(), bin, append(strings.Fields(line), "--http", httpAddr)...)
 }
 

@@ -6,8 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -56,9 +58,8 @@ func (s *server) clock(t *testing.T) clockState {
 func TestRealClock_IsNotTurned(t *testing.T) {
 	t.Parallel()
 	s := start(t, "--test-api")
-	if got := s.clock(t); got.Virtual || got.NowMs < beginning {
-		t.Errorf("the clock: %+v", got)
-	}
+	got := s.clock(t)
+	assert.True(t, !got.Virtual && got.NowMs >= beginning, "the clock: %+v", got)
 	for _, path := range []string{"/test/clock/advance?duration=2h", "/test/clock/advance-to-next", "/test/clock/advance-until?idle=true"} {
 		s.fails(t, "POST", path, nil, 409, "real-clock", "virtual")
 	}
@@ -100,4 +101,21 @@ func TestParked(t *testing.T) {
 	messages := into[messageList](t, s.get(t, "/test/messages?topic=orders"))
 	require.Len(t, messages.Messages, 1)
 	assert.Equal(t, string(messages.Messages[0].Body), "driven")
+}
+
+func TestDemoteAndPromote_MoveTheMessagesToTheSlave(t *testing.T) {
+	t.Parallel()
+	master := start(t, "--test-api")
+	master.ok(t, "PUT", "/test/topics/orders?queues=1", nil)
+	master.post(t, "/test/messages", m{"topic": "orders", "text": "x"})
+	slave := start(t, "--test-api", "--namesrv", master.NameServer, "brokerRole=SLAVE", "brokerId=1")
+	suite.Eventually(t, startLimit, "the slave has the log", func() bool {
+		s := into[replica.Status](t, master.get(t, "/test/replication"))
+		return len(s.Slaves) == 1 && s.Slaves[0].Offset == s.MaxOffset
+	})
+	s := into[replica.Status](t, master.post(t, "/test/demote", nil))
+	assert.Equal(t, s.Role, replica.Slave, "after the demotion: %+v", s)
+	s = into[replica.Status](t, slave.post(t, "/test/promote", nil))
+	assert.Equal(t, s.Role, replica.Master, "after the promotion: %+v", s)
+	assert.Equal(t, slave.total(t, "orders"), 1, "the new master: messages")
 }

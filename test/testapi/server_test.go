@@ -57,8 +57,7 @@ func start(t *testing.T, args ...string) *server {
 
 func startWith(t *testing.T, env []string, args ...string) *server {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	s := new(server)
 	ready := filepath.Join(t.TempDir(), "ready.json")
 	cmd := exec.Command(bin, append([]string{
@@ -66,8 +65,7 @@ func startWith(t *testing.T, env []string, args ...string) *server {
 	}, args...)...)
 	cmd.Env = append(os.Environ(), env...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.TempDir(), &s.log, &s.log
-	stdin, err := cmd.StdinPipe()
-	require.NoError(t, err)
+	stdin := require.Value(cmd.StdinPipe())(t)
 	require.NoError(t, cmd.Start())
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -19,7 +20,6 @@ func succeeds(*primitive.MessageExt) consumer.ConsumeResult { return consumer.Co
 // TestOrderly: a consumer in order holds what it is at work on in another place, and tries again
 // by itself after real time. Virtual time waits for both.
 func TestOrderly(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	var tries atomic.Int32
 	seen := l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
@@ -46,7 +46,6 @@ func TestOrderly(t *testing.T) {
 
 // TestTwoConsumers: with messages for both, one of them joins and one leaves on the way.
 func TestTwoConsumers(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	var yielded atomic.Bool
 	first := l.push(succeeds, consumer.WithStrategy(func(g, id string, all []*primitive.MessageQueue, ids []string) []*primitive.MessageQueue {
@@ -68,7 +67,6 @@ func TestTwoConsumers(t *testing.T) {
 // TestBroadcast: every member is given what is due before time goes on. When its handler is done
 // nobody but the client knows, and the Go client is not asked.
 func TestBroadcast(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	first := l.push(succeeds, goclient.Broadcasting(t)...)
 	second := l.push(succeeds, goclient.Broadcasting(t)...)
@@ -83,15 +81,13 @@ func TestBroadcast(t *testing.T) {
 // TestRestart goes on after a restart in the middle of a chain of retries, on the clock where it
 // stood: the consumer connects again.
 func TestRestart(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	seen := l.push(fails)
 	send(t, l.producer(), "doomed", 0)
 	before := l.until(func() bool { return seen.len() == 5 && l.idle() })
 	l.Restart()
-	if now := l.now().Sub(l.start); now != before {
-		t.Fatalf("the clock went from %v to %v", before, now)
-	}
+	now := l.now().Sub(l.start)
+	require.Equal(t, now, before, "the clock went from %v to %v", before, now)
 	l.until(func() bool { return len(l.DLQ(group)) == 1 })
 	wantSixteenRetries(t, seen.all())
 }
@@ -99,15 +95,13 @@ func TestRestart(t *testing.T) {
 // TestKill is a power cut in the middle of a chain of retries, and a consumer that starts then. No
 // retry is lost; what the power cut took of the consumers' progress comes twice.
 func TestKill(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, wheelmqtest.SyncFlush())
 	seen := l.push(fails)
 	send(t, l.producer(), "doomed", 0)
 	before := l.until(func() bool { return seen.len() == 5 && l.idle() })
 	l.Kill()
-	if now := l.now().Sub(l.start); now != before {
-		t.Fatalf("the clock went from %v to %v", before, now)
-	}
+	now := l.now().Sub(l.start)
+	require.Equal(t, now, before, "the clock went from %v to %v", before, now)
 	// The first one waits half a minute for the answer to its pull.
 	l.push(fails)
 	took := l.until(func() bool { return len(l.DLQ(group)) > 0 })

@@ -41,6 +41,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T, opts ...wheelmqtest.Option) *lab {
+	t.Parallel()
 	start := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	opts = append(opts, wheelmqtest.VirtualClock(start), wheelmqtest.Topic(topic, 4))
 	return &lab{Broker: wheelmqtest.Start(t, opts...), t: t, start: start}
@@ -54,17 +55,14 @@ func (l *lab) until(cond func() bool) time.Duration {
 	l.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	m, err := l.time().AdvanceUntil(ctx, func() (bool, error) { return cond(), nil }, 5*time.Hour)
-	require.NoError(l.t, err)
+	m := require.Value(l.time().AdvanceUntil(ctx, func() (bool, error) { return cond(), nil }, 5*time.Hour))(l.t)
 	return time.UnixMilli(m.Now).Sub(l.start)
 }
 
 // consumed is how many messages the group has consumed with success, as far as is known.
 func (l *lab) consumed() int64 {
 	l.t.Helper()
-	n, err := l.inFlight().Consumed(l.t.Context(), group)
-	require.NoError(l.t, err)
-	return n
+	return require.Value(l.inFlight().Consumed(l.t.Context(), group))(l.t)
 }
 
 func (l *lab) producer() rocketmq.Producer {
@@ -81,8 +79,7 @@ func send(t *testing.T, p rocketmq.Producer, body string, level int) {
 	t.Helper()
 	m := primitive.NewMessage(topic, []byte(body))
 	m.WithDelayTimeLevel(level)
-	_, err := p.SendSync(t.Context(), m)
-	require.NoError(t, err)
+	require.Value(p.SendSync(t.Context(), m))(t)
 }
 
 // attempt is one call of a handler.

@@ -18,8 +18,7 @@ import (
 
 func TestRecurring_AYearOfAMonthlyMessage(t *testing.T) {
 	t.Parallel()
-	berlin, err := time.LoadLocation("Europe/Berlin")
-	require.NoError(t, err)
+	berlin := require.Value(time.LoadLocation("Europe/Berlin"))(t)
 	mq := wheelmqtest.Start(t, wheelmqtest.VirtualClock(time.Date(2030, 1, 1, 0, 0, 0, 0, berlin)),
 		wheelmqtest.Topic(topic, 1), wheelmqtest.SyncFlush())
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("rent"),
@@ -40,15 +39,13 @@ func TestRecurring_AYearOfAMonthlyMessage(t *testing.T) {
 }
 
 func TestRecurring_RetriesAndForwardedCopiesStartNoSeries(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	p := l.producer()
 	seen := l.push(fails, consumer.WithMaxReconsumeTimes(1))
 	put := func(properties map[string]string) {
 		m := primitive.NewMessage(topic, []byte("tick"))
 		m.WithProperties(properties)
-		_, err := p.SendSync(t.Context(), m)
-		require.NoError(t, err)
+		require.Value(p.SendSync(t.Context(), m))(t)
 	}
 	put(map[string]string{"WMQ_REPEAT": "@every 1h", "WMQ_REPEAT_TIMES": "2"})
 	l.until(func() bool { return len(l.DLQ(group)) == 1 })
@@ -60,7 +57,6 @@ func TestRecurring_RetriesAndForwardedCopiesStartNoSeries(t *testing.T) {
 }
 
 func TestRecurring_UndoneCancel_ContinuesUnlessReplaced(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	put := func(key, body string) {
 		l.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte(body),

@@ -22,9 +22,7 @@ func fails(*primitive.MessageExt) consumer.ConsumeResult { return consumer.Consu
 // want checks that the handler saw the message at its sixteen instants and no others.
 func wantSixteenRetries(t *testing.T, seen []attempt) {
 	t.Helper()
-	if len(seen) != 17 {
-		t.Fatalf("the handler saw %d attempts, want 17: %v", len(seen), seen)
-	}
+	require.Equal(t, len(seen), 17, seen)
 	at := time.Duration(0)
 	for i, a := range seen {
 		if i > 0 {
@@ -38,7 +36,6 @@ func wantSixteenRetries(t *testing.T, seen []attempt) {
 
 // TestSixteenRetries fails a message until it is a dead letter: 4 h 46 min 40 s of delays.
 func TestSixteenRetries(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	seen := l.push(fails)
 	begun := time.Now()
@@ -54,7 +51,6 @@ func TestSixteenRetries(t *testing.T) {
 
 // TestAutoSkip does the same with nobody turning the clock.
 func TestAutoSkip(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	seen := l.push(fails)
 	l.time().SetAutoSkip(true)
@@ -70,7 +66,6 @@ func TestAutoSkip(t *testing.T) {
 // TestSlowHandler: time does not overtake a handler that takes 300 ms of real time, neither at its
 // first attempt nor at its retries.
 func TestSlowHandler(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	seen := l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
 		before := l.now()
@@ -96,27 +91,21 @@ func TestSlowHandler(t *testing.T) {
 		got[a.body] = append(got[a.body], a.at)
 	}
 	for body, at := range want {
-		if len(got[body]) != len(at) {
-			t.Fatalf("%q came at %v, want %v", body, got[body], at)
-		}
+		require.Equal(t, len(got[body]), len(at), "%q came at %v, want %v", body, got[body], at)
 		for i := range at {
-			if got[body][i] != at[i] {
-				t.Errorf("%q came at %v, want %v", body, got[body], at)
-			}
+			assert.Equal(t, got[body][i], at[i], "%q came at %v, want %v", body, got[body], at)
 		}
 	}
 }
 
 // TestExpiry: a message that always fails is retried only while it lives, and the clock does not wait for it afterwards.
 func TestExpiry(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	seen := l.push(fails)
 	m := primitive.NewMessage(topic, []byte("code"))
 	m.WithDelayTimeLevel(5)
 	m.WithProperty("WMQ_TTL", "1m")
-	_, err := l.producer().SendSync(t.Context(), m)
-	require.NoError(t, err)
+	require.Value(l.producer().SendSync(t.Context(), m))(t)
 	l.until(func() bool { return seen.len() == 3 })
 	l.Advance(24 * time.Hour)
 	if got := seen.all(); len(got) != 3 || got[2].at != 100*time.Second || len(l.DLQ(group)) != 0 {

@@ -15,7 +15,6 @@ import (
 // TestTimers: any-time delays of a client whose own clock stands still, in effect, while hours of
 // virtual time go by. An instant is as far ahead as it is for the client.
 func TestTimers(t *testing.T) {
-	t.Parallel()
 	l := newLab(t)
 	p := l.producer()
 	retried := false
@@ -37,9 +36,7 @@ func TestTimers(t *testing.T) {
 		t.Helper()
 		msg := primitive.NewMessage(topic, []byte(body))
 		m(msg)
-		result, err := p.SendSync(t.Context(), msg)
-		require.NoError(t, err)
-		return result
+		return require.Value(p.SendSync(t.Context(), msg))(t)
 	}
 	at := func(ahead time.Duration) func(*primitive.Message) {
 		return func(m *primitive.Message) { m.WithDelayTimestamp(time.Now().Add(ahead)) }

@@ -34,10 +34,8 @@ var record = []byte{
 
 func TestMessages_ReadsEveryField(t *testing.T) {
 	t.Parallel()
-	list, err := Messages(bytes.Repeat(record, 2))
-	if err != nil || len(list) != 2 {
-		t.Fatalf("%d messages, %v", len(list), err)
-	}
+	list := require.Value(Messages(bytes.Repeat(record, 2)))(t)
+	require.Len(t, list, 2)
 	m := list[1]
 	if m.QueueID != 3 || m.Flag != 7 || m.QueueOffset != 5 || m.CommitLogOffset != 1024 || m.ReconsumeTimes != 2 ||
 		string(m.Body) != "hello" || m.Topic != "T" || m.StoreHost.String() != "127.0.0.1:10091" ||
@@ -63,8 +61,7 @@ func TestMessages_RefusesDamage(t *testing.T) {
 func TestFrame_BothHeadersComeBack(t *testing.T) {
 	t.Parallel()
 	f := Frame{Code: 105, Flag: FlagOneway, Opaque: -7, Remark: "why", Ext: map[string]string{"k\x01": "v \"2\"", "n": ""}, Body: []byte("body")}
-	encoded, err := f.Encode()
-	require.NoError(t, err)
+	encoded := require.Value(f.Encode())(t)
 	for name, b := range map[string][]byte{"JSON": encoded, "binary": f.EncodeBinary()} {
 		got, err := ReadFrame(bytes.NewReader(b))
 		if err != nil {

@@ -15,24 +15,21 @@ import (
 
 func TestGeneratedDocuments_AreUpToDate(t *testing.T) {
 	t.Parallel()
-	tables, err := docs.Tables()
-	require.NoError(t, err)
+	tables := require.Value(docs.Tables())(t)
 	for file, want := range map[string]string{
 		"../../../docs/reference/requests.md":      docs.Compat(tables),
 		"../../../docs/reference/differences.md":   docs.Differences(difference.All()),
 		"../../../docs/reference/properties.md":    docs.Properties(),
 		"../../../docs/reference/configuration.md": docs.Configuration(config.Keys()),
 	} {
-		got, err := os.ReadFile(file)
-		require.NoError(t, err)
+		got := require.Value(os.ReadFile(file))(t)
 		assert.Equal(t, string(got), want, "%s is out of date: run make docs", file)
 	}
 }
 
 func TestEveryRoute_IsComplete(t *testing.T) {
 	t.Parallel()
-	tables, err := docs.Tables()
-	require.NoError(t, err)
+	tables := require.Value(docs.Tables())(t)
 	for _, table := range tables {
 		for _, r := range table.Routes {
 			if r.Name == strconv.Itoa(int(r.Code)) || r.Since == "" || r.Handler == nil {
@@ -68,8 +65,7 @@ func states(cell, value string) bool {
 
 func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/reference/limits.md")
-	require.NoError(t, err)
+	page := require.Value(os.ReadFile("../../../docs/reference/limits.md"))(t)
 	defaults := make(map[string]string)
 	for _, key := range config.Keys() {
 		defaults[key.Name] = key.Default

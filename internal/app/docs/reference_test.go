@@ -29,8 +29,7 @@ const (
 
 func read(t *testing.T, file string) string {
 	t.Helper()
-	text, err := os.ReadFile(file)
-	require.NoError(t, err)
+	text := require.Value(os.ReadFile(file))(t)
 	return string(text)
 }
 
@@ -55,8 +54,7 @@ func TestReference_Codes(t *testing.T) {
 	table := "\n| code | name | meaning |\n|---|---|---|\n"
 	for _, constant := range declaredCode.FindAllStringSubmatch(read(t, root+"/remoting/response_codes.go"), -1) {
 		number := constant[1]
-		code, err := strconv.ParseInt(number, 10, 32)
-		require.NoError(t, err)
+		code := require.Value(strconv.ParseInt(number, 10, 32))(t)
 		name := remoting.ResponseCodeName(int32(code))
 		assert.NotEqual(t, name, number, "name the code in remoting/response_names.go")
 		table += row(t, file, number, "`"+name+"`")

@@ -168,8 +168,7 @@ func TestRuleMembers_AreThoseOfARule(t *testing.T) {
 		CloseConn: true, DiskFull: true, FsyncFails: true, BrokerMissing: true, SchedulerStalled: true,
 	})
 	require.NoError(t, err)
-	members, err := membersOf(full, "")
-	require.NoError(t, err)
+	members := require.Value(membersOf(full, ""))(t)
 	for _, name := range ruleMembers {
 		_, there := members[name]
 		assert.True(t, there, "a rule has no %s", name)

@@ -20,8 +20,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	log := testlog.Quiet()
 	admin := Operations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
 	m := NewMessages(MessagesOptions{Operations: admin})
-	text, err := m.description()
-	require.NoError(t, err)
+	text := require.Value(m.description())(t)
 	var document object
 	require.NoError(t, json.Unmarshal(text, &document))
 	resolve := func(reference string) object { return child(document, strings.Split(reference, "/")[1:]...) }

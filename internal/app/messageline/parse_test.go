@@ -3,6 +3,8 @@ package messageline
 import (
 	"bytes"
 	"encoding/json"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -38,8 +40,7 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 		"{\"text\":\"\xb6\xa9\"}":                  "not UTF-8",
 		"{\x00}\x00":                               "not UTF-8",
 	} {
-		_, err := Parse([]byte(text))
-		assert.ErrorContains(t, err, want, "%q", text)
+		assert.ErrorContains(t, rig.Err(Parse([]byte(text))), want, "%q", text)
 	}
 }
 
@@ -61,11 +62,9 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("\xff\x00"))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		_, _ = Parse(body) // it must not panic
-		text, err := json.Marshal(Of(&admin.Message{StoreMs: 1, Body: body}))
-		require.NoError(t, err)
-		if line, err := Parse(text); len(body) > 0 && (err != nil || !bytes.Equal(line.Body, body)) {
-			t.Errorf("%s reads as %q, %v", text, line.Body, err)
-		}
+		text := require.Value(json.Marshal(Of(&admin.Message{StoreMs: 1, Body: body})))(t)
+		line, err := Parse(text)
+		assert.False(t, len(body) > 0 && (err != nil || !bytes.Equal(line.Body, body)), "%s reads as %q, %v", text, line.Body, err)
 	})
 }
 
@@ -82,5 +81,35 @@ func TestRedirect_KeepsLightQueuesOnlyInTheOriginalTopic(t *testing.T) {
 		line := rig.Made(Parse([]byte(`{"text":"a","properties":{"INNER_MULTI_DISPATCH":"%LMQ%a","RETRY_TOPIC":"T"},` + members + "}")))
 		line.Redirect("T")
 		assert.Equal(t, line.ToSend().Properties["INNER_MULTI_DISPATCH"] != "", kept, "%s", members)
+	}
+}
+
+func TestCheckTyped_NamesThePropertyThatWasMeant(t *testing.T) {
+	for typed, meant := range map[string]string{
+		"wmq_timer_key": "WMQ_TIMER_KEY", "WMQ_TIMERKEY": "WMQ_TIMER_KEY", "WMQ-TIMER-KEY": "WMQ_TIMER_KEY",
+		"wmqTimerKey": "WMQ_TIMER_KEY", "wmq.repeat.untl": "WMQ_REPEAT_UNTIL", "WMQ_REPAET": "WMQ_REPEAT", "WMQ-REPAET": "WMQ_REPEAT",
+		"WMQ_TLL": "WMQ_TTL", "wmq_tll": "WMQ_TTL", "WMQTTL": "WMQ_TTL", "WMQ_TTL ": "WMQ_TTL", "WMQ_SPRED": "WMQ_SPREAD",
+		"WMQ_LNAE": "WMQ_LANE", "WMQ_DEUDP_KEY": "WMQ_DEDUP_KEY", "wmq_repeat_count": "WMQ_REPEAT_COUNT",
+		"WMQ_CANCEL": "WMQ_TIMER_CANCEL", "WMQ_DELAY": "TIMER_DELAY_MS", "WMQ_EXPIRE": "WMQ_TTL", "WMQ_EXPIRES": "WMQ_TTL",
+		"WMQ_EXPIRY": "WMQ_TTL", "WMQ_LANE_NAME": "WMQ_LANE", "WMQ_TIMER_KEEPS": "WMQ_TIMER_KEEP",
+		"WMQ_REPEAT_TIME": "WMQ_REPEAT_TIMES", "WMQ_REPEAT_MISS": "WMQ_REPEAT_MISSED",
+	} {
+		assert.ErrorContains(t, CheckTyped("", map[string]string{typed: "x"}), "only "+strconv.Quote(meant), typed)
+	}
+}
+
+func TestCheckTyped_AllowsOtherProperties(t *testing.T) {
+	for _, names := range []string{
+		"WMQ_TIMER_KEY WMQ_TIMER_CANCEL WMQ_REPEAT WMQ_REPEAT_UNTIL WMQ_REPEAT_TIMES WMQ_REPEAT_MISSED",
+		"WMQ_TTL WMQ_SPREAD WMQ_LANE WMQ_DEDUP_KEY",
+		// The server writes these.
+		"WMQ_TIMER_NAME WMQ_TIMER_RUN WMQ_TIMER_PAUSED WMQ_SPREAD_BY WMQ_TTL_FROM WMQ_TTL_EXPIRED WMQ_DEDUP_NAME",
+		"WMQ_BODY_COMPRESSION __WMQ_DUE __WMQ_PLAN __WMQ_DEDUP",
+		// These belong to applications.
+		"WMQ_URL WMQ_LNXE WMQ_TAG WMQ_NAME WMQ_ZONE WMQ_THREAD WMQ_REPORT WMQ_CUSTOMER WMQ wmq-trace RMQ_TTL MQ_TTL TTL region",
+	} {
+		for name := range strings.FieldsSeq(names) {
+			assert.NoError(t, CheckTyped("", map[string]string{name: "x"}))
+		}
 	}
 }

@@ -100,9 +100,8 @@ func TestOrigin_OfAPoppedMessageIsItsTopic(t *testing.T) {
 	g.put("", withProperties("T", "RETRY_TOPIC=U"), "x")
 	g.want(0, "", remoting.PopMessage, popFieldsOf("G", "T"), "")
 	g.advance(time.Minute)
-	if retries := g.messagesOf("%RETRY%G_T"); len(retries) != 1 || retries[0].Properties["RETRY_TOPIC"] != "T" {
-		t.Errorf("retries: %+v", retries)
-	}
+	retries := g.messagesOf("%RETRY%G_T")
+	assert.True(t, len(retries) == 1 && retries[0].Properties["RETRY_TOPIC"] == "T", "retries: %+v", retries)
 }
 
 func TestOrigin_ALanesUserHasNoRightOnTheBase(t *testing.T) {

@@ -141,9 +141,8 @@ func TestAccess_RefusesToStart(t *testing.T) {
 		"is none of":                  {"authenticationEnabled=true", "httpOpenPaths=/admin/"},
 	} {
 		_, err := tryGuarded(t, node.Config{}, set...)
-		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), password) {
-			t.Errorf("%v: got %v, want %q", set, err, want)
-		}
+		assert.ErrorContains(t, err, want, set)
+		assert.False(t, strings.Contains(err.Error(), password), set)
 	}
 }
 
@@ -161,9 +160,8 @@ func TestAccess_ChangesActAtOnceAndRefusalsShow(t *testing.T) {
 	g := startGuarded(t, node.Config{}, protection...)
 	g.addUser("app", "Topic:T=Pub", "Cluster:*=Get")
 	for _, code := range []int32{remoting.GetBrokerConfig, remoting.AuthGetUser, remoting.AuthListUser} {
-		if body := g.want(0, "app", code, "username=app", "").Body; len(body) == 0 || strings.Contains(string(body), password) {
-			t.Errorf("code %d: %s", code, body)
-		}
+		body := g.want(0, "app", code, "username=app", "").Body
+		assert.True(t, len(body) != 0 && !strings.Contains(string(body), password), "code %d: %s", code, body)
 	}
 	g.want(16, "root", remoting.UpdateBrokerConfig, "", "authenticationEnabled=false")
 	g.want(16, "root", remoting.AuthUpdateUser, "username=app", `{"userStatus":"disabled"}`)
@@ -191,9 +189,8 @@ func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {
 		require.NoError(t, c.CreateTopic(t.Context(), user, 16, ""))
 		require.NoError(t, c.CreateTopic(t.Context(), user, 3, ""))
 		require.NoError(t, c.CreateTopic(t.Context(), user, 0, "DELAY"))
-		if got := g.Control().Broker().TopicConfig(user); got.ReadQueueNums != 3 || got.Attributes["message.type"] != "DELAY" {
-			t.Errorf("%s: got %+v", user, got)
-		}
+		got := g.Control().Broker().TopicConfig(user)
+		assert.True(t, got.ReadQueueNums == 3 && got.Attributes["message.type"] == "DELAY", "%s: got %+v", user, got)
 	}
 }
 

@@ -6,12 +6,12 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func TestAdvertise(t *testing.T) {
 	t.Parallel()
-	a, err := parseAdvertise("172.17.0.0/16=broker:10911; 127.0.0.1=localhost:20911;mq.example.org:31011")
-	require.NoError(t, err)
+	a := require.Value(parseAdvertise("172.17.0.0/16=broker:10911; 127.0.0.1=localhost:20911;mq.example.org:31011"))(t)
 	for client, want := range map[string]string{
 		"172.17.3.4": "broker:10911", "::ffff:172.17.3.4": "broker:10911", "127.0.0.1": "localhost:20911", "192.0.2.7": "mq.example.org:31011", "2001:db8::1": "mq.example.org:31011",
 	} {
@@ -24,7 +24,6 @@ func TestAdvertise(t *testing.T) {
 		t.Errorf("nothing: %+v, %v", a, err)
 	}
 	for _, bad := range []string{"host", "host:0", "host:70000", ":10911", "net=host:1", "10.0.0.0/99=host:1", "10.0.0.1=host"} {
-		_, err := parseAdvertise(bad)
-		assert.ErrorContains(t, err, "advertise=", bad)
+		assert.ErrorContains(t, rig.Err(parseAdvertise(bad)), "advertise=", bad)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -27,8 +28,7 @@ func TestAssignment_OfTwoBrokers(t *testing.T) {
 			answer = string(call(t, addr, remoting.QueryAssignment, nil, body).Body)
 			return strings.Contains(answer, `"broker-a"`) && strings.Contains(answer, `"broker-b"`)
 		})
-		if n := strings.Count(answer, `"messageQueue":`); n != 2 || !strings.Contains(answer, `"broker-b"`) {
-			t.Errorf("%s", answer)
-		}
+		n := strings.Count(answer, `"messageQueue":`)
+		assert.True(t, n == 2 && strings.Contains(answer, `"broker-b"`), "%s", answer)
 	}
 }

@@ -114,9 +114,8 @@ func TestDamage_IsWithheldCountedAndNamed(t *testing.T) {
 	m.stop()
 	flipNear(t, m.dir, "pay-1", 0)
 	m.start()
-	if status := m.scrubbed(); len(status.Damaged) != 1 || status.Passes != 1 {
-		t.Fatalf("the scrub found %+v", status)
-	}
+	status := m.scrubbed()
+	require.True(t, len(status.Damaged) == 1 && status.Passes == 1, "the scrub found %+v", status)
 	m.stop()
 	m.start()
 	wantDegraded(t, m.Health().Parts["damage"], "offset 1 in queue 0 of T")
@@ -207,9 +206,8 @@ func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
 	dir := writeSample(t)
 	flipRandom(t, rand.New(rand.NewPCG(1, 1)), dir, "timer/delay/far", 1)
 	g := must(startVirtual(t, dir))(t)
-	if status := g.scrubbed(); status.DamagedTimers != 1 || g.Health().State != health.Degraded {
-		t.Errorf("the scrub found %+v", status)
-	}
+	status := g.scrubbed()
+	assert.True(t, status.DamagedTimers == 1 && g.Health().State == health.Degraded, "the scrub found %+v", status)
 }
 
 func TestDamage_DoesNotStopANewSlave(t *testing.T) {

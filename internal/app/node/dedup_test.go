@@ -70,9 +70,8 @@ func TestDedup_ThroughAnyGroup(t *testing.T) {
 	for _, g := range l.all {
 		g.put("ordered at "+g.name, dedupKey, "o", message.PropertyShardingKey, "s")
 		g.put("again", dedupKey, "o", message.PropertyShardingKey, "s")
-		if got := g.stored("T"); !slices.Contains(got, "ordered at "+g.name) || slices.Contains(got, "again") {
-			t.Errorf("%s has %v", g.name, got)
-		}
+		got := g.stored("T")
+		assert.True(t, slices.Contains(got, "ordered at "+g.name) && !slices.Contains(got, "again"), "%s has %v", g.name, got)
 		g.put("series at "+g.name, dedupKey, "s", "WMQ_REPEAT", "@every 1h")
 		g.put("named at "+g.name, keyed("name", dedupKey, "n")...)
 	}
@@ -185,9 +184,8 @@ func (m *member) sendKey(key string) (id string, duplicate bool) {
 
 func (m *member) wantTaken(key, firstID string) {
 	m.t.Helper()
-	if id, duplicate := m.sendKey(key); id != firstID || !duplicate {
-		m.t.Errorf("key %s gets ID %s, want a duplicate of %s", key, id, firstID)
-	}
+	id, duplicate := m.sendKey(key)
+	assert.True(m.t, id == firstID && duplicate, "key %s gets ID %s, want a duplicate of %s", key, id, firstID)
 }
 
 func TestDedup_KeysOlderThanTheLogReachASlaveAndAreForwarded(t *testing.T) {

@@ -299,9 +299,7 @@ func drainTogether(t *testing.T, a, b *group) {
 		if t.Failed() {
 			return
 		}
-		if replies[0].Code == remoting.Success && replies[1].Code == remoting.Success {
-			t.Fatal("both drains were accepted")
-		}
+		require.False(t, replies[0].Code == remoting.Success && replies[1].Code == remoting.Success, "both drains were accepted")
 		for i, g := range []*group{a, b} {
 			assert.False(t, strings.Contains(replies[i].Remark, "create it there"), "the refusal: %s", replies[i].Remark)
 			if s := g.drainStatus(); (s.State == remoting.DrainServing) == (replies[i].Code == remoting.Success) || s.Deciding {

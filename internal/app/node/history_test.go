@@ -27,9 +27,8 @@ type historyAnswer struct {
 func (g guarded) history(query string) (h historyAnswer) {
 	g.t.Helper()
 	status, body := ask(g.HTTPAddr(), "/admin/history?"+query)
-	if err := json.Unmarshal([]byte(body), &h); err != nil || status != http.StatusOK {
-		g.t.Fatalf("%s: status %d, %s", query, status, body)
-	}
+	err := json.Unmarshal([]byte(body), &h)
+	require.True(g.t, err == nil && status == http.StatusOK, "%s: status %d, %s", query, status, body)
 	return h
 }
 
@@ -57,9 +56,8 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 			t.Errorf("%s: %+v", query, h)
 		}
 	}
-	if h := l.nameServer.history("range=week&broker=broker-b"); h.StepMs != 3_600_000 || !h.has(func(p history.Point) bool { return p.Lag == 2 }) {
-		t.Errorf("one group: %+v", h)
-	}
+	h := l.nameServer.history("range=week&broker=broker-b")
+	assert.True(t, h.StepMs == 3_600_000 && h.has(func(p history.Point) bool { return p.Lag == 2 }), "one group: %+v", h)
 	for _, path := range []string{"overview?history=day", "topic?topic=T", "group?group=G&history=week"} {
 		if page := a.visit(visit{"GET " + path, "", "", 200}); !strings.Contains(page, "highest 3<") || !strings.Contains(page, "No record") {
 			t.Errorf("%s lacks the sum or the gap", path)
@@ -77,8 +75,7 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{}, "messageDelayLevel=1s")
-	stall, err := g.Control().AddFault(fault.Rule{SchedulerStalled: true})
-	require.NoError(t, err)
+	stall := require.Value(g.Control().AddFault(fault.Rule{SchedulerStalled: true}))(t)
 	g.produce(control.Produce{Topic: "Timer", Body: []byte("x"), Properties: map[string]string{"TIMER_DELAY_SEC": "1"}})
 	g.produce(control.Produce{Topic: "Level", Body: []byte("x"), Properties: map[string]string{"DELAY": "1"}})
 	g.produce(control.Produce{Topic: "Plain", Body: []byte("x")})
@@ -103,8 +100,7 @@ func TestHistory_RefusesWhatItCannotAnswer(t *testing.T) {
 		status, body := ask(g.HTTPAddr(), "/admin/history?"+query)
 		assert.Equal(t, status, want, "%s: %s", query, body)
 	}
-	if h := g.history("topic=TBW102"); len(h.Unrecorded) != 1 || h.Unrecorded[0].Cause != history.CauseSystem {
-		t.Errorf("a system topic: %+v", h)
-	}
+	h := g.history("topic=TBW102")
+	assert.True(t, len(h.Unrecorded) == 1 && h.Unrecorded[0].Cause == history.CauseSystem, "a system topic: %+v", h)
 	g.visit(visit{"GET topic?topic=TBW102&history=month", "", "", 400})
 }

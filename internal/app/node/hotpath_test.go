@@ -162,9 +162,8 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 	} {
 		_, ok := after[name]
 		assert.True(t, ok, "no metric %s", name)
-		if diff := after[name] - before[name]; diff != float64(want) {
-			t.Errorf("%s grew by %v, want %d", name, diff, want)
-		}
+		diff := after[name] - before[name]
+		assert.Equal(t, diff, float64(want), "%s grew by %v, want %d", name, diff, want)
 	}
 	require.NoError(t, i.Close(context.Background()))
 }

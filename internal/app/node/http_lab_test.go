@@ -3,14 +3,19 @@ package node_test
 import (
 	"context"
 	"encoding/json"
+	"fmt"
 	"io"
 	"net/http"
+	"net/netip"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 const listType = "application/vnd.wheelmq.list+json"
@@ -132,4 +137,114 @@ func (c caller) poll(ctx context.Context) <-chan httpAnswer {
 		answer <- a
 	}()
 	return answer
+}
+
+// startBesideA returns broker-a, which alone has the topic A, and broker-b. On both, shop may send to A and consume it as G.
+func startBesideA(t *testing.T) (a, b *group) {
+	l := startGroups(t, 2, protection...)
+	a, b = l.all[0], l.all[1]
+	a.createTopic("A", 6)
+	for _, g := range l.all {
+		g.addUser("shop", "Topic:A=All", "Group:G=Sub")
+	}
+	await.Until(t, "the route of A at broker-b", func() bool {
+		sent, _ := b.caller("root").try(t.Context(), "POST A/messages?delay=1h&name=n", "secret")
+		return sent.status == http.StatusCreated
+	})
+	return a, b
+}
+
+func (g *group) updateUser(name, body string) *remoting.Command {
+	g.t.Helper()
+	return g.want(0, "root", remoting.AuthUpdateUser, "username="+name, body)
+}
+
+func (g *group) allowOnA(action, source string) {
+	g.t.Helper()
+	g.want(0, "root", remoting.AuthUpdateACL, "subject=User:shop",
+		fmt.Sprintf(`{"policies":[{"entries":[{"resource":"Topic:A","actions":[%q],"sourceIps":[%q],"decision":"Allow"}]}]}`, action, source))
+}
+
+func TestHTTP_TheGroupThatHasTheMessageChecksTheUser(t *testing.T) {
+	a, b := startBesideA(t)
+	shop := b.caller("shop")
+	shop.want(201, "POST A/messages", "x")
+	handle := shop.want(200, "POST A/groups/G/receive?wait=60s&invisible=1h", "").Messages[0].Handle
+	allRefused := func(cause string) {
+		t.Helper()
+		for line, body := range map[string]string{
+			"POST A/messages": "x", "GET A/messages/n": "", "POST A/messages/n/move?delay=2h": "", "DELETE A/messages/n": "",
+			"POST A/groups/G/receive": "", "POST A/groups/G/ack?handle=" + handle: "", "POST A/groups/G/retry?handle=" + handle: "",
+		} {
+			got := shop.refused(403, line, body, cause)
+			assert.True(t, strings.HasPrefix(got.Detail, "broker-a refuses the user"), "%s: %s", line, got.Detail)
+		}
+	}
+	a.updateUser("shop", `{"userStatus":"disable"}`)
+	allRefused("User:shop is disabled")
+	a.updateUser("shop", `{"userStatus":"enable","password":"another"}`)
+	allRefused("check signature failed")
+	a.updateUser("shop", `{"password":"`+password+`"}`)
+	a.allowOnA("All", "192.0.2.0/24")
+	allRefused("no permission to access Topic:A from 127.0.0.1")
+
+	a.allowOnA("Pub", "127.0.0.1")
+	if got := shop.want(200, "GET A/messages/n", ""); got.Body != nil || got.DueMs == 0 {
+		t.Errorf("a producer reads %+v", got.httpMessage)
+	}
+	a.allowOnA("All", "127.0.0.1")
+	got := shop.want(200, "GET A/messages/n", "")
+	assert.Equal(t, got.Text, "secret", "a consumer reads %+v", got.httpMessage)
+	shop.want(200, "POST A/groups/G/ack?handle="+handle, "")
+	shop.want(204, "DELETE A/messages/n", "")
+	assert.Len(t, shop.want(200, "POST A/groups/G/receive", "").Messages, 0, "a refused send is stored")
+}
+
+func TestHTTP_ASendWithAKeyNeedsTheConsentOfItsHome(t *testing.T) {
+	l := startGroups(t, 2, protection...)
+	for _, g := range l.all {
+		g.addUser("shop", "Topic:T=All")
+	}
+	shop := l.all[0].caller("shop")
+	await.Until(t, "the homes of keys", func() bool {
+		sent, _ := shop.try(t.Context(), "POST T/messages?dedupKey=first", "x")
+		return sent.status == http.StatusCreated
+	})
+	l.all[1].updateUser("shop", `{"userStatus":"disable"}`)
+	for i := range 8 {
+		shop.refused(403, fmt.Sprint("POST T/messages?dedupKey=k", i), "x", "broker-b refuses the user")
+		shop.refused(403, fmt.Sprint("POST T/messages?delay=1h&name=n", i), "x", "broker-b refuses the user")
+		shop.refused(403, fmt.Sprint("POST T/messages?property=WMQ_TIMER_CANCEL=true&name=n", i), "x", "broker-b refuses the user")
+	}
+}
+
+func TestAccess_OnlyASuperUserNamesAClientsAddress(t *testing.T) {
+	t.Parallel()
+	g := &group{member: startMember(t, protection...)}
+	g.addUser("shop")
+	g.allowOnA("Pub", "192.0.2.0/24")
+	for signer, want := range map[string]int32{"shop": remoting.NoPermission, "root": remoting.Success} {
+		header := extOf(sendFields("A"))
+		(&signature.Client{User: "shop", Password: password, Addr: netip.MustParseAddr("192.0.2.1")}).AddTo(header)
+		reply, err := g.dial(signer).Exchange(t.Context(), remoting.SendMessageV2, header, []byte("x"))
+		require.NoError(t, err, signer)
+		assert.Equal(t, reply.Code, want, "%s: %+v", signer, reply)
+	}
+}
+
+func TestHTTP_NamesInnerCredentialsThatAGroupRefuses(t *testing.T) {
+	a, b := startBesideA(t)
+	for _, change := range []string{`{"userStatus":"disable"}`, `{"userStatus":"enable","password":"another"}`} {
+		warning := fieldOf(a.updateUser("inner", change), remoting.FieldWarning)
+		assert.Contains(t, warning, "now refuse each other", "%s: the warning", change)
+		got := a.Health().Parts["inner credentials"]
+		assert.Equal(t, got.State, health.Degraded, "%s: health: %+v", change, got)
+		root := b.caller("root")
+		root.refused(503, "POST A/messages", "x", "broker-a refuses the innerClientAuthenticationCredentials")
+		root.refused(503, "POST A/groups/G/receive", "", "broker-a refuses the innerClientAuthenticationCredentials")
+		root.refused(503, "DELETE A/messages/n", "", "refuses the innerClientAuthenticationCredentials")
+	}
+	warning := fieldOf(a.updateUser("inner", `{"password":"`+password+`"}`), remoting.FieldWarning)
+	assert.Equal(t, warning, "", "the repair has the warning")
+	b.caller("root").want(201, "POST A/messages", "x")
 }

@@ -198,9 +198,8 @@ func TestHTTP_AListSaysWhatIsStored(t *testing.T) {
 	list.refused(400, "POST T/messages?delay=1s", `[{"text":"a"}]`, "beside a list")
 	c.receiveNothing("")
 	part := list.refused(400, "POST T/messages", `[{"text":"a"},{"text":"b","delay":"7d"},{"text":"c"}]`, "stored up to message 1")
-	if m := c.receive(); len(part.Stored) != 1 || m.MsgID != part.Stored[0].MsgID {
-		t.Errorf("stored %+v, received %+v", part.Stored, m)
-	}
+	m := c.receive()
+	assert.True(t, len(part.Stored) == 1 && m.MsgID == part.Stored[0].MsgID, "stored %+v, received %+v", part.Stored, m)
 	c.receiveNothing("")
 	whole := list.send("", "\uFEFF"+`[{"body":"/w==","binary":true},{"text":"e","at":"+1h","name":"n"}]`).Messages
 	if m := c.receive(); len(whole) != 2 || whole[1].DueMs != afterEpoch(time.Hour) || string(m.Body) != "\xff" {
@@ -228,9 +227,7 @@ func TestHTTP_RetriesEndAsDeadLetters(t *testing.T) {
 				}
 				g.advance(delay + time.Millisecond)
 			}
-			if ordered && c.receive().Text != "waits behind it" {
-				t.Error("the dead letter still blocks its queue")
-			}
+			assert.False(t, ordered && c.receive().Text != "waits behind it", "the dead letter still blocks its queue")
 			dead := c.want(http.StatusOK, "POST %25DLQ%25G/groups/undertakers/receive?wait=60s", "").Messages
 			require.Len(t, dead, 1)
 			assert.Equal(t, dead[0].Text, "fails")
@@ -250,9 +247,8 @@ func TestHTTP_ALateAckSaysWhichHandlesFailed(t *testing.T) {
 		t.Errorf("settled %v, failed %v", a.Settled, a.Failed)
 	}
 	c.refused(409, "POST T/groups/G/retry?handle="+late.Handle, "", "not in flight")
-	if again := c.receive(); again.MsgID != late.MsgID || again.ReconsumeTimes != 1 {
-		t.Errorf("got %+v again", again)
-	}
+	again := c.receive()
+	assert.True(t, again.MsgID == late.MsgID && again.ReconsumeTimes == 1, "got %+v again", again)
 }
 
 func TestHTTP_AnAckWithoutEffectIsNoSuccess(t *testing.T) {
@@ -311,9 +307,8 @@ func TestHTTP_AHangUpOrAStopLosesNothing(t *testing.T) {
 	waiting := c.poll(t.Context())
 	m.awaitHeldPops(1)
 	m.stop()
-	if a := <-waiting; a.status != http.StatusOK || len(a.Messages) > 0 {
-		t.Errorf("the stop has answered %+v", a)
-	}
+	a := <-waiting
+	assert.True(t, a.status == http.StatusOK && len(a.Messages) <= 0, "the stop has answered %+v", a)
 }
 
 // brokenConnection is the response to a client that has hung up unnoticed.
@@ -457,9 +452,8 @@ func TestHTTP_GoesOnWithoutAGroupAndSaysSo(t *testing.T) {
 	a := l.all[0].caller("")
 	a.receiveNothing("") // it loads the route
 	l.all[1].stop()
-	if left := a.want(200, "POST T/groups/G/receive", "").LeftOut; len(left) != 1 || left[0].Broker != "broker-b" {
-		t.Errorf("left out: %v", left)
-	}
+	left := a.want(200, "POST T/groups/G/receive", "").LeftOut
+	assert.True(t, len(left) == 1 && left[0].Broker == "broker-b", "left out: %v", left)
 	for range 4 {
 		sent := a.send("", "x")
 		m := a.receive()

@@ -87,9 +87,8 @@ func (v visitor) wantGRPC(want bool) {
 	v.t.Helper()
 	head := make([]byte, 9)
 	_, err := io.ReadFull(v.send("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"), head)
-	if got := err == nil && head[3] == 4; got != want {
-		v.t.Errorf("gRPC is served: %v (%v), want %v", got, err, want)
-	}
+	got := err == nil && head[3] == 4
+	assert.Equal(v.t, got, want, "gRPC is served: %v (%v), want %v", got, err, want)
 }
 
 func TestSharedPorts_ServeEveryProtocol(t *testing.T) {

@@ -88,9 +88,8 @@ func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
 	a.awaitProblem("counted for a job")
 	c.Before = p.Before
 	// A job that is stopped would let the message go.
-	if j := a.awaitJob(a.startSlowJob(c), isDone); j.Changed != 1 || j.Error != "" {
-		t.Errorf("%+v", j)
-	}
+	j := a.awaitJob(a.startSlowJob(c), isDone)
+	assert.True(t, j.Changed == 1 && j.Error == "", "%+v", j)
 	a.awaitDrained()
 	l.wantPending(nil)
 }

@@ -29,16 +29,14 @@ func TestGRPCPort_DefaultBelongsToTheDefaultBroker(t *testing.T) {
 }
 
 func TestGRPCPort_TakenIsAnErrorOnlyIfChosen(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	taken := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer taken.Close()
 	port := taken.Addr().(*net.TCPAddr).Port
 	i := &Instance{cfg: Config{Config: config.Default()}}
 	i.cfg.BindAddress, i.ports.grpc = "127.0.0.1", uint16(port) // stands in for 8081
 	n := &node{cfg: &i.cfg, ports: &i.ports, log: logrus.New(), scope: newScope()}
-	if err := n.startGRPC(proxy.Options{}); err != nil || i.GRPCAddr() != "" {
-		t.Errorf("default port: error %v, address %q", err, i.GRPCAddr())
-	}
+	require.NoError(t, n.startGRPC(proxy.Options{}), "default port")
+	assert.Equal(t, i.GRPCAddr(), "", "default port")
 	assert.Equal(t, n.health.Report().State, health.Degraded, n.health.Report())
 	assert.Equal(t, n.health.Ready().State, health.Up, n.health.Report())
 	i.cfg.GRPCPort = port

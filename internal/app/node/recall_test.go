@@ -25,9 +25,8 @@ func TestRecall_IsAllowedUnlessSomebodySaysNo(t *testing.T) {
 	} {
 		i := start(t, t.TempDir(), strings.Fields(set)...)
 		var refused *remoting.Error
-		if err := recall(t, i.BrokerAddr()); !errors.As(err, &refused) || refused.Code != want {
-			t.Errorf("%q: %v, want code %d", set, err, want)
-		}
+		err := recall(t, i.BrokerAddr())
+		assert.True(t, errors.As(err, &refused) && refused.Code == want, "%q: %v, want code %d", set, err, want)
 		assert.NoError(t, i.Close(context.Background()))
 	}
 }

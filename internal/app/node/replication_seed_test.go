@@ -178,9 +178,8 @@ func TestSeed_BringsTheUsers(t *testing.T) {
 	master.Crash()
 	slave.Crash()
 	slave.start()
-	if list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body); strings.Contains(list, "gone") || !strings.Contains(list, "added") {
-		t.Errorf("the seeded slave has the users %s", list)
-	}
+	list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body)
+	assert.True(t, !strings.Contains(list, "gone") && strings.Contains(list, "added"), "the seeded slave has the users %s", list)
 }
 
 // The new master hides its whole log until the old one is back.

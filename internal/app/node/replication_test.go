@@ -243,8 +243,7 @@ func TestPromote_ByEditingTheConfiguration(t *testing.T) {
 func TestDemote_OverHTTP(t *testing.T) {
 	a, b := startPair(t)
 	for _, url := range []string{a.HTTPAddr() + "/admin/demote", b.HTTPAddr() + "/admin/promote"} {
-		reply, err := http.Post("http://"+url, "application/json", nil)
-		require.NoError(t, err)
+		reply := require.Value(http.Post("http://"+url, "application/json", nil))(t)
 		reply.Body.Close()
 		require.Equal(t, reply.StatusCode, http.StatusOK, "%s: %s", url, reply.Status)
 	}

@@ -151,9 +151,8 @@ func TestSendLimit_IsSharedByTheGroups(t *testing.T) {
 	before := stored[0].Load() + stored[1].Load()
 	flood(4)
 	most := int64(perSecond*time.Since(start).Seconds()) + 10
-	if got := stored[0].Load() + stored[1].Load() - before; got == 0 || got > most {
-		t.Errorf("the groups took %d sends, want 1 to %d", got, most)
-	}
+	got := stored[0].Load() + stored[1].Load() - before
+	assert.True(t, got != 0 && got <= most, "the groups took %d sends, want 1 to %d", got, most)
 }
 
 func TestSendLimit_MeasuresDebtsByTheRateOfAllGroups(t *testing.T) {

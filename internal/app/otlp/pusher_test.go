@@ -28,8 +28,7 @@ import (
 
 func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	const series = 30_000 // 6 MB, where a server takes 4 MiB
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var points atomic.Int64
 	var rejects atomic.Bool
 	collector := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {

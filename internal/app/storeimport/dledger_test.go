@@ -101,8 +101,7 @@ func TestDLedgerLogEndsAtAnEntryThatDoesNotFit(t *testing.T) {
 }
 
 func FuzzDLedger(f *testing.F) {
-	file, err := os.ReadFile(recorded(f, "dledger") + "/dledger-n0/data" + firstLogFile)
-	require.NoError(f, err)
+	file := require.Value(os.ReadFile(recorded(f, "dledger") + "/dledger-n0/data" + firstLogFile))(f)
 	f.Add(file[:1000])
 	f.Add(be.AppendUint32(be.AppendUint32(appendEntry(appendEntry(nil, 0, nil), 1, &message.Record{Topic: "T"}), dledgerBlank), 8))
 	f.Fuzz(func(t *testing.T, file []byte) {

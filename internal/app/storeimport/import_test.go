@@ -36,8 +36,7 @@ const firstLogFile = "/00000000000000000000"
 
 func recorded(t testing.TB, name string) string {
 	t.Helper()
-	files, err := zip.OpenReader("testdata/" + name + ".zip")
-	require.NoError(t, err)
+	files := require.Value(zip.OpenReader("testdata/" + name + ".zip"))(t)
 	defer files.Close()
 	home := t.TempDir()
 	require.NoError(t, os.CopyFS(home, files))
@@ -72,14 +71,11 @@ func options(t *testing.T, from string) Options {
 func mustImport(t *testing.T, opts Options) *Report {
 	t.Helper()
 	before := contents(t, opts.From)
-	report, err := Run(t.Context(), opts)
-	require.NoError(t, err)
+	report := require.Value(Run(t.Context(), opts))(t)
 	assert.True(t, maps.Equal(before, contents(t, opts.From)), "the original has changed")
-	dir, err := offline.Open(region.OS{Root: opts.To, ReadOnly: true})
-	require.NoError(t, err)
+	dir := require.Value(offline.Open(region.OS{Root: opts.To, ReadOnly: true}))(t)
 	defer dir.Close()
-	result, err := dir.Check(func(_, _ int64) {})
-	require.NoError(t, err)
+	result := require.Value(dir.Check(func(_, _ int64) {}))(t)
 	assert.False(t, result.Damaged, "the new store is not sound: %+v", result)
 	assert.False(t, result.Refused, "the new store is not sound: %+v", result)
 	return report
@@ -93,8 +89,7 @@ func openStore(dir string) (*store.Store, error) {
 
 func mustOpen(t *testing.T, dir string) *store.Store {
 	t.Helper()
-	s, err := openStore(dir)
-	require.NoError(t, err)
+	s := require.Value(openStore(dir))(t)
 	t.Cleanup(func() { require.NoError(t, s.Close()) })
 	return s
 }
@@ -332,8 +327,7 @@ func TestRefusals(t *testing.T) {
 
 func changeBody(t *testing.T, opts *Options) {
 	name := opts.From + "/dledger-n0/data/" + numberedName(131072)
-	log, err := os.ReadFile(name)
-	require.NoError(t, err)
+	log := require.Value(os.ReadFile(name))(t)
 	copy(log[500:], "ZZZZ")
 	put(t, name, string(log))
 }
@@ -343,8 +337,7 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 	opts.AcceptDamage = true
 	changeBody(t, &opts)
 	put(t, opts.From+"/dledger-n0/checkpoint", "committedIndex=321")
-	report, err := Run(t.Context(), opts)
-	require.NoError(t, err)
+	report := require.Value(Run(t.Context(), opts))(t)
 	assert.Contains(t, strings.Join(report.Notes, "\n"), "the original is damaged", "the notes are %q", report.Notes)
 	assert.Contains(t, report.Notes[0], "1 DLedger entry is not known to be committed")
 }
@@ -352,8 +345,7 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 func TestTopicMadeAnewIsNoDamage(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
 	require.NoError(t, os.RemoveAll(opts.From+"/consumequeue/Old"))
-	report, err := Run(t.Context(), opts)
-	require.NoError(t, err)
+	report := require.Value(Run(t.Context(), opts))(t)
 	assert.Contains(t, strings.Join(report.Notes, "\n"), "made anew: Old", "the notes are %q", report.Notes)
 }
 
@@ -443,8 +435,7 @@ note       the server builds`)
 	assert.Equal(t, contents(t, opts.To)[offsetsFile], `{"dataVersion":{"counter":6,"stateVersion":0,"timestamp":1798303669189},`+
 		`"offsetTable":{"Orders@Shipping":{"0":100},"Parcels@Carriers":{"0":4}}}`)
 	for _, name := range []string{"", "/CURRENT"} {
-		info, err := os.Stat(opts.To + "/config/users" + name)
-		require.NoError(t, err)
+		info := require.Value(os.Stat(opts.To + "/config/users" + name))(t)
 		assert.Equal(t, info.Mode()&0o77, 0, "others can read the passwords")
 		assert.True(t, info.IsDir() || info.ModTime().Equal(old), "a file keeps its age")
 	}

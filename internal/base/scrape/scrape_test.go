@@ -66,15 +66,13 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 			rows.Add([]string{"T", "b\\\"\n中\xff"}, 1e6, 1<<53, 1, lost, 0, 0, 0, 1234567.5)
 		})
 		other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other", Help: "Other."})
-		snapshot, err := source(rows, other).With(prometheus.Labels{"zone": "not this", "rack": "r"})()
-		require.NoError(t, err)
+		snapshot := require.Value(source(rows, other).With(prometheus.Labels{"zone": "not this", "rack": "r"})())(t)
 		var got, want strings.Builder
 		require.NoError(t, snapshot.WriteText(&got))
 
 		library := prometheus.NewPedanticRegistry()
 		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z", "rack": "r"}, library).MustRegister(rows, other)
-		gathered, err := library.Gather()
-		require.NoError(t, err)
+		gathered := require.Value(library.Gather())(t)
 		for _, family := range gathered {
 			_, err := expfmt.MetricFamilyToText(&want, family)
 			require.NoError(t, err)
@@ -130,8 +128,7 @@ func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
 	}))
 	expect := func(nowMs int64, want string) {
 		t.Helper()
-		snapshot, err := scrape.Take(scrape.Idle{NowMs: nowMs, AfterMs: 1000}, registry)
-		require.NoError(t, err)
+		snapshot := require.Value(scrape.Take(scrape.Idle{NowMs: nowMs, AfterMs: 1000}, registry))(t)
 		all := text(t, snapshot)
 		shown := slices.DeleteFunc([]string{"active", "sending", "stuck"}, func(name string) bool { return !strings.Contains(all, name) })
 		assert.Equal(t, strings.Join(shown, " "), want, "at %d ms", nowMs)
@@ -165,16 +162,13 @@ func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
 		{protobuf + ",*/*", "", expfmt.TypeTextPlain},
 		{protobuf, "", expfmt.TypeProtoDelim},
 	} {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
-		require.NoError(t, err)
+		request := require.Value(http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil))(t)
 		request.Header.Set("Accept", c.accept)
 		if c.encoding != "" {
 			request.Header.Set("Accept-Encoding", c.encoding)
 		}
-		response, err := server.Client().Do(request)
-		require.NoError(t, err)
-		body, err := io.ReadAll(response.Body)
-		require.NoError(t, err)
+		response := require.Value(server.Client().Do(request))(t)
+		body := require.Value(io.ReadAll(response.Body))(t)
 		require.NoError(t, response.Body.Close())
 		format := expfmt.ResponseFormat(response.Header).FormatType()
 		if format != c.want || response.Uncompressed != (c.encoding == "") || !bytes.Contains(body, []byte("Topic2")) {
@@ -193,11 +187,9 @@ func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {
 	}), log))
 	defer server.Close()
 	for range cap(givenUp) {
-		conn, err := net.Dial("tcp", server.Listener.Addr().String())
-		require.NoError(t, err)
+		conn := require.Value(net.Dial("tcp", server.Listener.Addr().String()))(t)
 		defer conn.Close()
-		_, err = fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: test\r\n\r\n")
-		require.NoError(t, err)
+		require.Value(fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: test\r\n\r\n"))(t)
 	}
 	assert.NotEqual(t, <-givenUp+<-givenUp+<-givenUp, 0, "the third scrape began while two were running")
 }

@@ -27,9 +27,8 @@ func TestAFaultReachesTheWatcherOfItsStore(t *testing.T) {
 		t.Errorf("%v; files %q, stopped %v", err, files, stopped)
 	}
 	pagefault.Contain(touch)
-	if _, stopped := own.Faults(); !stopped || logged != 1 {
-		t.Errorf("stopped %v, logged %d times", stopped, logged)
-	}
+	_, stopped := own.Faults()
+	assert.True(t, stopped && logged == 1, "stopped %v, logged %d times", stopped, logged)
 }
 
 func TestANilPointerStillPanics(t *testing.T) {

@@ -30,9 +30,7 @@ func sample(t *testing.T, state string) region.FS {
 
 func mustRead(t *testing.T, tree region.FS) map[string]string {
 	t.Helper()
-	values, err := Read(tree, "db", "")
-	require.NoError(t, err)
-	return values
+	return require.Value(Read(tree, "db", ""))(t)
 }
 
 func TestWriteAndReadAroundBlockEnds(t *testing.T) {

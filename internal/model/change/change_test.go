@@ -41,8 +41,7 @@ func FuzzParse(f *testing.F) {
 	v := viewOf(f)
 	f.Fuzz(func(t *testing.T, text []byte) {
 		v.Body = text
-		if list, err := change.Parse(v); err != nil && len(list) > 0 {
-			t.Error("a part of a malformed record counts")
-		}
+		list, err := change.Parse(v)
+		assert.False(t, err != nil && len(list) > 0, "a part of a malformed record counts")
 	})
 }

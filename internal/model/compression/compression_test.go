@@ -23,9 +23,7 @@ var samples = map[string]string{
 }
 
 func sample(tb testing.TB, format string) []byte {
-	body, err := hex.DecodeString(samples[format])
-	require.NoError(tb, err)
-	return body
+	return require.Value(hex.DecodeString(samples[format]))(tb)
 }
 
 func TestDecompress(t *testing.T) {
@@ -60,8 +58,7 @@ func TestHeadAndContains(t *testing.T) {
 	assert.EqualSlices(t, Head(sample(t, Zlib), len(content)), content)
 	f := finder{text: []byte("needle")}
 	for _, part := range []string{"a long ne", "e", "dl"} {
-		_, err := f.Write([]byte(part))
-		require.NoError(t, err)
+		require.Value(f.Write([]byte(part)))(t)
 	}
 	_, err := f.Write([]byte("e"))
 	assert.ErrorIs(t, err, errFound, "a text in several writes")

@@ -17,9 +17,8 @@ func TestLiteNames(t *testing.T) {
 	}
 	assert.Equal(t, fmt.Sprintln(SplitLite(name)), "chat user-7 true\n")
 	for _, other := range []string{"chat", "%LMQ%a%b%", "%LMQ%$share%g%a%"} {
-		if _, _, ok := SplitLite(other); ok || IsLite(other) {
-			t.Errorf("%q counts as a lite topic", other)
-		}
+		_, _, ok := SplitLite(other)
+		assert.True(t, !ok && !IsLite(other), "%q counts as a lite topic", other)
 	}
 }
 

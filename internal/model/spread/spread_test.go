@@ -37,12 +37,8 @@ func FuzzParse(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		ms, err := Parse([]byte(text))
 		slowMs, slowErr := Parse([]byte("+" + text))
-		if err == nil && (ms < 0 || ms > Longest.Milliseconds()) {
-			t.Fatalf("%q is %d ms", text, ms)
-		}
-		if err == nil && slowErr == nil && ms != slowMs {
-			t.Fatalf("%q is %d ms, and %d ms with a sign", text, ms, slowMs)
-		}
+		require.False(t, err == nil && (ms < 0 || ms > Longest.Milliseconds()), "%q is %d ms", text, ms)
+		require.False(t, err == nil && slowErr == nil && ms != slowMs, "%q is %d ms, and %d ms with a sign", text, ms, slowMs)
 	})
 }
 

@@ -27,8 +27,7 @@ type layers []string
 // readLayers reads the first column of the package table in docs/internals/architecture.md.
 func readLayers(t *testing.T) (list layers) {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(root, "docs", "internals", "architecture.md"))
-	require.NoError(t, err)
+	page := require.Value(os.ReadFile(filepath.Join(root, "docs", "internals", "architecture.md")))(t)
 	_, table, _ := strings.Cut(string(page), "## Packages")
 	for row := range strings.Lines(table) {
 		if !strings.HasPrefix(row, "| `") {
@@ -105,8 +104,7 @@ func TestImportsPointDown(t *testing.T) {
 			continue
 		}
 		for _, spec := range f.ast.Imports {
-			path, err := strconv.Unquote(spec.Path.Value)
-			require.NoError(t, err)
+			path := require.Value(strconv.Unquote(spec.Path.Value))(t)
 			rest, ours := strings.CutPrefix(path, module)
 			if !ours {
 				continue

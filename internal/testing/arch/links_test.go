@@ -101,8 +101,7 @@ func TestCode_NamesPagesThatExist(t *testing.T) {
 
 func TestAlerts_LinkToRunbooks(t *testing.T) {
 	t.Parallel()
-	rules, err := os.ReadFile(filepath.Join(root, "deploy/prometheus/alerts.yml"))
-	require.NoError(t, err)
+	rules := require.Value(os.ReadFile(filepath.Join(root, "deploy/prometheus/alerts.yml")))(t)
 	for _, alert := range strings.Split(string(rules), "- alert: ")[1:] {
 		assert.Contains(t, alert, "runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/")
 	}

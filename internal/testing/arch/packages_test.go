@@ -28,8 +28,7 @@ func importable(pkg string) bool {
 // stay for ever.
 func TestImportablePackages_AreThoseReleased(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile(filepath.Join("testdata", "importable.txt"))
-	require.NoError(t, err)
+	text := require.Value(os.ReadFile(filepath.Join("testdata", "importable.txt")))(t)
 	released := strings.Fields(string(text))
 	list, _ := files(t)
 	found := make(map[string]bool)
@@ -57,19 +56,14 @@ func TestImportablePackages_SayIfTheyAreInternal(t *testing.T) {
 		opening := "Package " + f.ast.Name.Name + " " + internalMark + " "
 		marked := strings.HasPrefix(first, opening)
 		public := slices.Contains(forPrograms, f.pkg)
-		if public && marked {
-			t.Errorf("%s: the package is meant for programs, but its comment says %s", f.path, internalMark)
-		}
-		if !public && !marked {
-			t.Errorf("%s: the package comment must begin with %q", f.path, opening)
-		}
+		assert.False(t, public && marked, "%s: the package is meant for programs, but its comment says %s", f.path, internalMark)
+		assert.False(t, !public && !marked, "%s: the package comment must begin with %q", f.path, opening)
 	}
 }
 
 func TestRoot_HasFewGoFiles(t *testing.T) {
 	t.Parallel()
-	names, err := filepath.Glob(filepath.Join(root, "*.go"))
-	require.NoError(t, err)
+	names := require.Value(filepath.Glob(filepath.Join(root, "*.go")))(t)
 	if len(names) > 7 {
 		t.Errorf("the root has %d Go files, want at most 7: assembly and its tests belong in internal/app/node", len(names))
 	}

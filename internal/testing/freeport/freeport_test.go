@@ -10,17 +10,14 @@ import (
 
 func listen(t *testing.T, addr string) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", addr)
-	require.NoError(t, err)
+	l := require.Value(net.Listen("tcp", addr))(t)
 	t.Cleanup(func() { _ = l.Close() })
 	return l
 }
 
 func take(t *testing.T, b *blocks, n int) int {
 	t.Helper()
-	first, err := b.take(n)
-	require.NoError(t, err)
-	return first
+	return require.Value(b.take(n))(t)
 }
 
 func TestTake_NoneTwice(t *testing.T) {

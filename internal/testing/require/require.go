@@ -134,3 +134,14 @@ func Contains(t T, text, part string, about ...any) {
 		t.FailNow()
 	}
 }
+
+// Value wants a call to succeed, and returns its result: text := require.Value(os.ReadFile(path))(t).
+func Value[V any](result V, err error) func(T) V {
+	return func(t T) V {
+		if err != nil {
+			t.Helper()
+			NoError(t, err)
+		}
+		return result
+	}
+}

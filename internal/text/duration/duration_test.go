@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 var valid = map[string]string{
@@ -25,9 +26,7 @@ var invalid = map[string]string{
 func TestParse(t *testing.T) {
 	for text, same := range valid {
 		want, _ := time.ParseDuration(same)
-		if got, err := Parse(text); err != nil || got != want {
-			t.Errorf("%q: got %v, %v; want %v", text, got, err, want)
-		}
+		assert.Equal(t, require.Value(Parse(text))(t), want, text)
 	}
 	for text, cause := range invalid {
 		_, err := Parse(text)
@@ -41,9 +40,7 @@ func FuzzParse(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := Parse(text)
-		if again, err := Parse(got.String()); err != nil || again != got {
-			t.Errorf("%v is read as %v, %v", got, again, err)
-		}
+		assert.Equal(t, require.Value(Parse(got.String()))(t), got)
 		// Go rounds each fraction by itself.
 		want, goErr := time.ParseDuration(text)
 		if goErr == nil && len(text) < 20 && (err != nil || (got-want).Abs() > 10) {

@@ -11,8 +11,7 @@ import (
 
 // now is 2026-12-26T23:30:00Z, when Berlin is already in the next day.
 func now(t testing.TB) time.Time {
-	zone, err := Zone("Europe/Berlin")
-	require.NoError(t, err)
+	zone := require.Value(Zone("Europe/Berlin"))(t)
 	return time.Date(2026, 12, 27, 0, 30, 0, 0, zone)
 }
 
@@ -89,9 +88,8 @@ func TestParse_Refused(t *testing.T) {
 
 func TestParsePast(t *testing.T) {
 	for _, text := range []string{"2h", "-2h", "2 hours ago", "2026-12-26 22:30"} {
-		if r, err := ParsePast(text, now(t)); err != nil || now(t).Sub(r.At) != 2*time.Hour {
-			t.Errorf("%q: got %v, %v", text, r, err)
-		}
+		r, err := ParsePast(text, now(t))
+		assert.True(t, err == nil && now(t).Sub(r.At) == 2*time.Hour, "%q: got %v, %v", text, r, err)
 	}
 	for _, text := range []string{"+2h", "0", "5"} {
 		r, err := ParsePast(text, now(t))

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestLine(t *testing.T) {
@@ -20,9 +21,7 @@ func TestLine(t *testing.T) {
 
 func TestShellWord(t *testing.T) {
 	for _, text := range []string{"", "orders", "a|true", "it's $(echo x) `echo y`", "a b\n*"} {
-		got, err := exec.Command("sh", "-c", "printf %s "+ShellWord(text)).Output()
-		if err != nil || string(got) != text {
-			t.Errorf("the shell read %q as %q: %v", text, got, err)
-		}
+		got := require.Value(exec.Command("sh", "-c", "printf %s "+ShellWord(text)).Output())(t)
+		assert.Equal(t, string(got), text)
 	}
 }

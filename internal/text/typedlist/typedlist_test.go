@@ -31,8 +31,7 @@ func FuzzSplit(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, list string) {
 		items := typedlist.Split(list)
-		if again := typedlist.Split(strings.Join(items, ";")); slices.Contains(items, "") || !slices.Equal(items, again) {
-			t.Errorf("%q reads as %q, and that as %q", list, items, again)
-		}
+		again := typedlist.Split(strings.Join(items, ";"))
+		assert.True(t, !slices.Contains(items, "") && slices.Equal(items, again), "%q reads as %q, and that as %q", list, items, again)
 	})
 }

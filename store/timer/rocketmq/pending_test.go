@@ -18,9 +18,7 @@ const recordedCheckpoint = "000001a22a1d6438 000000000000023c 000000000000000b 0
 
 func recorded(t *testing.T, text string) []byte {
 	t.Helper()
-	b, err := hex.DecodeString(strings.ReplaceAll(text, " ", ""))
-	require.NoError(t, err)
-	return b
+	return require.Value(hex.DecodeString(strings.ReplaceAll(text, " ", "")))(t)
 }
 
 // TestFormats reads what a 5.5.0 has written.
@@ -148,8 +146,7 @@ func TestFind_Damage(t *testing.T) {
 		"a file is missing":  func(w *world) { w.remove(logDir + "/00000000000000001000") },
 		"the end is missing": func(w *world) { w.remove(logDir + "/00000000000000002000") },
 		"zeros in the middle": func(w *world) {
-			b, err := w.fs.ReadFile(logDir + "/00000000000000001000")
-			require.NoError(w.t, err)
+			b := require.Value(w.fs.ReadFile(logDir + "/00000000000000001000"))(w.t)
 			clear(b[104:208])
 			w.write(logDir+"/00000000000000001000", b)
 		},
@@ -211,8 +208,7 @@ func wantBlocked(t *testing.T, fs region.FS, want bool) {
 
 func (w *world) wantNames(want ...string) {
 	w.t.Helper()
-	entries, err := w.fs.List(".")
-	require.NoError(w.t, err)
+	entries := require.Value(w.fs.List("."))(w.t)
 	var got []string
 	for _, e := range entries {
 		got = append(got, e.Name)

@@ -88,8 +88,7 @@ func TestFollowUp_AfterBrokenInput(t *testing.T) {
 			t.Parallel()
 			conn := dial(t, r)
 			write(t, conn, sent(t, r))
-			good, err := goodRequest(r.Target).Encode()
-			require.NoError(t, err)
+			good := require.Value(goodRequest(r.Target).Encode())(t)
 			write(t, conn, good)
 			deadline(t, conn, wire.Timeout)
 			answered, err := readUntil(conn, goodOpaque)
@@ -103,8 +102,7 @@ func TestFollowUp_AfterBrokenInput(t *testing.T) {
 
 func rows(t *testing.T) []row {
 	t.Helper()
-	f, err := os.Open("../malformed.jsonl")
-	require.NoError(t, err)
+	f := require.Value(os.Open("../malformed.jsonl"))(t)
 	defer f.Close()
 	var list []row
 	lines := bufio.NewScanner(f)
@@ -114,9 +112,8 @@ func rows(t *testing.T) []row {
 		require.NoError(t, json.Unmarshal(lines.Bytes(), &r))
 		list = append(list, r)
 	}
-	if err := lines.Err(); err != nil || len(list) == 0 {
-		t.Fatalf("%d rows: %v", len(list), err)
-	}
+	require.NoError(t, lines.Err())
+	require.NotEqual(t, len(list), 0)
 	return list
 }
 
@@ -187,17 +184,14 @@ func address(target string) string {
 
 func dial(t *testing.T, r row) net.Conn {
 	t.Helper()
-	conn, err := net.DialTimeout("tcp", address(r.Target), wire.Timeout)
-	require.NoError(t, err)
+	conn := require.Value(net.DialTimeout("tcp", address(r.Target), wire.Timeout))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
 
 func sent(t *testing.T, r row) []byte {
 	t.Helper()
-	b, err := hex.DecodeString(r.SentHex)
-	require.NoError(t, err)
-	return b
+	return require.Value(hex.DecodeString(r.SentHex))(t)
 }
 
 // write tolerates a server that has closed already: that is one of the allowed
@@ -205,9 +199,8 @@ func sent(t *testing.T, r row) []byte {
 func write(t *testing.T, conn net.Conn, b []byte) {
 	t.Helper()
 	deadline(t, conn, wire.Timeout)
-	if _, err := conn.Write(b); isTimeout(err) {
-		t.Fatal(err)
-	}
+	_, err := conn.Write(b)
+	require.False(t, isTimeout(err), err)
 }
 
 func deadline(t *testing.T, conn net.Conn, d time.Duration) {

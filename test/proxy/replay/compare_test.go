@@ -13,6 +13,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -115,14 +117,10 @@ func (d *differences) check(t *testing.T, complete bool) {
 			continue
 		}
 		theirs, ours := strings.Split(strings.TrimSpace(e.Peer), "\n"), strings.Split(strings.TrimSpace(e.Ours), "\n")
-		if len(theirs) != len(ours) {
-			t.Fatalf("%s: the blocks have %d and %d lines", name, len(theirs), len(ours))
-		}
+		require.Equal(t, len(theirs), len(ours), name)
 		for i := range theirs {
 			listed := difference{theirs[i], ours[i]}
-			if complete && !d.seen[listed] {
-				t.Errorf("%s lists a difference that does not occur: %s", name, listed.ours)
-			}
+			assert.False(t, complete && !d.seen[listed], "%s lists a difference that does not occur: %s", name, listed.ours)
 			delete(d.seen, listed)
 		}
 	}

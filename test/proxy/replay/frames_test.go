@@ -68,8 +68,7 @@ func (f *frame) addTo(to fields) {
 
 // probe returns all that the server said as one frame.
 func probe(t *testing.T, name, addr string) (*frame, error) {
-	conn, err := net.Dial("tcp", addr)
-	require.NoError(t, err)
+	conn := require.Value(net.Dial("tcp", addr))(t)
 	defer conn.Close()
 	require.NoError(t, conn.SetDeadline(time.Now().Add(patience)))
 	seen := &frame{Settings: map[string]uint32{}}

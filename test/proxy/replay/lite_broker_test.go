@@ -104,8 +104,7 @@ func (p *brokerPlayer) call(request *brokerFrame) *wire.Frame {
 }
 
 func (p *brokerPlayer) judge(request, recorded *brokerFrame, got *wire.Frame) {
-	messages, err := wire.Messages(got.Body)
-	require.NoError(p.t, err)
+	messages := require.Value(wire.Messages(got.Body))(p.t)
 	ours := &brokerFrame{Code: got.Code, Remark: got.Remark, Ext: got.Ext}
 	for _, m := range messages {
 		ours.Records = append(ours.Records, record{m.Topic, string(m.Body), m.QueueID, m.QueueOffset, m.CommitLogOffset, m.ReconsumeTimes, m.Properties})

@@ -248,8 +248,7 @@ func (p *player) telemetry(c *call, e *event) {
 	s := p.streams[e.Call]
 	switch {
 	case e == c.event:
-		opened, err := p.open(c)
-		require.NoError(p.t, err)
+		opened := require.Value(p.open(c))(p.t)
 		p.streams[e.Call] = opened
 		if p.complete != nil && e.Call == evictedStream {
 			announceEvicted(p.t, opened)

@@ -49,10 +49,8 @@ type call struct {
 }
 
 func readLines[T any](t *testing.T, name string) (lines []*T) {
-	file, err := os.ReadFile(filepath.Join(peer.ModuleDir(), "golden", "grpc", name+".jsonl.gz"))
-	require.NoError(t, err)
-	text, err := gzip.NewReader(bytes.NewReader(file))
-	require.NoError(t, err)
+	file := require.Value(os.ReadFile(filepath.Join(peer.ModuleDir(), "golden", "grpc", name+".jsonl.gz")))(t)
+	text := require.Value(gzip.NewReader(bytes.NewReader(file)))(t)
 	for decoder := json.NewDecoder(text); decoder.More(); {
 		lines = append(lines, new(T))
 		require.NoError(t, decoder.Decode(lines[len(lines)-1]))

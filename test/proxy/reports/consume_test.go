@@ -10,6 +10,8 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
@@ -29,9 +31,8 @@ func TestRestart(t *testing.T) {
 	stream, _ := c.Announce(bare.Consumer(group, topic))
 	c.MustSend(bare.Message(topic, "m"))
 	mq.Restart()
-	if command, err := stream.Recv(); err == nil || c.Context.Err() != nil {
-		t.Fatalf("the stream has not ended: %v, %v", command, err)
-	}
+	command, err := stream.Recv()
+	require.True(t, err != nil && c.Context.Err() == nil, "the stream has not ended: %v, %v", command, err)
 	again := bare.Dial(t, mq.GRPCAddr())
 	again.Context = c.Context // the same client id
 	beat := &v2.HeartbeatRequest{Group: bare.Name(group), ClientType: v2.ClientType_PUSH_CONSUMER}
@@ -81,9 +82,8 @@ func TestOrderedFromTheStart(t *testing.T) {
 	proxy := peer.StartProxy(t, peer.Ours, mq.NameServerAddr(), nil)
 	slow := mq.Fault(wheelmqtest.Rule{Code: remoting.GetSubscriptionGroupConfig, Delay: 500 * time.Millisecond})
 	for _, c := range []*bare.Client{c, bare.Dial(t, proxy.GRPCAddr)} {
-		if _, s := c.Announce(bare.Consumer(group, topic)); !s.GetSubscription().GetFifo() || s.BackoffPolicy.MaxAttempts != 4 {
-			t.Errorf("the first settings are %v", s)
-		}
+		_, s := c.Announce(bare.Consumer(group, topic))
+		assert.True(t, s.GetSubscription().GetFifo() && s.BackoffPolicy.MaxAttempts == 4, "the first settings are %v", s)
 	}
 	slow.Wait(1, patience)
 }

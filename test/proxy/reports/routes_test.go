@@ -10,6 +10,7 @@ import (
 	"golang.org/x/net/http2"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
@@ -36,9 +37,8 @@ func TestMappedPort(t *testing.T) {
 	c.Want(v2.Code_OK, route(t, c, topic).Status)
 	req := &v2.QueryAssignmentRequest{Topic: bare.Name(topic), Group: bare.Name(group), Endpoints: mapped}
 	got := bare.Call(c, c.QueryAssignment, req).Assignments
-	if len(got) != 1 || !proto.Equal(got[0].MessageQueue.Broker.Endpoints, mapped) {
-		t.Errorf("assignments: %v", got)
-	}
+	require.Len(t, got, 1, "assignments")
+	assert.True(t, proto.Equal(got[0].MessageQueue.Broker.Endpoints, mapped), "assignments")
 }
 
 func TestTwoBrokers(t *testing.T) {
@@ -72,9 +72,8 @@ func TestMissingTopic(t *testing.T) {
 	c.Want(v2.Code_TOPIC_NOT_FOUND, c.Send(bare.Message("new", "m")))
 	wire.Dial(t, mq.BrokerAddr()).MustCreateTopic(t, "new", 1)
 	c.MustSend(bare.Message("new", "m"))
-	if types := route(t, c, "new").MessageQueues[0].AcceptMessageTypes; len(types) != 1 || types[0] != v2.MessageType_NORMAL {
-		t.Errorf("a topic without a type accepts %v", types)
-	}
+	types := route(t, c, "new").MessageQueues[0].AcceptMessageTypes
+	assert.True(t, len(types) == 1 && types[0] == v2.MessageType_NORMAL, "a topic without a type accepts %v", types)
 }
 
 func TestWrongPort(t *testing.T) {
@@ -83,11 +82,9 @@ func TestWrongPort(t *testing.T) {
 		func(s *peer.Target) string { return s.NameServerAddr }, func(s *peer.Target) string { return s.BrokerAddr },
 	} {
 		server := peer.StartKind(t, peer.Ours, map[string]string{"sharePorts": "false"})
-		conn, err := net.Dial("tcp", addr(server))
-		require.NoError(t, err)
+		conn := require.Value(net.Dial("tcp", addr(server)))(t)
 		defer conn.Close()
-		_, err = io.WriteString(conn, http2.ClientPreface)
-		require.NoError(t, err)
+		require.Value(io.WriteString(conn, http2.ClientPreface))(t)
 		suite.Eventually(t, patience, "a hint in the log", func() bool { return strings.Contains(server.Log(), "gRPC client") })
 	}
 }

@@ -43,6 +43,7 @@ type lab struct {
 }
 
 func newLab(t *testing.T, result rocketmq.ConsumerResult) *lab {
+	t.Parallel()
 	l := &lab{t: t, got: make(chan *rocketmq.MessageView, 100)}
 	// A consumer that stops waits for its polls, so they are short.
 	l.Broker = wheelmqtest.Start(t, wheelmqtest.VirtualClock(), wheelmqtest.TypedTopic(topic, 1, "MIXED"),
@@ -104,7 +105,6 @@ func (l *lab) exchange(code int32, result string) (row wheelmqtest.Exchange) {
 
 // The second round sends when the virtual clock is days ahead of the client's.
 func TestTwoHourDelay(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	for round := range 2 {
 		require.NoError(l.t, l.send(2*time.Hour))
@@ -117,7 +117,6 @@ func TestTwoHourDelay(t *testing.T) {
 }
 
 func TestSixteenRetries(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.FAILURE)
 	start := l.Now()
 	require.NoError(l.t, l.send(0))
@@ -132,21 +131,18 @@ func TestSixteenRetries(t *testing.T) {
 }
 
 func TestLostReply(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	l.producer.SetRequestTimeout(await.Scaled(5 * time.Second))
 	lost := l.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessage, Topic: topic, DropReply: true, Count: 1})
 	require.NoError(l.t, l.send(0))
 	l.WaitConsumed(group, 2, patience)
-	if first, second := <-l.got, <-l.got; first.GetMessageId() != second.GetMessageId() {
-		t.Errorf("the duplicate of %s has the id %s", first.GetMessageId(), second.GetMessageId())
-	}
+	first, second := <-l.got, <-l.got
+	assert.Equal(t, first.GetMessageId(), second.GetMessageId())
 	row := l.exchange(wheelmqtest.SendMessageV2, "dropped")
 	assert.Equal(t, row.Fault, lost.ID(), "the exchange table shows %+v", row)
 }
 
 func TestFaults(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	for i, c := range []struct {
 		rule wheelmqtest.Rule
@@ -166,7 +162,6 @@ func TestFaults(t *testing.T) {
 }
 
 func TestExchangeTable(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	require.NoError(l.t, l.send(0))
 	ack := l.exchange(wheelmqtest.AckMessage, "SUCCESS")
@@ -177,7 +172,6 @@ func TestExchangeTable(t *testing.T) {
 }
 
 func TestClientsOutliveTheServer(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.SUCCESS)
 	for _, interrupt := range []func(){l.Restart, l.Kill, l.Reset} {
 		interrupt()
@@ -187,7 +181,6 @@ func TestClientsOutliveTheServer(t *testing.T) {
 }
 
 func TestRecurring_ReplacesAndSurvivesRetries(t *testing.T) {
-	t.Parallel()
 	l := newLab(t, rocketmq.FAILURE)
 	delayed, series := &rocketmq.Message{Topic: topic, Body: []byte("old")}, &rocketmq.Message{Topic: topic, Body: []byte("new")}
 	delayed.SetDelayTimestamp(time.Now().Add(time.Hour))
@@ -196,13 +189,11 @@ func TestRecurring_ReplacesAndSurvivesRetries(t *testing.T) {
 	l.Advance(100 * time.Hour)
 	for _, m := range []*rocketmq.Message{delayed, series} {
 		m.AddProperty("WMQ_TIMER_KEY", "report")
-		_, err := l.producer.Send(t.Context(), m)
-		require.NoError(l.t, err)
+		require.Value(l.producer.Send(t.Context(), m))(l.t)
 	}
 	l.AdvanceUntil(func() bool { return len(l.DLQ(group)) == 2 }, 12*time.Hour)
-	if runs, pending := len(l.Messages(topic)), len(l.Pending()); runs != 2 || pending != 0 {
-		t.Errorf("%d runs and %d pending, want 2 and 0", runs, pending)
-	}
+	runs, pending := len(l.Messages(topic)), len(l.Pending())
+	assert.True(t, runs == 2 && pending == 0, "%d runs and %d pending, want 2 and 0", runs, pending)
 	if m := <-l.got; string(m.GetBody()) != "new" || m.GetProperties()["WMQ_TIMER_NAME"] != "report" {
 		t.Errorf("got %q with %v", m.GetBody(), m.GetProperties())
 	}
