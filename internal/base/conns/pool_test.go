@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -98,4 +99,43 @@ func TestPool_ALateCallerSendsNothing(t *testing.T) {
 		return client.Dial(ctx, addr)
 	}))
 	c.Is(rig.Err(p.Get(late, addr, client.Dial)), context.DeadlineExceeded)
+}
+
+func TestLink_KeepsTurnsAndOneConnection(t *testing.T) {
+	c, opened := rig.Check(t), 0
+	l := Link{Opened: func(*client.Conn) { opened++ }}
+	defer l.Disconnect()
+	a, b := rig.Listen(t, nil), rig.Listen(t, nil)
+	first := rig.Made(l.Connect(t.Context(), a))
+	c.Is(rig.Made(l.Connect(t.Context(), a)) == first, true)
+	c.Must(rig.Made(l.Connect(t.Context(), b)).Close())
+	c.Is(first.Err(), client.ErrClosed)
+	c.Must(rig.Made(l.Connect(t.Context(), b)).Err())
+	c.Says(rig.Err(l.Connect(t.Context(), "no port")), "port")
+	c.Is(opened, 3)
+	synctest.Test(t, func(t *testing.T) {
+		_, end := l.Queue()
+		wait, _ := l.Queue()
+		brief, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		assert.ErrorIs(t, wait(brief), context.DeadlineExceeded)
+		end()
+		end()
+		assert.NoError(t, wait(t.Context()))
+	})
+	c.Is(UnansweredCode(&remoting.Command{Code: remoting.ConsumerSendMsgBack}), remoting.ServiceNotAvailable)
+	c.Is(UnansweredCode(&remoting.Command{Code: remoting.SendMessage}), remoting.SystemError)
+}
+
+func TestPool_ClosesEachConnectionAndALateOne(t *testing.T) {
+	var p Pool
+	c := rig.Check(t)
+	all := []*Conn{rig.Made(p.Get(t.Context(), rig.Listen(t, nil), client.Dial)), rig.Made(p.Get(t.Context(), rig.Listen(t, nil), client.Dial))}
+	late := rig.Made(p.Get(t.Context(), rig.Listen(t, nil), func(ctx context.Context, addr string) (*client.Conn, error) {
+		p.Close()
+		return client.Dial(ctx, addr)
+	}))
+	for _, conn := range append(all, late) {
+		c.Is(conn.Err(), client.ErrClosed)
+	}
 }

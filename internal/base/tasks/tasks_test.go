@@ -4,6 +4,7 @@ import (
 	"context"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -70,5 +71,30 @@ func TestSaver_WaitsAndRepeatsAndReportsOnce(t *testing.T) {
 		c.Must(s.Save())
 		c.Is(writes, "[10 20 30 40]")
 		c.Is(reports, "[10]")
+	})
+}
+
+func TestLoops_KeepTheirPausesUntilTheGroupStops(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, wire := rig.Check(t), clock.NewVirtual(0)
+		g := tasks.New(wire)
+		var ticks, steps []int64
+		g.Every(10, func() { ticks = append(ticks, wire.NowMillis()) })
+		loop := g.NewLoop(func(context.Context) int64 {
+			steps = append(steps, wire.NowMillis())
+			return []int64{tasks.Idle, 5}[len(steps)%2]
+		})
+		loop.Start()
+		for now := range int64(30) {
+			wire.Set(now)
+			if now == 15 {
+				loop.Wake()
+			}
+			synctest.Wait()
+		}
+		g.Stop()
+		c.Is(ticks, "[10 20]")
+		c.Is(steps, "[0 5 15 20]")
+		c.Is(tasks.Wait(g.Context(), wire, 99, nil) || tasks.Pause(g.Context(), time.Hour), false)
 	})
 }

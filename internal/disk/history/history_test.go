@@ -17,6 +17,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
 
@@ -303,8 +304,7 @@ func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
 	for range 9 {
 		l.pass(dayMs, series) // every ring turns
 	}
-	info, err := os.Stat(l.path())
-	require.NoError(l, err)
+	info := require.Value(os.Stat(l.path()))(l)
 	size, most := info.Size(), blockAt(l.opts.MaxSeries/blockSeries)
 	assert.True(t, size <= 50e6 && most <= 100e6, "the file has %d bytes, and at most %d", size, most)
 	disk := l.meter()
@@ -397,4 +397,39 @@ func TestRecord_ManySeriesAndALateOne(t *testing.T) {
 	}
 	l.reopen(func() { l.opts.MaxSeries = 100 })
 	l.wantLags(late, "-")
+}
+
+// A failingFile fails one operation.
+type failingFile struct {
+	medium
+	countdown int
+}
+
+func (f *failingFile) or(n int, err error) (int, error) {
+	f.countdown--
+	if f.countdown == 0 {
+		return 0, os.ErrPermission
+	}
+	return n, err
+}
+
+func (f *failingFile) ReadAt(b []byte, at int64) (int, error)  { return f.or(f.medium.ReadAt(b, at)) }
+func (f *failingFile) WriteAt(b []byte, at int64) (int, error) { return f.or(f.medium.WriteAt(b, at)) }
+func (f *failingFile) Truncate(size int64) error               { return rig.Err(f.or(0, f.medium.Truncate(size))) }
+func (f *failingFile) Close() error                            { return rig.Err(f.or(0, nil)) }
+
+func TestRecorder_ReportsEachFailedOperation(t *testing.T) {
+	for n, failed := 1, true; failed; n++ {
+		c, file := rig.Check(t), &failingFile{make(memory), n}
+		r := Open(Options{MaxSeries: 2, Log: c.Log}, startMs)
+		r.file = file
+		r.report(r.reset())
+		for _, series := range []map[Key]Values{lags(1, orders), lags(1, billing), {billing: {SinceMs: 1}, orders: {Lag: 1}}} {
+			r.Record(Sample{ToMs: startMs, SpanMs: minuteMs, Series: series})
+		}
+		r.Forget(billing)
+		r.report(r.Close())
+		failed = file.countdown <= 0
+		assert.Equal(t, c.Logged("will have a gap") == 1, failed, "operation %d", n)
+	}
 }

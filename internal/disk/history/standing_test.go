@@ -71,9 +71,8 @@ func TestOutlook(t *testing.T) {
 	} {
 		w := newWatch()
 		c.do(w)
-		if got, inMs := w.standing().Outlook(w.Lag); got != c.want || inMs != c.inMs {
-			t.Errorf("%s: outlook %d in %d ms, want %d in %d", name, got, inMs, c.want, c.inMs)
-		}
+		got, inMs := w.standing().Outlook(w.Lag)
+		assert.True(t, got == c.want && inMs == c.inMs, "%s: outlook %d in %d ms, want %d in %d", name, got, inMs, c.want, c.inMs)
 	}
 }
 

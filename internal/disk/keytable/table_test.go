@@ -93,8 +93,7 @@ func settle(t testing.TB, table *Table) (state []byte) {
 
 func filesIn(t testing.TB, fs region.FS) (names []string) {
 	t.Helper()
-	entries, err := fs.List("keys")
-	require.NoError(t, err)
+	entries := require.Value(fs.List("keys"))(t)
 	for _, e := range entries {
 		names = append(names, e.Name)
 	}
@@ -223,8 +222,7 @@ func TestTable_AFullDiskPasses(t *testing.T) {
 		c.Set(c.NowMillis() + retryMillis)
 		return !table.Full() && table.Err() == nil
 	})
-	state, err := s.Sync()
-	require.NoError(t, err)
+	state := require.Value(s.Sync())(t)
 	assert.Equal(t, open(t, Options{FS: d.Crash()}, state).Stats().Entries, 5000, "entries")
 }
 
@@ -339,8 +337,7 @@ func TestTable_GoesOnMergingAboveADamagedRun(t *testing.T) {
 	table := open(t, Options{FS: fs}, nil)
 	fill(table, 0, 100)
 	settle(t, table)
-	file, err := fs.Open(path.Join("keys", filesIn(t, fs)[0]), 0)
-	require.NoError(t, err)
+	file := require.Value(fs.Open(path.Join("keys", filesIn(t, fs)[0]), 0))(t)
 	file.Bytes()[20]++
 	for n := 1; n < 30; n++ {
 		fill(table, 100*n, 100*n+100)
@@ -358,8 +355,7 @@ func TestOpen_RemovesOnlyItsOwnLeftovers(t *testing.T) {
 	state := settle(t, table)
 	fill(table, 0, 1)
 	s := table.Snapshot()
-	_, err := s.Sync()
-	require.NoError(t, err)
+	require.Value(s.Sync())(t)
 	s.Release()
 	require.NoError(t, table.Close())
 	require.NoError(t, fs.WriteFile("keys/owner", nil))

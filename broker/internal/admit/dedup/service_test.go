@@ -251,3 +251,59 @@ func TestReplay_ReportsTheKeysOfADamagedRecordAsLost(t *testing.T) {
 	clear(log[r.Put("T", "m", "").CommitLogOffset:][:8])
 	r.Says(opened(r).Check(), "some dedup keys are lost")
 }
+
+// sendBatch is send for several keys, and returns the answers.
+func (s *Service) sendBatch(r *rig.Rig, keys ...string) (answers []Answer) {
+	request, records := s.NewRequest(), make([]message.Record, len(keys))
+	request.Begin(r.Topics.GetString("T"), s.opts.Groups != nil)
+	for i, key := range keys {
+		records[i] = *rig.Record("T", key, "UNIQ_KEY=id WMQ_DEDUP_KEY="+key)
+		records[i].QueueID = 1
+		r.Must(request.Add(&Message{Record: &records[i], Key: []byte(key), UniqKey: []byte("id")}))
+	}
+	r.Must(request.load(r.Context()))
+	r.Must(request.Claim())
+	var fresh []message.Record
+	for i := range keys {
+		if !request.Answer(i).Duplicate {
+			fresh = append(fresh, records[i])
+		}
+	}
+	_, _, err := request.PutBatch(&records[0], fresh, nil)
+	r.Must(err)
+	for i := range keys {
+		answers = append(answers, *request.Answer(i))
+	}
+	return answers
+}
+
+func TestBatch_EachKeyKeepsItsAnswerAfterALongReplayAndAtAnotherGroup(t *testing.T) {
+	r, other := rig.New(t), rig.New(t)
+	s := opened(r)
+	r.Must(s.send("early"))
+	for range replayBatch {
+		r.Put("T", "m", "")
+	}
+	first := s.sendBatch(r, "a", "a", "b", "b")
+	r.Is(len(r.Bodies(message.TopicDedup)), 2)
+	replayed, asking := opened(r), opened(other)
+	want := []Answer{first[1], first[3]}
+	r.Is(replayed.sendBatch(r, "a", "b"), want)
+	asking.opts.Groups = holder{Service: replayed}
+	want[0].Group, want[1].Group = []byte("b"), []byte("b")
+	r.Is(asking.sendBatch(other, "a", "b"), want)
+}
+
+func TestStop_SavesWhatEachTopicHoldsForOtherGroups(t *testing.T) {
+	r := rig.New(t)
+	s, now := opened(r), r.Clock.NowMillis()
+	r.Must(s.send("k"))
+	for _, name := range []string{"U", "V"} {
+		r.Topic(name)
+		s.topic(name).extend(span{1, now, now + 1})
+		s.topic(name).extend(span{2, now, now + 1})
+	}
+	r.Must(errors.Join(s.Stop(), s.Close()))
+	s = opened(r)
+	r.Is(s.HoldsKeys("U", 1) && s.HoldsKeys("V", 1), true)
+}

@@ -1,11 +1,13 @@
 package drain
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/clusterrig"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/transfer"
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/topic"
@@ -163,4 +165,31 @@ func TestDrained_EndsWithAnythingNewAndWithACancel(t *testing.T) {
 	g.Is(rig.Err(g.change(t.Context(), &remoting.DrainRequest{Cancel: true}, nil)), rig.Failed)
 	g.Is(g.Empty(), false)
 	rig.Made(g.Keep())()
+}
+
+func TestDrain_UsesEveryGroupAndEveryQueue(t *testing.T) {
+	g := open(t)
+	g.Route.BrokerDatas = append(g.Route.BrokerDatas, g.Route.BrokerDatas[0])
+	g.Route.BrokerDatas[1].BrokerName = "c" // answers as b does
+	g.Route.QueueDatas = append(g.Route.QueueDatas, remoting.QueueData{BrokerName: "c", Perm: 6})
+	rig.Made(g.Target(t.Context(), "T", "0"))
+	g.Is(len(g.targets.routes["T"].groups), 2)
+	g.Answer(remoting.GetDrainStatus, remoting.DrainStatus{State: remoting.DrainDraining})
+	g.Says(g.drain(false), "b is being drained; c is being drained")
+	told := make(chan string, 2)
+	g.Answer(remoting.ForgetBrokerGroup, peers.Handler(g.Tasks, func(_ context.Context, r *remoting.ForgetGroupRequest, _ []byte) (int, error) {
+		told <- r.BrokerName
+		return 0, rig.ErrFailed
+	}))
+	g.Says(g.leave(t.Context()), rig.Failed)
+	g.Is(len(told), 2)
+	g.Is(<-told, "a")
+	failing := func(err error) transfer.Queue {
+		return transfer.Queue{Each: func(int64, func(*message.View) error) error { return err }}
+	}
+	g.opts.Queues = func() []transfer.Queue { return []transfer.Queue{failing(nil), failing(rig.ErrFailed), failing(nil)} }
+	g.Is(g.pass(t.Context(), progress{}).problem, rig.Failed)
+	g.Must(g.State.Put(logstate.Drain, "unreadable"))
+	g.Says(rig.Err(g.Keep()), "cannot unmarshal")
+	g.Says(g.Start(), "cannot unmarshal")
 }

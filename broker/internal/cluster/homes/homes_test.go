@@ -4,11 +4,13 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/clusterrig"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/transfer"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -273,4 +275,48 @@ func TestFollowUses_FindsLaterUsesInALogThatWasCut(t *testing.T) {
 	startPeer(1, "later")
 	g.Must(s.FollowUses("T", 1, ends, note)(t.Context(), "k"))
 	g.Is(used, "[later]")
+}
+
+func TestThreeGroups_EachIsAskedAndGetsItsStrays(t *testing.T) {
+	g, s := open(t, answer{Rank: Writable, Strays: true, Keys: true})
+	g.Route.BrokerDatas = append(g.Route.BrokerDatas, g.Route.BrokerDatas[0])
+	g.Route.BrokerDatas[1].BrokerName = "c" // answers as b does
+	for n := range 2*moveBatch + 1 {
+		g.Delay("m", fmt.Sprint("TIMER_DELAY_SEC=60 WMQ_TIMER_KEY=", n))
+	}
+	for _, topic := range []string{"T", "U"} {
+		g.Says(rig.Made(s.agreed(t.Context(), s.topic(topic))), `homes:\[b c\].*strays:\[b c\].*Holders:\[b c\]`)
+	}
+	s.step(t.Context())
+	g.Is(g.Transfer.Sent(), 2*moveBatch+1)
+	g.Is(len(rig.Made(s.LogEnds(t.Context()))), 2)
+	g.Answer(remoting.ReleaseKey, released{Done: true})
+	g.Says(rig.Err(s.fetch(t.Context(), s.topic("T"), &view{strays: []string{"b", "down"}}, "k")), "group down")
+	rig.Made(s.forget(t.Context(), &remoting.ForgetGroupRequest{BrokerName: "c"}, nil))
+	g.Is(s.Elsewhere("T", "k") || s.Elsewhere("U", "k"), false)
+	g.Must(g.Members.Update(t.Context(), "T", []string{"down"}, nil))
+	g.Says(rig.Err(s.Of(t.Context(), "T")), "group down")
+	g.Says(rig.Err(s.LogEnds(t.Context())), "group down")
+	g.Says(s.FollowUses("T", 1, nil, nil)(t.Context(), "k"), "group down")
+}
+
+func TestFollowUses_ReadsAllPagesAndThenOnlyWhatIsNew(t *testing.T) {
+	peer, theirs := open(t, nil)
+	g, s := open(t, theirs.Routes()[0].Handler)
+	g.Must(g.Members.Update(t.Context(), "T", []string{"b"}, nil))
+	for range usesPage {
+		peer.Delay("m", "TIMER_DELAY_SEC=60")
+	}
+	var used []string
+	follow := s.FollowUses("T", 1, nil, func(key string) { used = append(used, key) })
+	for _, keys := range [][]string{{"a", "b", "left"}, {"c"}} {
+		for _, key := range keys {
+			peer.Delay("m", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY="+key)
+		}
+		rig.Made(peer.Pending.Timers.GiveUp(t.Context(), "T", []string{"left"}, true, transfer.Tag))
+		g.Must(follow(t.Context(), "k"))
+		g.Advance(usesFreshMs)
+	}
+	g.Is(slices.Sorted(slices.Values(used)), "[a b c]")
+	g.Is(len(theirs.findUses(&question{Topic: "U", UsesFrom: peer.Store.LogEnd() / 2}).Keys), 0)
 }

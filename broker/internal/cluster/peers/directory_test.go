@@ -12,8 +12,7 @@ import (
 )
 
 func TestDirectory_ReplacesAConnectionThatNeverAnswers(t *testing.T) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
+	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer listener.Close()
 	var accepted atomic.Int32
 	go func() {

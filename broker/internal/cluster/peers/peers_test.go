@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/clusterrig"
@@ -77,4 +78,38 @@ func TestRoute_TakesTheBestOfAllListings(t *testing.T) {
 	g.Says(g.Peers.Route(t.Context(), "T").Others, "Master:true Brokers:2 Writable:true")
 	g.Route.BrokerDatas = g.Route.BrokerDatas[1:]
 	g.Says(g.Peers.Route(t.Context(), "T").Others, "Master:false Brokers:1 Writable:false")
+}
+
+func TestMembers_ForgetAGroupInAllTopicsOnceThatIsDurable(t *testing.T) {
+	g, ctx := clusterrig.New(rig.New(t)), t.Context()
+	for topic, groups := range map[string][]string{"T": {"b", "c"}, "U": {"b", "d"}, "V": {"b"}} {
+		g.Must(g.Members.Update(ctx, topic, groups, nil))
+	}
+	slave := peers.NewMembers(g.State)
+	g.Must(slave.Peek())
+	g.Must(g.Members.Forget(ctx, "b"))
+	g.Must(slave.Peek())
+	g.Is(slave.All(), "map[c:true d:true]")
+	g.Disk.Broken.Store(true)
+	g.Says(g.Members.Forget(ctx, "c"), rig.Failed)
+	g.Is(g.Members.Of("T"), "[c]")
+}
+
+func TestRoute_HearsEveryNameServer(t *testing.T) {
+	g := clusterrig.New(rig.New(t))
+	var addrs []string
+	for _, group := range []string{"c", "a"} {
+		server := clusterrig.New(rig.New(t))
+		server.Answer(remoting.GetRouteInfoByTopic, remoting.TopicRouteData{
+			BrokerDatas: []remoting.BrokerData{{BrokerName: group, Cluster: "C"}}, QueueDatas: []remoting.QueueData{{BrokerName: group}},
+		})
+		addrs = append(addrs, server.Route.BrokerDatas[0].BrokerAddrs[0])
+	}
+	g.Is(g.Peers.Alone("T"), false)
+	g.Peers.NameServers = func() []string { return addrs }
+	for range 2 {
+		g.Says(g.Peers.Route(t.Context(), "T"), `b:{.* c:{.*Own:{Cluster:C .*Unlisted:true Blind:false`)
+		g.Is(g.Peers.Seen(), "map[b:true c:true]")
+		slices.Reverse(addrs)
+	}
 }

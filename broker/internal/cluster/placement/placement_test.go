@@ -266,3 +266,19 @@ func TestJoin_AnswersInTheOrderOfTheBatch(t *testing.T) {
 		assert.Equal(t, whole.field(name), want, name)
 	}
 }
+
+func TestCancelByID_NeedsEachGroupThatMayHoldTheMessage(t *testing.T) {
+	g, s := open(t)
+	cancel := func() error { return s.cancelAtOthers(t.Context(), send(g, "T", "TIMER_DEL_UNIQKEY=u"), "T") }
+	g.Answer(remoting.ForwardRequest, errors.New("check signature failed."))
+	g.Must(errors.Join(cancel(), cancel()))
+	g.Is(g.Logged("not passed on"), 1)
+	g.Must(g.Members.Update(t.Context(), "T", []string{"down"}, nil))
+	g.Says(cancel(), "code 14: .*group down")
+	refusedHere := func(ex *remoting.Exchange) error { return s.placeCancel(ex, "T", nil) }
+	g.Says(g.Ask(refusedHere, send(g, "T", "").command), ": here")
+	g, s = open(t)
+	g.Must(g.State.Put(logstate.Outbox, "unreadable"))
+	g.Says(cancel(), "cannot unmarshal")
+	g.Says(outcome(s.recall(t.Context(), new(request))), "cannot unmarshal")
+}

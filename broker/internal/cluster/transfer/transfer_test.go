@@ -275,3 +275,36 @@ func TestRows_CostTheSameAmongManyAndGoWithTheirTopic(t *testing.T) {
 		g.Is(logged()-before < 50*many, true) // one record names all rows
 	}
 }
+
+func TestFlush_ServesEachGroupInSeveralBatches(t *testing.T) {
+	g, target := pair(rig.New(t), rig.New(t))
+	for range 6 {
+		give(g, strings.Repeat("x", 450<<10))
+	}
+	g.Put(message.TopicTimer, "m", "REAL_TOPIC=T REAL_QID=0 __WMQ_JOB="+string(transfer.Tag("down", message.Due{Ms: 2e12})))
+	g.Is(len(rig.Made(g.Transfer.Receivers(t.Context()))), 2)
+	visited := 0
+	g.Transfer.EachInTransit(func(*message.View, message.Due) { visited++ })
+	g.Is(visited, 7)
+	g.Is(g.Transfer.InTransit(), 7)
+	g.Says(g.Transfer.Flush(t.Context(), ""), "group down.*1 wait for it")
+	g.Is(target.Queue(message.TopicTimer).Max(), 6)
+}
+
+func TestDeleteTopic_DropsOnlyTheRowsOfMissingDeadLetters(t *testing.T) {
+	g := clusterrig.New(rig.New(t))
+	g.Topic("%DLQ%G")
+	g.Must(g.State.Put(logstate.Inbox, logstate.Rows{"streams": logstate.Rows{"b %DLQ%G@0 a": 0, "b %DLQ%H@0 a": 0}}))
+	g.Must(g.State.Put(logstate.Outbox, logstate.Rows{"targets": rig.Edits("parked=b", "%DLQ%G@0=b", "%DLQ%H@0=b")}))
+	g.Must(g.Transfer.Start())
+	for _, want := range []string{"map[%DLQ%G@0:b parked:b]", "map[parked:b]"} {
+		await.Until(t, want, func() bool {
+			var state struct{ Targets map[string]string }
+			g.Must(g.State.Peek(logstate.Outbox, &state))
+			return fmt.Sprint(state.Targets) == want
+		})
+		rig.Made(g.Topics.Delete("%DLQ%G"))
+		g.Transfer.DeleteTopic("%DLQ%G")
+	}
+	g.Says(g.Transfer.Problem(), "cannot unmarshal") // of the inbox
+}

@@ -56,3 +56,11 @@ func TestInto_ChoosesTheProducersQueue(t *testing.T) {
 		assert.Equal(t, copies.Into(r.Store, target, v, c.kind, nil).QueueID, c.want, c)
 	}
 }
+
+func TestCopies_NameTheirLightQueueAndLoseWhatIsReplaced(t *testing.T) {
+	for stored, want := range map[string]string{"T": "", "%RETRY%G+T": "", "%LMQ%a": "%LMQ%a", "%RETRY%G+%LMQ%a": "%LMQ%a"} {
+		got, _ := message.PropertyGet(copies.AppendReadFrom(nil, stored), copies.PropertyReadFrom)
+		assert.Equal(t, string(got), want, stored)
+	}
+	assert.EqualSlices(t, copies.Properties(nil, rig.Props("A=1 B=2 C=3"), property.Retry, "A", "C"), rig.Props("B=2"))
+}

@@ -11,12 +11,14 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/stats"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func open(r *rig.Rig) *Service {
@@ -203,4 +205,44 @@ func TestDecide_DoesNotWaitForTheFileOfTopics(t *testing.T) {
 	var saved any
 	r.Must(dir.Load("topics.json", &saved))
 	r.Says(saved, "%DLQ%G")
+}
+
+func TestBacklog_ReadsALongQueueInStepsAndAgainAtEachEnd(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	r.Must(s.marks.add("T"))
+	for n := range 3 * blockSize {
+		r.Put("T", "m", fmt.Sprintf("WMQ_TTL_FROM=%d WMQ_TTL=%ds", s.now(), 1+n/(blockSize+1)))
+	}
+	q := r.Queue("T")
+	for _, want := range []int{0, blockSize + 1, 2*blockSize + 2, 3 * blockSize} {
+		r.Is(fmt.Sprint(s.Backlog(q, 0, q.Max())), fmt.Sprint(want, want))
+		r.Advance(1000)
+	}
+	background := &queueIndex{renewing: true}
+	s.renewAll(t.Context(), background, q, 0, q.Max())
+	r.Is(fmt.Sprint(background.count(0, q.Max())), "768 768")
+	r.Is(background.renewing, false)
+}
+
+func TestPromote_KnowsTheMarksAndTheLedgerOfItsMaster(t *testing.T) {
+	r := rig.New(t)
+	r.Group("G", "+expired.to.dlq=true")
+	master, slave := open(r), open(r)
+	r.Must(master.marks.add("T"))
+	slave.Arrived(store.Arrival{QueueID: int32(logstate.Expiring)})
+	r.Is(slave.DeciderFor(subscription.ToolsGroup, "T", decide.Pull), nil)
+	v := r.Put("T", "m", "WMQ_TTL=1s WMQ_TTL_FROM=1")
+	for _, s := range []*Service{master, slave} {
+		for _, at := range []int64{4, 0, 1, 3} {
+			s.DeciderFor("G", "T", decide.Pull).Decide(&decide.Record{View: *v, Group: "G", Stored: "T", Queue: int32(at % 2), Offset: at})
+		}
+		r.Is(r.Bodies("%DLQ%G"), "[m m m m]")
+		slave.Recall(master.Ledger())
+	}
+	r.LoseSlave()
+	r.Must(master.marks.add("unconfirmed"))
+	r.Must(slave.Promote())
+	r.Must(slave.marks.add("U"))
+	r.Is(slave.MayExpire("unconfirmed"), true)
 }

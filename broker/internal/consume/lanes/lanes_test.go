@@ -1,9 +1,11 @@
 package lanes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -388,4 +390,49 @@ func TestRelease_FreesTheTopicsWhileRetriesStillWait(t *testing.T) {
 	r.Offsets.Commit([]byte("L"), []byte("T"), 0, 0)
 	s.edit(r, "M", "+lane.of=L", "+lane.name=x")
 	r.Is(s.Decider("L", "T").Decide(marked(r, "T", "m")), decide.LeaveOut)
+}
+
+func TestHandOver_CoversEachLaneAndTopicAfterARestart(t *testing.T) {
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		r.Topic("U")
+		r.Offsets.Commit([]byte("G"), []byte("U"), 0, 0)
+		before := open(r)
+		before.edit(r, "M", "+lane.of=G", "+lane.name=y")
+		for _, stored := range []string{"T", "U"} {
+			before.Decider("L", stored).Decide(marked(r, stored, "held"))
+			r.Put(stored, "base", "")
+			r.Put(stored, "y", "WMQ_LANE=y")
+		}
+		s := open(r)
+		s.Recall(before.Given())
+		r.Says(s.List(lane.Query{Count: true}).Lanes, "Waiting:2.*Waiting:2")
+		r.Group("L", "+lane.state=closed")
+		r.Group("M", "+lane.state=closed")
+		r.Retry(func() error { return cmp.Or(s.Changed("L", "M"), s.work()) })
+		r.Advance(absentMs)
+		r.Must(s.work())
+		for _, stored := range []string{"T", "U"} {
+			r.Is(r.Bodies(stored), "[held base y y held]")
+		}
+		r.Says(s.List(lane.Query{}).Lanes, "HandedOver:2.*HandedOver:2")
+	})
+}
+
+func TestHandOver_GoesOnAfterAFullPassAndRenewsOldRows(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.edit(r, "M", "+lane.of=G", "+lane.name=y")
+	for range 11 {
+		s.Decider("L", "T").Decide(marked(r, "T", strings.Repeat("x", maxBytes/10)))
+	}
+	end := r.Store.LogEnd()
+	s.closeLane(r)
+	r.Advance(absentMs)
+	for _, want := range []int{10, 11} {
+		r.Must(s.work())
+		r.Is(s.rowOf("L").HandedOver, want)
+		r.Is(s.HandsOver("L"), want == 10)
+	}
+	pin, _ := s.Pinned()
+	assert.AtLeast(t, pin, end)
 }

@@ -1,14 +1,17 @@
 package lightoffset
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func TestSave_KeepsWhatTheStoreRefuses(t *testing.T) {
@@ -83,4 +86,32 @@ func TestTable_ImportsEachVersionOnceAndListsWhatHolds(t *testing.T) {
 	r.Must(r.Store.DeleteTopic(string(queue)))
 	r.Is(table.Groups(string(queue)), "[]")
 	table.Each(func(group, _ string, _ int64) { r.Is(group, "other") })
+}
+
+func TestLoops_SaveAfterARefusalFollowAndGoOnAfterAPromotion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rig.New(t)
+		o := optionsOn(r)
+		o.Standby = true
+		master, slave := New(o), New(o)
+		master.Start()
+		slave.Start()
+		r.Must(master.Promote())
+		r.Store.Seal(rig.ErrFailed)
+		master.Set(device(0), queue, 7)
+		for _, ms := range []int64{gatherMs, checkMs, checkMs, gatherMs} {
+			synctest.Wait()
+			r.Advance(ms)
+			synctest.Wait()
+			r.Store.Seal(nil)
+		}
+		slave.Arrived(store.Arrival{})
+		synctest.Wait()
+		r.Is(slave.Get(device(0), queue), 7)
+		r.Is(r.Logged("retrying"), 1)
+		r.Store.Seal(rig.ErrFailed)
+		master.Set(device(0), queue, 8)
+		r.Must(errors.Join(master.Close(), slave.Close()))
+		r.Is(r.Logged("are lost"), 1)
+	})
 }

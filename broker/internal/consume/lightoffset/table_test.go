@@ -173,4 +173,5 @@ func TestStart_RemembersTheImportWhileTheLastRecordIsRepaired(t *testing.T) {
 	r.Must(table.Save())
 	r.Damage(r.At(last), true)
 	r.Is(New(o).imported, 7)
+	r.Says(New(o).Check(), "may deliver messages again")
 }

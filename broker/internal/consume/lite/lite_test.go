@@ -326,3 +326,59 @@ func TestSets_ASlaveKeepsTheLastOfItsMaster(t *testing.T) {
 	r.Must(slave.Promote())
 	r.Is(slave.Counts(), Counts{})
 }
+
+func TestPromote_ServesEveryGroupClientAndLiteTopic(t *testing.T) {
+	r, master, _ := open(t)
+	master.Set(Settings{MaxSubscriptions: 8})
+	groups := []*subscription.Config{r.Groups.Get("L"), r.Group("M", "+lite.bind.topic=P")}
+	for _, who := range [][2]string{{"L", "d"}, {"M", "c"}, {"M", "d"}} {
+		r.Must(master.Subscribe(&remoting.LiteSubscription{
+			Action: remoting.LitePartialAdd, Group: who[0], ClientID: who[1], Topic: "P", LiteTopicSet: []string{"a", "b"},
+		}, nil))
+	}
+	r.Must(master.Close())
+	master.opts.Standby = true
+	s := rig.Made(New(master.opts))
+	r.Must(s.Promote())
+	r.Is(len(s.TopicInfo("P", "b").Subscriber), 4)
+	var clients []*Client
+	for _, group := range groups {
+		c, _, _ := s.Join(group, []byte("c"))
+		d, _, _ := s.Join(group, []byte("d"))
+		r.Must(errors.Join(s.handBoth(c, s.claim(c)), s.handBoth(d, s.claim(d))))
+		r.Is(s.Look(c).Ready || s.Look(d).Ready, false)
+		r.Is(s.Lag(group.GroupName).InFlight, 4)
+		clients = append(clients, c, d)
+	}
+	s.endBatches(start+minuteMs, new(due.Plan))
+	for _, c := range clients {
+		s.Pause(s.claim(c))
+	}
+	r.Advance(pauseMs)
+	s.resumePaused(new(due.Plan))
+	for _, c := range clients {
+		r.Must(s.handBoth(c, s.claim(c)))
+	}
+	r.Is(s.Progress("M", queueA, 1).Deliveries, 2)
+	s.DeleteGroup("M")
+	r.Is(s.Counts(), Counts{Clients: 2, Subscriptions: 4, Batches: 2})
+	r.Must(r.Store.Hide(map[string]int64{"P": r.Store.LogEnd()}))
+	s.pass(start, new(due.Plan)) // the clients have been silent too
+	r.Is(s.Counts(), Counts{})
+}
+
+func TestSubscribe_ChecksAndMovesEveryLiteTopic(t *testing.T) {
+	r, s, _ := open(t)
+	r.Says(s.ask(remoting.LitePartialAdd, "a", "c"), "quota exceeded")
+	r.Says(s.ask(remoting.LiteCompleteAdd, "a", strings.Repeat("n", maxNameLength+1)), "limit is 255")
+	r.Must(s.Subscribe(&remoting.LiteSubscription{
+		Action: remoting.LitePartialAdd, ClientID: "c", Group: "L", Topic: "P", LiteTopicSet: []string{"a", "b"},
+		OffsetOption: &remoting.LiteOffsetOption{Type: remoting.LiteOffsetTimestamp, Value: start + 1},
+	}, nil))
+	r.Is(s.Lag("L"), Lag{End: 4})
+	r.Topic("Q", "+message.type=LITE", "+lite.topic.expiration=1")
+	r.Put("Q", "m", lightname.PropertyNames+"="+lightname.OfLite("Q", "a"))
+	r.Group("W", "+lite.bind.topic=P", "+lite.sub.wildcard=true")
+	s.expire(start+minuteMs, new(due.Plan))
+	r.Is(s.expiredUnread.Load(), 4+1) // by W, and without a group
+}

@@ -131,3 +131,23 @@ func TestIsForeign_OnlyIfTheRecordShowsAnotherGroup(t *testing.T) {
 		assert.Equal(t, IsForeign(&message.View{Topic: []byte("%RETRY%G_TT"), Properties: rig.Props(props)}, "G"), want, props)
 	}
 }
+
+func TestRetries_OfEveryQueueAreMovedRescuedOrLeft(t *testing.T) {
+	for _, deletes := range []bool{false, true} {
+		r := rig.New(t)
+		s, m := open(r)
+		second := rig.Record(m.from, "c", "ORIGIN_GROUP=G")
+		second.QueueID = 1
+		r.Store.Put(second, nil)
+		if deletes {
+			r.Must(s.DeleteTopic(m.from, func(string) error { return nil }))
+			s.Leave("G", m.from)
+		} else {
+			s.follow(m)
+		}
+		r.Is(slices.Sorted(slices.Values(r.Bodies(m.to("T")))), "[a b c]")
+		r.Is(fmt.Sprint(s.sumOffsets("G", m.from)), "4 4")
+		r.Is(r.Logged("skipping it"), 0)
+	}
+	rig.Check(t).Is(slices.Collect(readings("%RETRY%a_b_c_")), "[{a_b_c_ } {a b_c_} {a_b c_}]")
+}

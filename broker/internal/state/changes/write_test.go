@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -124,7 +125,7 @@ func TestRecover_DistrustsOffsetsBeyondACutLog(t *testing.T) {
 func TestSeals_BindARowToItsName(t *testing.T) {
 	c, seals := rig.Check(t), new(Seals)
 	sealed := rig.Made(seals.Close("secret", "ann", []byte("row")))
-	c.Is(string(rig.Made(seals.Open([]string{"secret"}, "ann", sealed))), "row")
+	c.Is(string(rig.Made(seals.Open([]string{"newer", "secret"}, "ann", sealed))), "row")
 	c.Says(rig.Err(seals.Open([]string{"secret"}, "bob", sealed)), "no super user")
 }
 
@@ -176,8 +177,20 @@ func TestUnsaved_NeverOverwritesALaterFile(t *testing.T) {
 	r, u, got := rig.New(t), new(Unsaved), ""
 	r.Disk.Full.Store(true)
 	r.Must(u.during(func() error { return u.Dir(r.Config).Save("small", "old") }))
-	r.Says(u.flush(), rig.Failed)
+	r.Must(u.during(func() error { return u.Dir(r.Config).Save("other", "old") }))
+	r.Is(strings.Count(fmt.Sprint(u.flush()), rig.Failed), 2)
 	r.Disk.Full.Store(false)
 	r.Must(errors.Join(u.Dir(r.Config).Save("small", "new"), u.flush(), r.Config.Load("small", &got)))
 	r.Is(got, "new")
+}
+
+func TestSlave_AppliesTheLastChangesAtAPromotionAndAtAStop(t *testing.T) {
+	for _, end := range []func(*Service) error{(*Service).Promote, (*Service).Close} {
+		s := started(rig.New(t), "slave")
+		s.hear(change.Mode, "a")
+		s.Is(rig.Made(s.Replace(0, []string{change.Topic, change.Mode}, nil)), false)
+		s.hear(change.Mode, "b")
+		s.Must(end(s.Service))
+		s.Is(s.applied, "[a b]")
+	}
 }

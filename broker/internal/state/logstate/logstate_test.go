@@ -65,6 +65,38 @@ func TestRenew_MovesThePinOnlyWithAWrite(t *testing.T) {
 	r.Is(r.Bodies(message.TopicCluster), "[1 1]")
 }
 
+func TestFold_CoversEachValueAndReportsAFailureOfAny(t *testing.T) {
+	rig.EachRefusal(t, func(r *rig.Rig) {
+		l := New(r.Store, tasks.New(r.Clock))
+		for name := range names {
+			r.Must(l.Put(name, Rows{"large": strings.Repeat("x", smallBytes)}))
+			r.Must(l.Patch(name, Rows{"a": 1}))
+		}
+		end := r.Store.LogEnd()
+		r.Must(l.Fold())
+		r.Is(r.Store.LogEnd(), end) // not yet the master
+		l.tasks.Stop()
+		l.Start()
+		r.Retry(l.Fold)
+		r.Is(fmt.Sprint(l.Pinned()), fmt.Sprint(end, true))
+		for range 4 { // the patches outweigh the value
+			r.Must(l.Patch(Members, Rows{"a": strings.Repeat("x", slackBytes/3)}))
+		}
+		r.Is(r.Queue(message.TopicCluster).Max(), 3)
+	})
+}
+
+func TestWrites_BuildOnNothingThatTheyCannotRead(t *testing.T) {
+	r, l := open(t)
+	r.Says(l.Patch(Members, Rows{"a": 1}), "cannot unmarshal")
+	rig.Made(l.values[Members].patches.Put([]byte(`{"base":-1}`)))
+	r.Damage(r.At(0), true)
+	l.values[Members].latest = nil // as after a start
+	r.Says(l.Patch(Members, Rows{"a": 1}), "being repaired")
+	r.Says(l.Fold(), "being repaired")
+	r.Is(l.renew(t.Context()), 1000)
+}
+
 func fillFile(r *rig.Rig) {
 	for r.Store.LogEnd() < r.Store.CommitLogFileSize() {
 		r.Put("T", strings.Repeat("x", 100_000), "")

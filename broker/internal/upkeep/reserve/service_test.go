@@ -159,3 +159,36 @@ func TestHidden_FindsOnlyWhatThisBrokerHasPurged(t *testing.T) {
 	r.Is(fmt.Sprint(s.Hidden(strings.ToLower(id))), fmt.Sprint("T", r.Clock.NowMillis(), true))
 	r.Says(fmt.Sprint(s.Hidden("0"+id[1:])), "false")
 }
+
+// shared collects what a master tells its slaves of hidden messages.
+type shared struct {
+	change.NoJournal
+	below map[string]int64
+}
+
+func (s shared) Share(c change.Made) { maps.Copy(s.below, c.Row.(map[string]int64)) }
+
+func TestPromote_BeginsToHideAndTellsTheSlavesOfEachTopic(t *testing.T) {
+	r, s, _ := open(t)
+	journal, moved := shared{below: make(map[string]int64)}, 0
+	s.opts.Journal, s.opts.Standby = journal, true
+	s.opts.Moved = func() { moved++ }
+	s = New(s.opts)
+	for n := range topicsPerRecord + 1 {
+		name := r.Topic(fmt.Sprint("T", n), short).TopicName
+		r.Must(r.Store.SetReserve(name, 60_000))
+		r.Put(name, "m", "")
+	}
+	r.Advance(60_001)
+	s.Expire()
+	r.Is(r.Bodies("T0"), "[m]")
+	r.Must(s.Promote())
+	s.Expire()
+	r.Is(len(journal.below), topicsPerRecord+1)
+	r.Is(moved, 1)
+	for queueID := range int32(2) {
+		r.Store.Put(&message.Record{Topic: "T", QueueID: queueID, Body: []byte("m")}, nil)
+	}
+	r.Is(rig.Made(s.Purge("T", clock.Never, false)), 2)
+	r.Is(moved, 2)
+}
