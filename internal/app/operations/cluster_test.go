@@ -4,14 +4,17 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -244,4 +247,68 @@ func TestView_FailsIfEveryGroupFails(t *testing.T) {
 	l.Is(shown(l.NamedTimer(l.ctx, "T", "k")), "a: down")
 	l.Is(shown(l.EachPending(l.ctx, "T", nil, nil)), "a: down")
 	l.Says(shown(l.purge(l.ctx, purgeInput{})), "a: the answer of")
+}
+
+func TestActions_EachReportsThatItsGroupsFail(t *testing.T) {
+	down := script{}
+	for name := range procedures {
+		down[name] = "!down"
+	}
+	delete(down, "state")
+	for _, a := range Actions() {
+		if a.Covers != AllGroups || strings.HasPrefix(a.Path(), "users") {
+			continue
+		}
+		id, query, _ := strings.Cut(a.Example, "?")
+		input := Input{Values: rig.Made(url.ParseQuery(query)), Body: func(into any) error { return json.Unmarshal([]byte(cmp.Or(a.Body, "{}")), into) }}
+		if !strings.HasPrefix(a.Path(), "jobs") {
+			id += "@a"
+		}
+		input.Values.Set("id", id)
+		input.Values.Del("storedBefore")
+		assert.ErrorIs(t, rig.Err(a.Do(t.Context(), newLab(t, down, down).View, input)), control.ErrDown, a.Route)
+	}
+}
+
+func TestStreams_ThatEndEarlyAreFailures(t *testing.T) {
+	for want, s := range map[string]script{
+		"EOF":           {allPendingOperation: `{"id":"a"}`},
+		"the answer of": {allPendingOperation: "cut"},
+		"down":          {allPendingOperation: `{"unread":0}`, "pending-moves": "{} then !down"},
+		rig.Failed:      {allPendingOperation: "{}\n" + `{"unread":0}`},
+	} {
+		l := newLab(t, s)
+		l.Says(shown(l.EachPending(l.ctx, "T", func() {}, func(*control.Pending) error { return rig.ErrFailed })), want)
+	}
+	abandoned := pieceWriter{task: &task{ctx: rig.Ended()}}
+	assert.ErrorIs(t, rig.Err(abandoned.Write(make([]byte, pieceSize))), context.Canceled)
+}
+
+func TestKindOf_GivesEachErrorItsNameStatusPageAndExitCode(t *testing.T) {
+	for want, errs := range map[string][]error{
+		"stopping 503 503 9":        {admin.ErrAbsent},
+		"stopping 503 503 1":        {control.ErrDown},
+		"stopping 503 500 1":        {context.Canceled},
+		"refused 409 503 9":         {ErrLeftOut},
+		"refused 409 503 6":         {&admin.UnreachableError{}},
+		"refused 409 409 5":         {control.ErrRefused},
+		"refused 409 409 1":         {admin.ErrClosedLane},
+		"invalid 400 400 5":         {Invalid("x")},
+		"invalid 400 400 1":         {errors.Join(control.ErrInvalid, ErrIncompleteID), fault.ErrInvalid, admin.ErrInUse, admin.ErrLiteStart},
+		"not-found 404 404 3":       {control.ErrNotFound},
+		"too-late 409 409 4":        {control.ErrTooLate},
+		"forbidden 403 403 1":       {errNotSuper},
+		"real-clock 409 409 1":      {control.ErrRealClock},
+		"nothing-pending 409 409 1": {control.ErrNothingPending},
+		"limit 409 409 1":           {control.ErrLimit},
+		"busy 408 409 1":            {control.ErrBusy},
+		"busy 408 500 1":            {context.DeadlineExceeded},
+		"internal 500 409 1":        {remoting.Errorf(remoting.SystemError, "x")},
+		"internal 500 500 1":        {rig.ErrFailed},
+	} {
+		for _, err := range errs {
+			k := KindOf(err)
+			assert.Equal(t, fmt.Sprintf("%s %d %d %d", k.Name, k.Status, k.Page, k.Exit), want)
+		}
+	}
 }

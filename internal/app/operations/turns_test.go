@@ -7,14 +7,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func TestTurns_AFurtherRequestWaitsUntilOneEnds(t *testing.T) {
 	turns := NewTurns(0)
 	take := func() func() {
-		end, err := turns.Take(t.Context())
-		require.NoError(t, err)
-		return end
+		return require.Value(turns.Take(t.Context()))(t)
 	}
 	take()
 	end := take()
@@ -23,8 +22,7 @@ func TestTurns_AFurtherRequestWaitsUntilOneEnds(t *testing.T) {
 	take()
 	left, leave := context.WithCancel(t.Context())
 	leave()
-	_, err := turns.Take(left)
-	assert.ErrorIs(t, err, context.Canceled, "a third request")
+	assert.ErrorIs(t, rig.Err(turns.Take(left)), context.Canceled, "a third request")
 }
 
 func TestDefineList_RunsWithinItsTurn(t *testing.T) {

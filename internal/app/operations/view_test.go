@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func FuzzCursorsAndIDs(f *testing.F) {
@@ -13,9 +14,8 @@ func FuzzCursorsAndIDs(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, text string) {
 		v := twoGroups
-		if _, err := v.pendingCursors(text); err != nil && !errors.Is(err, control.ErrInvalid) {
-			t.Errorf("a pending cursor: %v", err)
-		}
+		_, err := v.pendingCursors(text)
+		assert.False(t, err != nil && !errors.Is(err, control.ErrInvalid), "a pending cursor: %v", err)
 		if cursors, err := v.readCursors(text); err != nil && !errors.Is(err, control.ErrInvalid) {
 			t.Errorf("a cursor of pages: %v", err)
 		} else if again, err := v.readCursors(v.writeCursors(cursors)); err != nil || again.Encode() != cursors.Encode() {
