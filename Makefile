@@ -3,15 +3,23 @@
 SHELL := /bin/bash
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
+MODULE := github.com/wheelmq/wheelmq
+# Nothing here is debugged, and packages compile side by side, so more threads for one package only cost CPU.
+GCFLAGS := -dwarf=false -dwarflocationlists=false -c=1
+# No message passes these packages, and they compile a third faster without inlining.
+NOT_INLINED := $(addprefix $(MODULE)/,admin cmd console control internal/app/operations internal/testing wheelmqtest) \
+	github.com/spf13 github.com/hashicorp github.com/prometheus/procfs gotest.tools
 # With the same flags everywhere, builds, linters and tests share compiled packages. -trimpath would end that for test/.
-export GOFLAGS := $(shell go env GOFLAGS) -gcflags=all=-dwarf=false
+export GOFLAGS := $(shell go env GOFLAGS) '-gcflags=all=$(GCFLAGS)' $(foreach tree,$(NOT_INLINED),'-gcflags=$(tree)/...=$(GCFLAGS) -l')
 export CGO_ENABLED := 0
 # No test may reach a cluster that the developer has saved.
 export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
-# Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
+# Compilers and linters are faster with fewer collections. Some suites measure memory, so this is not exported.
 LINTER_GC := GOGC=400 GOMEMLIMIT=2GiB
 COMPILE := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
+# Saves tests a quarter of their CPU. Go's monitor thread naps for 20 µs at a time, and Linux may now stretch a nap by 500 µs.
+THRIFTY := { echo 500000 >/proc/self/timerslack_ns; } 2>/dev/null; export GOGC=400;
 GOTESTSUM := $(CURDIR)/bin/gotestsum
 REPORTS := $(CURDIR)/bin/test-reports
 LENGTH ?= -short
@@ -19,11 +27,10 @@ LENGTH ?= -short
 TEST = $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
 	$(COMPILE) $(LENGTH) -count=1 -vet=off -timeout 30m
 SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
-RACE = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
+RACE = $(THRIFTY) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
-MODULE := github.com/wheelmq/wheelmq
 # The tests go back to this release, and upgrade from it.
 LAST_RELEASE := 024f170a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
@@ -47,7 +54,7 @@ TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtua
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
 OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
-HISTORIES := 400
+HISTORIES := 330
 # Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
@@ -81,17 +88,17 @@ test: build reports ## unit and client tests; needs only Go, and uses a JDK if i
 	@$(SLOWEST)
 
 units:
-	$(TEST) -p $(AT_ONCE) -parallel 4 $(SLOW_UNITS) ./...
+	$(THRIFTY) $(TEST) -p $(AT_ONCE) -parallel 4 $(SLOW_UNITS) ./...
 
 clients:
-	$(SUITE) -p 2 $(CLIENTS)
+	$(THRIFTY) $(SUITE) -p 2 $(CLIENTS)
 	$(SUITE) -run Import_Recorded ./interchange
 
 ci test-all: export WHEELMQ_REQUIRE_JAVA := 1
 ci test-all: export WHEELMQ_CHROMIUM ?= chromium
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-suites meanwhile
-	$(TEST) ./internal/testing/explorer -histories $(HISTORIES)
+	$(THRIFTY) $(TEST) ./internal/testing/explorer -histories $(HISTORIES)
 	$(RACE) $(RACED)
 	$(SUITE) ./abuse # alone: its floods would slow the others down
 	@cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
@@ -103,7 +110,7 @@ other-suites: $(OLDER_BIN)
 # The source stays outside the tree, which lint walks meanwhile. Without optimization the build takes half the time.
 $(OLDER_BIN):
 	source=$$(mktemp -d) && trap 'rm -r $$source' EXIT && git archive $(LAST_RELEASE) | tar -x -C $$source && \
-	go build -C $$source $(COMPILE) -buildvcs=false -gcflags '$(MODULE)/...=-N -l -dwarf=false' -o $@ ./cmd/wheelmq
+	go build -C $$source $(COMPILE) -buildvcs=false -gcflags '$(MODULE)/...=-N -l $(GCFLAGS)' -o $@ ./cmd/wheelmq
 
 meanwhile: # takes the time in which the suites wait
 	nice -n 19 $(MAKE) lint

@@ -286,5 +286,6 @@ func TestAdvanceUntil_CountsAHandedOverMessageOnce(t *testing.T) {
 	await.Until(t, "the hand-over", func() bool { return s.Control().Broker().Stored("T") == 2 })
 	assert.Equal(t, s.Control().Stored("T"), 1)
 	s.want("POST clock/advance-until?topic=T&messages=1", "200")
-	s.want("POST clock/advance-until?topic=T&messages=2", "409")
+	s.want(`POST messages {"topic":"T","text":"beyond the limit","delayLevel":18}`, "201")
+	s.want("POST clock/advance-until?topic=T&messages=2&limit=1h", "409")
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -49,11 +50,11 @@ type file struct {
 	ast  *ast.File
 }
 
-// files parses every Go file of this module that is no test.
-func files(t *testing.T) (list []file, set *token.FileSet) {
-	t.Helper()
-	set = token.NewFileSet()
-	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
+var positions = token.NewFileSet()
+
+// parse reads every Go file of this module that is no test.
+var parse = sync.OnceValues(func() (list []file, err error) {
+	err = filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -70,16 +71,22 @@ func files(t *testing.T) (list []file, set *token.FileSet) {
 		if !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return nil
 		}
-		parsed, err := parser.ParseFile(set, path, nil, parser.ParseComments|parser.SkipObjectResolution)
+		parsed, err := parser.ParseFile(positions, path, nil, parser.ParseComments|parser.SkipObjectResolution)
 		if err != nil {
 			return err
 		}
 		list = append(list, file{rel, filepath.ToSlash(filepath.Dir(rel)), parsed})
 		return nil
 	})
+	return list, err
+})
+
+func files(t *testing.T) ([]file, *token.FileSet) {
+	t.Helper()
+	list, err := parse()
 	require.NoError(t, err)
 	require.AtLeast(t, len(list), 50, "only this many files were found")
-	return list, set
+	return list, positions
 }
 
 // index returns the position of a package, or -1.
