@@ -70,7 +70,8 @@ build: ## bin/wheelmq, one static binary
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
 
-lint: ## gofmt, go vet, staticcheck, actionlint
+lint: ## gofmt, go vet, staticcheck, actionlint, shellcheck
+	shellcheck --shell=bash test/readme/testdata/reader.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	export $(LINTER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done

@@ -5,8 +5,8 @@ trap 'echo "failed: $BASH_COMMAND" >&2' ERR
 
 stop() {
 	if [ -n "${server:-}" ]; then
-		kill $server
-		wait $server
+		kill "$server"
+		wait "$server"
 		server=
 	fi
 }
