@@ -8,6 +8,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -21,15 +22,7 @@ const (
 
 // watch replaces dead masters, and finds one for a group that has none.
 func (c *Controller) watch() {
-	tick := time.NewTicker(scanInterval)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-c.kick:
-		case <-c.ctx.Done():
-			return
-		}
+	for tasks.PauseOr(c.ctx, scanInterval, c.kick) {
 		c.liveness.Retain(c.table.has, time.Now())
 		term, leads := c.node.Term()
 		if !leads {
@@ -72,11 +65,7 @@ func (c *Controller) canvass(g *election.Group, v election.View) {
 	if v.Leased(g.Master) || len(candidates) < 2 {
 		return
 	}
-	var calls sync.WaitGroup
-	for _, id := range candidates {
-		calls.Go(func() { c.askForLog(g, id) })
-	}
-	calls.Wait()
+	tasks.Each(candidates, func(_ int, id int64) { c.askForLog(g, id) })
 }
 
 func (c *Controller) askForLog(g *election.Group, id int64) {

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -23,8 +24,8 @@ type slave struct {
 	sent    atomic.Int64 // the log below is on its way
 	awaited atomic.Bool  // puts wait for its reports
 	asleep  atomic.Bool  // its sender waits for wake
-	wake    chan struct{}
-	level   chan struct{} // it has acknowledged all that was sent
+	wake    tasks.Signal
+	level   tasks.Signal // it has acknowledged all that was sent
 	rate    meter
 }
 
@@ -34,8 +35,8 @@ type replicas struct {
 	settings atomic.Pointer[Settings]
 	slaves   atomic.Pointer[[]*slave] // replaced under mu
 	tooFew   atomic.Pointer[error]
-	complete atomic.Bool   // see Server.Unanimous
-	review   chan struct{} // the in-sync set may need a change
+	complete atomic.Bool  // see Server.Unanimous
+	review   tasks.Signal // the in-sync set may need a change
 
 	inherited int64       // the log's end when the Server began
 	secured   atomic.Bool // see Server.Secured
@@ -46,7 +47,7 @@ type replicas struct {
 }
 
 func newReplicas(s *store.Store, term *Term) *replicas {
-	r := &replicas{store: s, quorum: quorum.New(s.Published()), review: make(chan struct{}, 1)}
+	r := &replicas{store: s, quorum: quorum.New(s.Published()), review: tasks.NewSignal()}
 	r.inherited = s.LogEnd()
 	r.secured.Store(s.Confirmed() >= r.inherited)
 	r.slaves.Store(&[]*slave{})
@@ -62,7 +63,7 @@ func (r *replicas) all() []*slave { return *r.slaves.Load() }
 func (r *replicas) Grown() (awaited bool) {
 	for _, s := range r.all() {
 		if s.asleep.Load() && s.asleep.CompareAndSwap(true, false) {
-			signal(s.wake)
+			s.wake.Wake()
 		}
 		awaited = awaited || s.awaited.Load()
 	}
@@ -140,7 +141,7 @@ func (r *replicas) remove(s *slave) {
 		slaves := slices.DeleteFunc(slices.Clone(r.all()), func(other *slave) bool { return other == s })
 		r.slaves.Store(&slaves)
 	})
-	signal(r.review)
+	r.review.Wake()
 }
 
 // propose returns the set to ask the controller for, if any.
@@ -157,21 +158,14 @@ func (r *replicas) acknowledge(s *slave, offset int64) error {
 		return fmt.Errorf("it acknowledged offset %d, outside of [%d, %d]", offset, max(s.Acked, 0), s.sent.Load())
 	}
 	if s.Acknowledge(offset, r.store.HeldEnd(), time.Now()) {
-		signal(r.review)
+		r.review.Wake()
 	}
 	r.checkInherited()
 	if s.awaited.Load() {
 		if offset == s.sent.Load() {
-			signal(s.level)
+			s.level.Wake()
 		}
 		r.store.Reconfirm()
 	}
 	return nil
-}
-
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
-	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/transport"
 )
 
@@ -41,7 +42,7 @@ func (s *Server) serve(conn net.Conn) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the reader and the sender report the error
 	w := newWire(transport.Direct(conn), s.replicas.settings.Load().Housekeeping)
-	sl := &slave{addr: transport.AddrPort(conn.RemoteAddr()), wake: make(chan struct{}, 1), level: make(chan struct{}, 1)}
+	sl := &slave{addr: transport.AddrPort(conn.RemoteAddr()), wake: tasks.NewSignal(), level: tasks.NewSignal()}
 	sl.disconnect = func() { cancel(errors.New("another connection has the same broker id")) }
 	sl.Host = sl.addr.Addr()
 	who := sl.Host.String()

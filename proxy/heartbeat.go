@@ -3,12 +3,12 @@ package proxy
 import (
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/proxy/session"
@@ -95,21 +95,16 @@ func (s *service) sendHeartbeats(ctx context.Context, client *session.Session, p
 	if err != nil {
 		return err
 	}
-	var sent sync.WaitGroup
-	errs := make([]error, len(brokers))
-	for i, broker := range brokers {
-		sent.Go(func() {
-			r := backend.NewRequest(client.Client, remoting.HeartBeat, nil)
-			defer r.Free()
-			if namespace := header(ctx, namespaceHeader); namespace != "" {
-				r.Header.String(remoting.FieldNamespace, namespace) // doctor asks the brokers
-			}
-			r.Body, errs[i] = fastjson.Marshal(p.Heartbeat(client.ClientID))
-			if errs[i] == nil {
-				errs[i] = r.Do(ctx, broker)
-			}
-		})
-	}
-	sent.Wait()
+	errs := tasks.Map(brokers, func(broker backend.Broker) (err error) {
+		r := backend.NewRequest(client.Client, remoting.HeartBeat, nil)
+		defer r.Free()
+		if namespace := header(ctx, namespaceHeader); namespace != "" {
+			r.Header.String(remoting.FieldNamespace, namespace) // doctor asks the brokers
+		}
+		if r.Body, err = fastjson.Marshal(p.Heartbeat(client.ClientID)); err != nil {
+			return err
+		}
+		return r.Do(ctx, broker)
+	})
 	return errors.Join(errs...)
 }

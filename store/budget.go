@@ -3,6 +3,8 @@ package store
 import (
 	"sync"
 	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // defaultMappedFiles stays well below Linux's vm.max_map_count of 65,530.
@@ -11,16 +13,16 @@ const defaultMappedFiles = 16_384
 // mapBudget limits the mapped files. Only files that are held or being written stay mapped beyond it.
 type mapBudget struct {
 	limit  int
-	over   chan struct{} // requests a trim
-	listed atomic.Int64  // the files in mapped and in a running trim
-	trimMu sync.Mutex    // serializes trims
+	over   tasks.Signal // requests a trim
+	listed atomic.Int64 // the files in mapped and in a running trim
+	trimMu sync.Mutex   // serializes trims
 
 	mu     sync.Mutex // guards mapped
 	mapped []*file
 }
 
 func newMapBudget(limit int) *mapBudget {
-	return &mapBudget{limit: limit, over: make(chan struct{}, 1)}
+	return &mapBudget{limit: limit, over: tasks.NewSignal()}
 }
 
 func (b *mapBudget) add(f *file) {
@@ -28,10 +30,7 @@ func (b *mapBudget) add(f *file) {
 	b.mapped = append(b.mapped, f)
 	b.mu.Unlock()
 	if b.listed.Add(1) > int64(b.limit) {
-		select {
-		case b.over <- struct{}{}:
-		default:
-		}
+		b.over.Wake()
 	}
 }
 

@@ -143,7 +143,7 @@ func (s *Store) checkTables(f *carriedFile) (_ *carried.Layout, err error) {
 		f.layout.Store(nil)
 		f.broken.Store(true)
 		s.opts.Log.WithError(err).WithField("file", f.name).Error("a file of carried records is damaged; writing it anew from its records")
-		s.wakeClean()
+		s.clean.Wake()
 		return nil, fmt.Errorf("store: %s: %w: %w", f.name, ErrRepairing, err)
 	}
 	f.layout.Store(&l)

@@ -50,13 +50,8 @@ func (s *Store) wakeCommit(awaited bool) {
 
 // commitLoop is the group commit. It runs under SYNC_FLUSH and while puts wait for replicas.
 func (s *Store) commitLoop() {
-	for {
-		select {
-		case <-s.wake:
-			s.commit()
-		case <-s.stop:
-			return
-		}
+	for s.wake.Await(s.stop) {
+		s.commit()
 	}
 }
 

@@ -19,10 +19,7 @@ func (s *Store) commitTimeoutMs() int64 {
 // watchCommits arms the timeout unless it is armed.
 func (s *Store) watchCommits() {
 	if !s.watching.Load() && s.watching.CompareAndSwap(false, true) {
-		select {
-		case s.watch <- struct{}{}:
-		default:
-		}
+		s.watch.Wake()
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -31,8 +32,8 @@ type commitLog struct {
 
 	// spare is the preallocated next file. On a full disk only the broker's own records may use it.
 	spare   atomic.Pointer[file]
-	spareMu sync.Mutex    // serializes file creation
-	want    chan struct{} // requests a spare
+	spareMu sync.Mutex   // serializes file creation
+	want    tasks.Signal // requests a spare
 
 	warm    atomic.Int64 // prefaulted below
 	prewarm chan int64   // requests a prefault from an offset
@@ -45,7 +46,7 @@ const warmWindow = 4 << 20
 func logFileName(start int64) string { return fmt.Sprintf("%s/%020d", CommitLogDir, start) }
 
 func newCommitLog(fs region.FS, b *mapBudget, fileSize int) *commitLog {
-	l := &commitLog{fs: fs, budget: b, fileSize: int64(fileSize), want: make(chan struct{}, 1), prewarm: make(chan int64, 1)}
+	l := &commitLog{fs: fs, budget: b, fileSize: int64(fileSize), want: tasks.NewSignal(), prewarm: make(chan int64, 1)}
 	l.files.Store(&[]*file{})
 	return l
 }
@@ -123,7 +124,7 @@ func (l *commitLog) reserve(size int) ([]byte, int64, error) {
 		if f, err = l.roll(end); err != nil {
 			return nil, 0, err
 		}
-		l.requestSpare()
+		l.want.Wake()
 	}
 	at := end - f.start
 	if at+int64(size)+message.BlankLength > l.fileSize {
@@ -136,7 +137,7 @@ func (l *commitLog) reserve(size int) ([]byte, int64, error) {
 		end = next.start
 		l.end.Store(end)
 		f, at = next, 0
-		l.requestSpare()
+		l.want.Wake()
 	}
 	l.prepareAhead(f, at)
 	return f.b[at : at+int64(size)], end, nil
@@ -172,14 +173,6 @@ func (l *commitLog) takeSpare(start int64) (*file, error) {
 		return l.create(start)
 	}
 	return f, nil
-}
-
-// requestSpare makes a background goroutine create the spare.
-func (l *commitLog) requestSpare() {
-	select {
-	case l.want <- struct{}{}:
-	default:
-	}
 }
 
 // requireSpare fails if a sixteenth of the last file is used and no spare can be created. The rest of the file is

@@ -3,6 +3,8 @@ package store
 import (
 	"errors"
 	"fmt"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // All tails are written when the log that a start would scan for them exceeds scanPerTail for each, or maxTailScan,
@@ -55,12 +57,7 @@ func (s *Store) tailsOverdue() bool {
 // tailLoop writes the long tails, and on request all of them.
 func (s *Store) tailLoop() {
 	tails := &s.queues.tails
-	for {
-		select {
-		case <-tails.wake:
-		case <-s.stop:
-			return
-		}
+	for tails.wake.Await(s.stop) {
 		err := s.writeLongTails()
 		if tails.wanted.Load() {
 			err = s.checkpointTails()
@@ -126,10 +123,8 @@ func (s *Store) writeTails(stop <-chan struct{}) error {
 	queues := tails.all.take()
 	defer func() { tails.all.add(queues...) }()
 	for ; len(queues) > 0; queues = queues[1:] {
-		select {
-		case <-stop:
+		if tasks.Stopped(stop) {
 			return errClosed
-		default:
 		}
 		// Busy queues must not wait for all the quiet ones.
 		if err := errors.Join(s.writeLongTails(), s.writeTail(queues[0])); err != nil {

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
 	"sync/atomic"
@@ -8,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -37,11 +39,11 @@ type index struct {
 	mu    sync.RWMutex // guards files and their contents
 	files []*indexFile // ascending in time and log offset; only the last may not be full
 
-	built  atomic.Int64          // every record below this log offset is in the index, bytes
-	asked  atomic.Int64          // log end at the last wake-up
-	wake   chan struct{}         // the builder has work
-	stuck  atomic.Pointer[error] // the builder's last error; it retries when woken
-	failed atomic.Pointer[error] // stops the builder until the next start
+	built  atomic.Int64  // every record below this log offset is in the index, bytes
+	asked  atomic.Int64  // log end at the last wake-up
+	wake   tasks.Signal  // the builder has work
+	stuck  tasks.Failure // the builder's last error; it retries when woken
+	failed tasks.Failure // stops the builder until the next start
 
 	// progress is signalled after every batch; alive is guarded by its lock.
 	progress *sync.Cond
@@ -74,7 +76,7 @@ type indexMark struct {
 func newIndex(log *commitLog, fs region.FS, opts *Options, full func() bool) *index {
 	return &index{
 		full: full, commitLog: log, fs: fs, clock: opts.Clock, log: opts.Log,
-		wake: make(chan struct{}, 1), progress: sync.NewCond(&sync.Mutex{}),
+		wake: tasks.NewSignal(), progress: sync.NewCond(&sync.Mutex{}),
 		geometry: indexGeometry{slots: uint32(opts.MaxHashSlotNum), units: uint32(opts.MaxIndexNum)},
 		cursor:   logCursor{commitLog: log},
 	}
@@ -93,23 +95,15 @@ func (ix *index) request(end int64) {
 		return
 	}
 	ix.asked.Store(end)
-	select {
-	case ix.wake <- struct{}{}:
-	default:
-	}
+	ix.wake.Wake()
 }
 
 // run is the builder's goroutine. published returns the readable end of the log.
 func (ix *index) run(published func() int64, stop <-chan struct{}) {
-	for {
-		select {
-		case <-ix.wake:
-			ix.build(published, stop)
-		case <-stop:
-			ix.setAlive(false)
-			return
-		}
+	for ix.wake.Await(stop) {
+		ix.build(published, stop)
 	}
+	ix.setAlive(false)
 }
 
 // setAlive sets alive and wakes waiting queries.
@@ -125,11 +119,9 @@ func (ix *index) build(published func() int64, stop <-chan struct{}) {
 	report := progressReport{ix: ix, started: ix.clock.NowMillis()}
 	defer report.done()
 	defer ix.cursor.leave()
-	for end := published(); ix.built.Load() < end && ix.failed.Load() == nil; end = published() {
-		select {
-		case <-stop:
+	for end := published(); ix.built.Load() < end && ix.failed.Err() == nil; end = published() {
+		if tasks.Stopped(stop) {
 			return
-		default:
 		}
 		err := ix.batch(end)
 		if pagefault.Is(err) {
@@ -149,12 +141,10 @@ func (ix *index) build(published func() int64, stop <-chan struct{}) {
 
 // setStuck records the result of a batch and logs the first error.
 func (ix *index) setStuck(err error) {
-	if err == nil {
-		ix.stuck.Store(nil)
-		return
+	if err != nil {
+		err = fmt.Errorf("store: indexing has stopped: %w", err)
 	}
-	err = fmt.Errorf("store: indexing has stopped: %w", err)
-	if ix.stuck.Swap(&err) == nil {
+	if ix.stuck.Note(err) {
 		ix.log.WithError(err).WithField("offset", ix.built.Load()).Error("newer messages cannot be found by key")
 	}
 }
@@ -183,17 +173,10 @@ func (r *progressReport) done() {
 }
 
 // fail stops the builder after a failed sync. The next start resumes from the last mark.
-func (ix *index) fail(err error) { ix.failed.CompareAndSwap(nil, &err) }
+func (ix *index) fail(err error) { ix.failed.Keep(err) }
 
 // err returns why the builder is not progressing, or nil.
-func (ix *index) err() error {
-	for _, p := range []*atomic.Pointer[error]{&ix.failed, &ix.stuck} {
-		if err := p.Load(); err != nil {
-			return *err
-		}
-	}
-	return nil
-}
+func (ix *index) err() error { return cmp.Or(ix.failed.Err(), ix.stuck.Err()) }
 
 // batch indexes up to indexStep bytes below end.
 func (ix *index) batch(end int64) (err error) {

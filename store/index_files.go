@@ -90,7 +90,7 @@ func (ix *index) sync() (mark indexMark, fullUntil int64, ok bool) {
 	defer ix.io.Unlock()
 	ix.mu.RLock()
 	defer ix.mu.RUnlock()
-	if ix.failed.Load() != nil {
+	if ix.failed.Err() != nil {
 		return mark, 0, false
 	}
 	mark.Offset = ix.built.Load()

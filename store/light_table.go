@@ -94,7 +94,7 @@ func (s *Store) noteLightError(err error) error {
 	damage := fmt.Errorf("%w; a restart rebuilds the light queues from the CommitLog", err)
 	if s.light.damage.CompareAndSwap(nil, &damage) {
 		s.opts.Log.WithError(err).Error("the table of light queues is damaged; a restart rebuilds it from the CommitLog")
-		s.wakeClean()
+		s.clean.Wake()
 	}
 	return damage
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -36,7 +37,7 @@ func newQueueTable(fs region.FS, b *mapBudget, fileSize int, letters letterCase)
 		fs: fs, budget: b, fileSize: fileSize, dirs: topicDirs{letterCase: letters},
 		topics: make(map[string]map[int32]*ConsumeQueue), detached: make(map[string]map[int32]*ConsumeQueue),
 	}
-	t.tails.wake = make(chan struct{}, 1)
+	t.tails.wake = tasks.NewSignal()
 	t.tails.direct.Store(int64(min(maxDirectQueues, b.limit/2)))
 	return t
 }

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -29,12 +30,12 @@ var errTailsFull = errors.New("the disk has not taken the ConsumeQueue units tha
 
 // queueTails keeps account of the units that are in memory only.
 type queueTails struct {
-	direct  atomic.Int64  // queues that may still become direct
-	count   atomic.Int64  // queues whose tail has memory
-	bytes   atomic.Int64  // that memory
-	wake    chan struct{} // a tail is long, or all are wanted
-	wanted  atomic.Bool   // all tails should be written
-	failing atomic.Bool   // the last attempt failed and was logged
+	direct  atomic.Int64 // queues that may still become direct
+	count   atomic.Int64 // queues whose tail has memory
+	bytes   atomic.Int64 // that memory
+	wake    tasks.Signal // a tail is long, or all are wanted
+	wanted  atomic.Bool  // all tails should be written
+	failing atomic.Bool  // the last attempt failed and was logged
 
 	all, long queueList
 
@@ -68,17 +69,10 @@ func (l *queueList) take() []*ConsumeQueue {
 	return queues
 }
 
-func (t *queueTails) signal() {
-	select {
-	case t.wake <- struct{}{}:
-	default:
-	}
-}
-
 // wantAll asks for all tails to be written.
 func (t *queueTails) wantAll() {
 	if !t.wanted.Swap(true) {
-		t.signal()
+		t.wake.Wake()
 	}
 }
 
@@ -134,7 +128,7 @@ func (q *ConsumeQueue) appendTail(u Unit) {
 	if !q.long && int64(len(q.tail)) >= min(longTail, q.fileSize) {
 		q.long = true
 		tails.long.add(q)
-		tails.signal()
+		tails.wake.Wake()
 	}
 }
 

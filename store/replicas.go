@@ -72,12 +72,7 @@ func (s *Store) Replicated() int64 {
 }
 
 // Reconfirm makes the store ask its replicas and its fence again about the waiting puts.
-func (s *Store) Reconfirm() {
-	select {
-	case s.wake <- struct{}{}:
-	default:
-	}
-}
+func (s *Store) Reconfirm() { s.wake.Wake() }
 
 // Abandon gives up on the replicas. If puts wait for them, the unconfirmed ones fail and all later ones are refused.
 // Their records stay in the log, and the next master decides whether they count.

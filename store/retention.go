@@ -71,20 +71,13 @@ func (s *Store) cleanLoop() {
 // SetRetention replaces the retention settings and applies them at once.
 func (s *Store) SetRetention(r Retention) {
 	s.retention.Store(&r)
-	s.wakeClean()
-}
-
-func (s *Store) wakeClean() {
-	select {
-	case s.clean <- struct{}{}:
-	default:
-	}
+	s.clean.Wake()
 }
 
 // DeleteExpired starts deleting expired files regardless of the hour (request code 329).
 func (s *Store) DeleteExpired() {
 	s.manual.Store(true)
-	s.wakeClean()
+	s.clean.Wake()
 }
 
 // deleteExpired is one round of retention.
@@ -110,7 +103,7 @@ func (s *Store) deleteExpired() {
 	}
 	if deleted == deleteFileBatchMax {
 		s.manual.CompareAndSwap(false, manual)
-		s.wakeClean()
+		s.clean.Wake()
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -70,7 +71,7 @@ type Store struct {
 
 	awaiting atomic.Pointer[chan struct{}] // see nextCommit
 
-	watch    chan struct{}
+	watch    tasks.Signal
 	watching atomic.Bool
 	timeouts atomic.Int64
 
@@ -81,15 +82,15 @@ type Store struct {
 	manual    atomic.Bool            // DeleteExpired was called
 	doubted   bool                   // pinned stands for Options.InDoubt; only cleanLoop uses it
 	reserve   *reserve
-	spaceMu   sync.Mutex    // serializes checkSpace
-	clean     chan struct{} // wakes cleanLoop
+	spaceMu   sync.Mutex   // serializes checkSpace
+	clean     tasks.Signal // wakes cleanLoop
 
 	tuning  atomic.Pointer[Tuning]
 	maxBody atomic.Int64 // the largest body that clients may send, bytes
 	puts    atomic.Int64
 	putSize atomic.Int64
 
-	wake   chan struct{} // the group commit has work
+	wake   tasks.Signal  // the group commit has work
 	dirty  chan struct{} // the flusher has work
 	asleep atomic.Bool   // the flusher waits for dirty
 	stop   chan struct{}
@@ -107,7 +108,7 @@ func Open(opts Options) (*Store, error) {
 	}
 	s := &Store{
 		opts: opts, cache: newResidency(&opts), stop: make(chan struct{}),
-		wake: make(chan struct{}, 1), dirty: make(chan struct{}, 1), clean: make(chan struct{}, 1), watch: make(chan struct{}, 1),
+		wake: tasks.NewSignal(), dirty: make(chan struct{}, 1), clean: tasks.NewSignal(), watch: tasks.NewSignal(),
 	}
 	s.retention.Store(&opts.Retention)
 	s.Tune(Tuning{opts.FlushIntervalMs, opts.FlushThoroughMs, opts.SyncFlushTimeoutMs, opts.MaxMsgsNumBatch})
@@ -380,14 +381,7 @@ func (s *Store) Stats() Stats {
 	}
 }
 
-func (s *Store) closing() bool {
-	select {
-	case <-s.stop:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Store) closing() bool { return tasks.Stopped(s.stop) }
 
 // Writable returns an error if the store is broken. Stats reports a full disk.
 func (s *Store) Writable() error {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // maxWaiters bounds the memory of held requests. Further pulls are answered at once.
@@ -55,8 +56,8 @@ type Service struct {
 	attended  [maxAttended]*Waiter // to be resumed by Attend
 	attending atomic.Int32         // their number; changed under mu
 
-	wake *sync.Cond    // wakes the workers
-	kick chan struct{} // wakes the timer
+	wake *sync.Cond   // wakes the workers
+	kick tasks.Signal // wakes the timer
 	wg   sync.WaitGroup
 
 	woken, timedOut, dropped atomic.Int64
@@ -76,7 +77,7 @@ func New(opts Options) (*Service, error) {
 		popQueues: make(map[popQueueKey]*popQueue),
 		byTopic:   make(map[string][]*popQueue),
 		conns:     make(map[uint64]*Waiter),
-		kick:      make(chan struct{}, 1),
+		kick:      tasks.NewSignal(),
 	}
 	s.wake = sync.NewCond(&s.mu)
 	if err := s.register(); err != nil {
@@ -106,7 +107,7 @@ func (s *Service) Close() error {
 	s.releaseAll(Gone)
 	s.mu.Unlock()
 	s.wake.Broadcast()
-	s.signalTimer()
+	s.kick.Wake()
 	s.wg.Wait()
 	return nil
 }
@@ -235,7 +236,7 @@ func (s *Service) hold(w *Waiter, queue *bucket) {
 	s.parked.Add(1)
 	if w.Deadline < s.alarm {
 		s.alarm = w.Deadline
-		s.signalTimer()
+		s.kick.Wake()
 	}
 }
 
@@ -393,11 +394,4 @@ func (s *Service) expire() (next int64, closed bool) {
 		s.wake.Broadcast()
 	}
 	return next, closed
-}
-
-func (s *Service) signalTimer() {
-	select {
-	case s.kick <- struct{}{}:
-	default:
-	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/registration"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -41,7 +42,7 @@ type follower struct {
 	cancel context.CancelFunc
 	tasks  sync.WaitGroup
 	client atomic.Pointer[ha.Client] // nil before the first attempt
-	err    atomic.Pointer[error]     // of the last attempt
+	err    tasks.Failure             // of the last attempt
 }
 
 // follow makes a slave follow a master, and does nothing if the slave already does. A slave on probation counts as a copy only
@@ -87,10 +88,10 @@ func (f *follower) run(ctx context.Context, probation bool) {
 		case needsOperator(err):
 			backoff = divergedPause
 		}
-		if old := f.err.Swap(&err); old == nil || (*old).Error() != err.Error() {
+		if old := f.err.Err(); f.err.Note(err) || fmt.Sprint(old) != err.Error() {
 			f.m.opts.Log.WithError(err).WithField("master", f.addr).Warn("cannot follow the master")
 		}
-		pause(ctx, backoff, nil)
+		tasks.Pause(ctx, backoff)
 	}
 }
 
@@ -158,12 +159,12 @@ func (f *follower) copy(ctx context.Context, probation bool) error {
 func (f *follower) copyTables(ctx context.Context) {
 	tables := f.broker.SlaveSync()
 	defer tables.Follow("")
-	for copying := false; pause(ctx, linkPoll, nil); {
+	for copying := false; tasks.Pause(ctx, linkPoll); {
 		if f.connected() == copying {
 			continue
 		}
 		if copying = !copying; copying {
-			f.err.Store(nil)
+			f.err.Note(nil)
 			tables.Follow(f.addr)
 		} else {
 			tables.Follow("")
@@ -173,7 +174,7 @@ func (f *follower) copyTables(ctx context.Context) {
 }
 
 func (f *follower) awaitTables(ctx context.Context) {
-	for waited := time.Duration(0); waited < probationLimit && pause(ctx, linkPoll, nil); {
+	for waited := time.Duration(0); waited < probationLimit && tasks.Pause(ctx, linkPoll); {
 		link, tables := f.status(), f.broker.SlaveSync().Status()
 		if link.Connected && tables.Synced {
 			return
@@ -261,12 +262,10 @@ func (f *follower) status() (s ha.ClientStatus) {
 
 // failure returns why the last attempt has ended. f may be nil.
 func (f *follower) failure() error {
-	if f != nil {
-		if err := f.err.Load(); err != nil {
-			return *err
-		}
+	if f == nil {
+		return nil
 	}
-	return nil
+	return f.err.Err()
 }
 
 func (f *follower) connected() bool { return f.status().Connected }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -60,7 +61,7 @@ func (m *Member) become(ctx context.Context, role Role, force bool, change func(
 		return change(ctx)
 	})
 	for now := m.view(); err == nil && now.role != role; now = m.view() {
-		if !pause(ctx, changeTimeout, now.replaced) || v.open.Err() != nil {
+		if !tasks.PauseOr(ctx, changeTimeout, now.replaced) || v.open.Err() != nil {
 			err = fmt.Errorf("the broker is not the %s yet; see its health", role)
 		}
 	}
@@ -124,7 +125,7 @@ func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.R
 	}
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
-	return complete, askEach(slaves, func(addr string) error {
+	return complete, tasks.Map(slaves, func(addr string) error {
 		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{v.broker.Store().LogEnd()})
 		return err
 	})
@@ -149,7 +150,7 @@ func (m *Member) stopWrites(ctx context.Context) {
 			m.opts.Log.WithError(err).Warn("the next master will check some ended transactions again, or deliver some messages of light queues again")
 		}
 	})
-	pause(ctx, flushTimeout, flushed)
+	tasks.PauseOr(ctx, flushTimeout, flushed)
 }
 
 // resume ends a hand-over that has failed. It does nothing after stepDown.
@@ -169,7 +170,7 @@ func (m *Member) catchUp(ctx context.Context, last finalOffset) (Status, error) 
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	for log := f.broker.Store(); log.LogEnd() < last.MaxOffset; {
-		if !pause(ctx, linkPoll, nil) {
+		if !tasks.Pause(ctx, linkPoll) {
 			return Status{}, fmt.Errorf("this slave is still %d bytes behind", last.MaxOffset-log.LogEnd())
 		}
 	}

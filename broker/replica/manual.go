@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // manual is the policy without a controller: the configuration names the first master, and operators the later ones.
@@ -22,8 +23,8 @@ type manual struct {
 	slaves  []string    // of the last step
 	hints   chan string // addresses for the next survey
 
-	mostSlaves atomic.Int64          // that were connected at once
-	unanswered atomic.Pointer[error] // why a broker failed in the last survey
+	mostSlaves atomic.Int64  // that were connected at once
+	unanswered tasks.Failure // why a broker failed in the last survey
 }
 
 func newManual(m *Member) (*manual, error) {
@@ -113,7 +114,7 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	nameServers, _ := p.m.opts.Host.NameServers()
 	p.m.peers.pool.Retain(slices.Concat(addrs, nameServers))
 	var refusal error
-	for _, found := range askEach(addrs, func(addr string) peer { return p.m.peers.examine(ctx, addr) }) {
+	for _, found := range tasks.Map(addrs, func(addr string) peer { return p.m.peers.examine(ctx, addr) }) {
 		// A remembered address may belong to another installation by now.
 		_, current := named[found.addr]
 		again := slices.ContainsFunc(group, func(other peer) bool { return other.Address == found.Address })
@@ -125,7 +126,7 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 			group = append(group, found)
 		}
 	}
-	p.unanswered.Store(&refusal)
+	p.unanswered.Note(refusal)
 	slices.SortStableFunc(group, func(a, b peer) int { return cmp.Compare(b.Epoch, a.Epoch) })
 	return group
 }

@@ -262,7 +262,7 @@ func (m *Member) run() {
 		if v := m.view(); v.trouble == nil && v.role != Master && !v.follower.connected() {
 			interval = unsettledInterval
 		}
-		pause(m.ctx, interval, m.wakeUp)
+		tasks.PauseOr(m.ctx, interval, m.wakeUp)
 	}
 }
 
@@ -361,15 +361,5 @@ func (m *Member) Abort() {
 }
 
 var errReopening = errors.New("the broker is reopening its store")
-
-// pause waits for d or for early, which may be nil. It reports whether ctx is still live.
-func pause(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
-	select {
-	case <-time.After(d):
-	case <-early:
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
-}
 
 func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }

@@ -9,10 +9,10 @@ import (
 	"net"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -141,7 +141,7 @@ func (p *peers) logBegin(ctx context.Context, addr string) (int64, error) {
 // registered returns the ids of the group's brokers by address, from all name servers that answer.
 func (m *Member) registered(ctx context.Context) map[string]int64 {
 	external, builtIn := m.opts.Host.NameServers()
-	groups := askEach(external, func(addr string) map[int64]string {
+	groups := tasks.Map(external, func(addr string) map[int64]string {
 		var info remoting.ClusterInfo
 		if m.peers.fetch(ctx, addr, remoting.GetBrokerClusterInfo, &info) != nil {
 			return nil // the registration's health check reports it
@@ -155,17 +155,6 @@ func (m *Member) registered(ctx context.Context) map[string]int64 {
 		}
 	}
 	return ids
-}
-
-// askEach asks all addresses at once and returns the answers in their order.
-func askEach[T any](addrs []string, ask func(addr string) T) []T {
-	answers := make([]T, len(addrs))
-	var asked sync.WaitGroup
-	for i, addr := range addrs {
-		asked.Go(func() { answers[i] = ask(addr) })
-	}
-	asked.Wait()
-	return answers
 }
 
 func header(h remoting.Header) *remoting.ExtWriter {

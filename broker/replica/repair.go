@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -29,7 +30,7 @@ func (m *Member) Copies(ctx context.Context) []string {
 	}
 	delete(known, own.Address)
 	var slaves []string
-	for _, p := range askEach(slices.Sorted(maps.Keys(known)), func(addr string) peer { return m.peers.examine(ctx, addr) }) {
+	for _, p := range tasks.Map(slices.Sorted(maps.Keys(known)), func(addr string) peer { return m.peers.examine(ctx, addr) }) {
 		if p.err == nil && p.follows(&own) {
 			slaves = append(slaves, p.addr)
 		}

@@ -150,8 +150,8 @@ func describeSlave(s *Status, v *view) {
 func (p *manual) describe(s *Status, c *config.Config) {
 	if s.Role == Slave && s.Upstream == nil {
 		what := "this slave finds no master"
-		if err := p.unanswered.Load(); err != nil && *err != nil {
-			what += ": " + (*err).Error()
+		if err := p.unanswered.Err(); err != nil {
+			what += ": " + err.Error()
 		}
 		s.add(health.Degraded, "check namesrvAddr and brokerName; if the master is gone, run wheelmq promote", "%s", what)
 	}

@@ -110,7 +110,7 @@ func (m *Member) broken(v *view) bool {
 }
 
 func (s *session) run(ctx context.Context) {
-	for started := time.Now(); ; pause(ctx, s.interval, s.again) {
+	for started := time.Now(); ; tasks.PauseOr(ctx, s.interval, s.again) {
 		err := s.round(ctx, started)
 		if ctx.Err() != nil {
 			return

@@ -16,7 +16,7 @@ const settingsPoll = 500 * time.Millisecond
 func (f *follower) copySettings(ctx context.Context) {
 	var stamp string
 	var failure tasks.Failure
-	for pause(ctx, settingsPoll, nil) {
+	for tasks.Pause(ctx, settingsPoll) {
 		if f.broker.Store().Appendable() == nil || needsOperator(f.failure()) {
 			stamp = ""
 			continue

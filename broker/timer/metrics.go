@@ -1,6 +1,7 @@
 package timer
 
 import (
+	"context"
 	"runtime/debug"
 	"sync"
 
@@ -392,7 +393,7 @@ func (c *statsCache) wait(catchUp bool) *stats {
 	}
 	next, late := c.next, c.timedOut
 	c.mu.Unlock()
-	if !late && sleep(c.opts.WireClock, statsWaitMs, next, nil) {
+	if !late && sleep(context.Background(), c.opts.WireClock, statsWaitMs, next) {
 		c.mu.Lock()
 		c.timedOut = c.next == next
 		c.mu.Unlock()
@@ -420,7 +421,7 @@ func (c *statsCache) underLock(catchUp bool, read func()) bool {
 		read()
 	})
 	c.mu.Unlock()
-	return !sleep(c.opts.WireClock, statsWaitMs, done, nil)
+	return !sleep(context.Background(), c.opts.WireClock, statsWaitMs, done)
 }
 
 // enqueueWaiting takes in the records that the loop has not read yet. The caller holds state.mu.

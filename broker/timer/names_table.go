@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 )
 
@@ -53,7 +54,7 @@ type nameTable struct {
 	savedTo   atomic.Int64 // expiredTo of the last checkpoint
 	building  atomic.Bool  // the rows of kind rowCancelled are needed
 	used      bool         // it has had a row
-	failed    atomic.Pointer[error]
+	failed    tasks.Failure
 }
 
 // openNameTable opens the table from its saved state, which may be nil.
@@ -89,16 +90,11 @@ func (t *nameTable) fail(err error) error {
 	if !errors.Is(err, errNamesDamaged) {
 		err = fmt.Errorf("%w: %w", errNamesDamaged, err)
 	}
-	t.failed.CompareAndSwap(nil, new(err))
+	t.failed.Keep(err)
 	return err
 }
 
-func (t *nameTable) failure() error {
-	if err := t.failed.Load(); err != nil {
-		return *err
-	}
-	return nil
-}
+func (t *nameTable) failure() error { return t.failed.Err() }
 
 func nameKey(dst []byte, kind byte, name string) []byte { return append(append(dst, kind), name...) }
 

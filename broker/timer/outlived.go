@@ -76,7 +76,7 @@ func (o *outlived) run(ctx context.Context) {
 		o.mu.Lock()
 		o.failure = err
 		o.mu.Unlock()
-		sleep(o.opts.WireClock, outlivedMs, o.wake, ctx.Done())
+		sleep(ctx, o.opts.WireClock, outlivedMs, o.wake)
 	}
 }
 
@@ -198,7 +198,7 @@ func (o *outlived) pause(ctx context.Context) error {
 	if o.store.DiskFull() {
 		return fmt.Errorf("timer: %w", region.ErrNoSpace)
 	}
-	for o.table.Full() && sleep(o.opts.WireClock, flushPollMs, nil, ctx.Done()) {
+	for o.table.Full() && sleep(ctx, o.opts.WireClock, flushPollMs, nil) {
 		if err := o.table.Err(); err != nil {
 			return err
 		}
@@ -289,7 +289,7 @@ func (o *outlived) covering(ctx context.Context, logMin int64) (*keytable.Snapsh
 			return nil, fmt.Errorf("%w: old timers cannot be indexed: %w", store.ErrNotIndexed, failure)
 		}
 		o.wake.Wake()
-		if waited >= coverWaitMs || !sleep(o.opts.WireClock, coverPollMs, nil, ctx.Done()) {
+		if waited >= coverWaitMs || !sleep(ctx, o.opts.WireClock, coverPollMs, nil) {
 			return nil, fmt.Errorf("%w: the index of old timers is being built", store.ErrNotIndexed)
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -291,21 +292,12 @@ func (e *env) stopped() bool { return e.loop.Context().Err() != nil }
 
 // sleep waits for ms on the wire clock. It returns false if the service stops or cancel is closed first.
 func (e *env) sleep(ms int64, cancel <-chan struct{}) bool {
-	return sleep(e.opts.WireClock, ms, cancel, e.loop.Context().Done())
+	return sleep(e.loop.Context(), e.opts.WireClock, ms, cancel)
 }
 
-// sleep reports whether ms passed before either channel was closed. The channels may be nil.
-func sleep(c clock.Clock, ms int64, cancel, stop <-chan struct{}) bool {
-	timer := c.NewTimer()
-	defer timer.Disarm()
-	timer.Arm(c.NowMillis() + ms)
-	select {
-	case <-timer.C():
-		return true
-	case <-cancel:
-	case <-stop:
-	}
-	return false
+// sleep reports whether ms have passed before ctx has ended or early has delivered.
+func sleep(ctx context.Context, c clock.Clock, ms int64, early <-chan struct{}) bool {
+	return tasks.Wait(ctx, c, c.NowMillis()+ms, early)
 }
 
 // park parks a message that can never be delivered.

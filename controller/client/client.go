@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -86,7 +87,7 @@ func (c *Client) addLink(addr string) {
 	if slices.ContainsFunc(c.links, func(l *link) bool { return l.addr == addr }) {
 		return
 	}
-	l := &link{addr: addr, ask: make(chan struct{}, 1), problem: errors.New("no answer yet")}
+	l := &link{addr: addr, ask: tasks.NewSignal(), problem: errors.New("no answer yet")}
 	c.links = append(c.links, l)
 	c.wg.Go(func() { c.watch(l) })
 }
@@ -127,7 +128,7 @@ func (c *Client) awaitLeader(ctx context.Context) (*link, *wire.Conn, error) {
 		case <-found:
 		case <-time.After(searchInterval):
 			for _, l := range links {
-				l.wake()
+				l.ask.Wake()
 			}
 		case <-ctx.Done():
 			return nil, nil, c.noLeader()

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -19,15 +20,8 @@ const (
 type link struct {
 	addr    string
 	conn    atomic.Pointer[wire.Conn] // the latest, open or not
-	ask     chan struct{}
+	ask     tasks.Signal
 	problem error // why it is not the leader
-}
-
-func (l *link) wake() {
-	select {
-	case l.ask <- struct{}{}:
-	default:
-	}
 }
 
 // watch keeps a link connected and asks its controller who leads.
@@ -38,10 +32,7 @@ func (c *Client) watch(l *link) {
 			meta, err = c.connect(l)
 		}
 		c.heard(l, meta, err)
-		select {
-		case <-l.ask:
-		case <-time.After(probeInterval):
-		case <-c.ctx.Done():
+		if !tasks.PauseOr(c.ctx, probeInterval, l.ask) {
 			return
 		}
 	}
@@ -102,7 +93,7 @@ func (c *Client) keepAlive(l *link, conn *wire.Conn) {
 			if c.opts.OnClosed != nil && c.ctx.Err() == nil {
 				c.opts.OnClosed(l.addr)
 			}
-			l.wake()
+			l.ask.Wake()
 			return
 		}
 	}

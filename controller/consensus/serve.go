@@ -75,12 +75,7 @@ const turn = 150 * time.Millisecond
 // replaceDeadLeaders starts an election as soon as the leader's process has ended. Raft would wait for up to three
 // election timeouts, and a master that ended with that process would not be replaced meanwhile.
 func (n *Node) replaceDeadLeaders() {
-	for {
-		select {
-		case <-n.suspect:
-		case <-n.ctx.Done():
-			return
-		}
+	for n.suspect.Await(n.ctx.Done()) {
 		leader := n.Leader()
 		rank := slices.Index(slices.DeleteFunc(ids(n.Peers()), func(id string) bool { return id == leader.ID }), n.opts.Self.ID)
 		if leader.ID == "" || rank < 0 {

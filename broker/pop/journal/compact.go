@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 )
 
@@ -82,10 +83,8 @@ func (j *Journal) shrink() error {
 		if err := j.compact(oldest, end); err != nil {
 			return err
 		}
-		select {
-		case <-j.stop:
+		if tasks.Stopped(j.stop) {
 			return nil
-		default:
 		}
 	}
 }

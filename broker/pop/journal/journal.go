@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -10,6 +11,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -82,10 +84,10 @@ type Journal struct {
 	synced    atomic.Int64
 	durable   position // guarded by syncMu
 
-	full          atomic.Pointer[error] // last error from allocating the spare
-	failed        atomic.Pointer[error] // the first sync error
-	wakeSyncer    chan struct{}         // wakes the syncer
-	wakeCompactor chan struct{}         // wakes the compactor
+	full          tasks.Failure // last error from allocating the spare
+	failed        tasks.Failure // the first sync error
+	wakeSyncer    tasks.Signal  // wakes the syncer
+	wakeCompactor tasks.Signal  // wakes the compactor
 	stop          chan struct{}
 	started       sync.WaitGroup
 }
@@ -188,28 +190,17 @@ func (j *Journal) addSpare() error {
 
 // setSpare records the result of an allocation. j.mu is held.
 func (j *Journal) setSpare(f *file, err error) {
-	if err != nil {
-		if j.full.Swap(&err) == nil {
-			j.opts.Log.WithError(err).Error("cannot allocate a pop journal file; pops are refused until there is space")
-		}
-		return
+	if j.full.Note(err) {
+		j.opts.Log.WithError(err).Error("cannot allocate a pop journal file; pops are refused until there is space")
 	}
 	j.spare = f
-	j.full.Store(nil)
 }
 
 // changed wakes the syncer. j.mu is held.
 func (j *Journal) changed() {
 	if !j.dirty {
 		j.dirty = true
-		signal(j.wakeSyncer)
-	}
-}
-
-func signal(c chan struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		j.wakeSyncer.Wake()
 	}
 }
 
@@ -232,7 +223,7 @@ func (j *Journal) roll() (*file, error) {
 		}
 	}
 	j.spare, j.sealed = nil, false
-	signal(j.wakeCompactor)
+	j.wakeCompactor.Wake()
 	return next, nil
 }
 
@@ -294,18 +285,11 @@ func (j *Journal) Wait(end int64, done func(error)) (pending bool) {
 		return false
 	}
 	j.waiting = append(j.waiting, waiter{end, done})
-	signal(j.wakeSyncer)
+	j.wakeSyncer.Wake()
 	return true
 }
 
 // Err returns why records are refused or not synced, or nil.
-func (j *Journal) Err() error {
-	for _, why := range [...]*atomic.Pointer[error]{&j.failed, &j.full} {
-		if err := why.Load(); err != nil {
-			return *err
-		}
-	}
-	return nil
-}
+func (j *Journal) Err() error { return cmp.Or(j.failed.Err(), j.full.Err()) }
 
 const never = int64(math.MaxInt64)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // Open returns a journal. Call Replay next.
@@ -13,7 +15,7 @@ func Open(opts Options) *Journal {
 		opts.FileSize = defaultFileSize
 	}
 	j := &Journal{
-		opts: opts, wakeSyncer: make(chan struct{}, 1), wakeCompactor: make(chan struct{}, 1), stop: make(chan struct{}),
+		opts: opts, wakeSyncer: tasks.NewSignal(), wakeCompactor: tasks.NewSignal(), stop: make(chan struct{}),
 	}
 	j.made = sync.NewCond(&j.mu)
 	return j

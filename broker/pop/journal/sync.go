@@ -47,8 +47,8 @@ func (j *Journal) Sync() error {
 
 // syncFiles syncs files up to their ends, the oldest first. j.syncMu is held.
 func (j *Journal) syncFiles(files []*file, ends []int) (changed bool, err error) {
-	if failed := j.failed.Load(); failed != nil {
-		return false, *failed
+	if err := j.failed.Err(); err != nil {
+		return false, err
 	}
 	for i, f := range files {
 		if f.synced == ends[i] {
@@ -72,7 +72,7 @@ func (j *Journal) syncFiles(files []*file, ends []int) (changed bool, err error)
 // fail records a failed sync. j.syncMu is held.
 func (j *Journal) fail(cause error) error {
 	err := fmt.Errorf("journal: %w: %w", ErrBroken, cause)
-	j.failed.Store(&err)
+	j.failed.Keep(err)
 	j.opts.Log.WithError(cause).Error("cannot sync the pop journal: no progress is saved until a restart")
 	return err
 }

@@ -3,9 +3,9 @@ package remotingport
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -69,11 +69,7 @@ func (p *Port) forward(ex *remoting.Exchange) error {
 
 func callAll(calls []call) (*remoting.Command, error) {
 	responses, errs := make([]*remoting.Command, len(calls)), make([]error, len(calls))
-	var wg sync.WaitGroup
-	for i, do := range calls {
-		wg.Go(func() { responses[i], errs[i] = do() })
-	}
-	wg.Wait()
+	tasks.Each(calls, func(i int, do call) { responses[i], errs[i] = do() })
 	i := max(0, slices.IndexFunc(responses, func(r *remoting.Command) bool { return r != nil && r.Code == remoting.Success }))
 	return responses[i], errs[i]
 }

@@ -14,6 +14,9 @@ func (f *Failure) Note(err error) (first bool) {
 	return f.last.Swap(new(err)) == nil
 }
 
+// Keep notes a failure unless an earlier one is noted.
+func (f *Failure) Keep(err error) { f.last.CompareAndSwap(nil, new(err)) }
+
 // Err returns the last result.
 func (f *Failure) Err() error {
 	if err := f.last.Load(); err != nil {

@@ -65,3 +65,19 @@ func (g *Group) Close() error {
 	g.Stop()
 	return nil
 }
+
+// Each calls do for all items at once, and waits for the calls.
+func Each[T any](items []T, do func(i int, item T)) {
+	var running sync.WaitGroup
+	for i, item := range items {
+		running.Go(func() { do(i, item) })
+	}
+	running.Wait()
+}
+
+// Map is Each, and returns the results in the order of the items.
+func Map[T, R any](items []T, do func(T) R) []R {
+	results := make([]R, len(items))
+	Each(items, func(i int, item T) { results[i] = do(item) })
+	return results
+}

@@ -21,6 +21,26 @@ func (s Signal) Wake() {
 	}
 }
 
+// Await waits for Wake, and reports false if stop closes first.
+func (s Signal) Await(stop <-chan struct{}) bool {
+	select {
+	case <-s:
+		return true
+	case <-stop:
+		return false
+	}
+}
+
+// Stopped reports whether stop is closed.
+func Stopped(stop <-chan struct{}) bool {
+	select {
+	case <-stop:
+		return true
+	default:
+		return false
+	}
+}
+
 // Wait reports whether the clock has reached untilMs before ctx has ended or early has delivered. untilMs may be
 // clock.Never, and early may be nil.
 func Wait(ctx context.Context, c clock.Clock, untilMs int64, early <-chan struct{}) (reached bool) {
@@ -49,9 +69,13 @@ func Sleep(ctx context.Context, c clock.Clock, ms int64) error {
 func (g *Group) Sleep(ctx context.Context, ms int64) error { return Sleep(ctx, g.Clock, ms) }
 
 // Pause waits in the machine's time, for code that has no injected clock, and reports whether ctx has lasted.
-func Pause(ctx context.Context, d time.Duration) bool {
+func Pause(ctx context.Context, d time.Duration) bool { return PauseOr(ctx, d, nil) }
+
+// PauseOr is Pause, and also ends when early delivers.
+func PauseOr(ctx context.Context, d time.Duration, early <-chan struct{}) bool {
 	select {
 	case <-time.After(d):
+	case <-early:
 	case <-ctx.Done():
 	}
 	return ctx.Err() == nil

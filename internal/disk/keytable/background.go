@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 )
 
@@ -24,20 +25,10 @@ func (t *Table) wake() {
 
 func (t *Table) signal() {
 	t.signalled.Store(true)
-	select {
-	case t.woken <- struct{}{}:
-	default:
-	}
+	t.woken.Wake()
 }
 
-func (t *Table) stopped() bool {
-	select {
-	case <-t.stop:
-		return true
-	default:
-		return false
-	}
-}
+func (t *Table) stopped() bool { return tasks.Stopped(t.stop) }
 
 func (t *Table) loop() {
 	timer := t.opts.Clock.NewTimer()

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -58,7 +59,7 @@ type Table struct {
 	signalled  atomic.Bool  // there may be work that a running merge should let in
 	working    sync.Mutex   // held while merging
 	collecting sync.Mutex
-	woken      chan struct{}
+	woken      tasks.Signal
 	stop       chan struct{}
 	done       sync.WaitGroup
 }
@@ -80,7 +81,7 @@ func Open(o Options, state []byte) (*Table, error) {
 			return nil, errors.Join(fmt.Errorf("keytable: %w", err), closeRuns(runs))
 		}
 	}
-	t := &Table{opts: o, active: newMemtable(0), woken: make(chan struct{}, 1), stop: make(chan struct{})}
+	t := &Table{opts: o, active: newMemtable(0), woken: tasks.NewSignal(), stop: make(chan struct{})}
 	var layers []*layer
 	for _, r := range runs {
 		layers = append(layers, layerOf(r))

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -27,7 +27,7 @@ const (
 // brokerCopy is what the proxy knows of the set at one broker.
 type brokerCopy struct {
 	broker  backend.Broker
-	sending turn
+	sending tasks.Lock
 
 	// Guarded by Set.mu.
 	version int64               // that the broker has answered
@@ -50,7 +50,7 @@ type addition struct {
 func (s *Set) copyAt(broker backend.Broker) *brokerCopy {
 	at := s.copies[broker]
 	if at == nil {
-		at = &brokerCopy{broker: broker, sending: newTurn(), version: s.version, missed: make(map[string]addition), lost: s.matters()}
+		at = &brokerCopy{broker: broker, sending: tasks.NewLock(), version: s.version, missed: make(map[string]addition), lost: s.matters()}
 		at.removed.holding = s.holding
 		s.copies[broker] = at
 	}
@@ -142,10 +142,10 @@ func (s *Set) noteFailing(copies ...*brokerCopy) {
 func (s *Set) update(ctx context.Context, at *brokerCopy) error {
 	waiting, cancel := calllimit.Context(ctx, requestTimeout)
 	defer cancel()
-	if err := at.sending.take(waiting); err != nil {
+	if err := at.sending.Lock(waiting); err != nil {
 		return err
 	}
-	defer at.sending.give()
+	defer at.sending.Unlock()
 	link, err := s.opts.Client.Link(ctx, at.broker)
 	if err != nil {
 		s.noteFailure(ctx, at, err)
@@ -275,16 +275,12 @@ func (s *Set) Leave(ctx context.Context) {
 	s.mu.Lock()
 	brokers := slices.Collect(maps.Keys(s.copies))
 	s.mu.Unlock()
-	var told sync.WaitGroup
-	for _, broker := range brokers {
-		told.Go(func() {
-			err := s.send(ctx, broker, nil, []remoting.LiteSubscription{s.entry(Change{Action: remoting.LiteCompleteRemove})})
-			if err != nil && ctx.Err() == nil {
-				s.logger(broker).WithError(err).Warn("cannot end the lite subscriptions of a client; they expire at the broker")
-			}
-		})
-	}
-	told.Wait()
+	tasks.Each(brokers, func(_ int, broker backend.Broker) {
+		err := s.send(ctx, broker, nil, []remoting.LiteSubscription{s.entry(Change{Action: remoting.LiteCompleteRemove})})
+		if err != nil && ctx.Err() == nil {
+			s.logger(broker).WithError(err).Warn("cannot end the lite subscriptions of a client; they expire at the broker")
+		}
+	})
 }
 
 func (s *Set) logger(broker backend.Broker) logrus.FieldLogger {

@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/base/memory"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -51,7 +52,7 @@ type Change struct {
 type Set struct {
 	opts     Options
 	holding  *memory.Holding
-	changing turn // held by Apply
+	changing tasks.Lock // held by Apply
 	alive    context.Context
 	end      context.CancelFunc
 
@@ -69,7 +70,7 @@ type Set struct {
 // New returns an empty Set that the caller must close.
 func New(opts Options) *Set {
 	s := &Set{
-		opts: opts, changing: newTurn(), names: make(map[string]time.Time),
+		opts: opts, changing: tasks.NewLock(), names: make(map[string]time.Time),
 		copies: make(map[backend.Broker]*brokerCopy), woken: make(chan struct{}),
 	}
 	s.holding = opts.Memory.Holding(memory.Subscriptions, clientName(opts.ClientID), nil)
@@ -116,10 +117,10 @@ func (s *Set) Inherit(paused *Set) error {
 
 // Apply changes the set here and at the brokers. It succeeds if one of them takes the change and none refuses it.
 func (s *Set) Apply(ctx context.Context, brokers []backend.Broker, c Change) error {
-	if err := s.changing.take(ctx); err != nil {
+	if err := s.changing.Lock(ctx); err != nil {
 		return err
 	}
-	defer s.changing.give()
+	defer s.changing.Unlock()
 	copies, changed, err := s.record(brokers, c)
 	if err != nil {
 		return err
@@ -333,19 +334,3 @@ func (s *Set) background(work func(context.Context)) {
 		work(ctx)
 	})
 }
-
-// A turn is a lock for which a call waits no longer than its context lasts.
-type turn chan struct{}
-
-func newTurn() turn { return make(turn, 1) }
-
-func (t turn) take(ctx context.Context) error {
-	select {
-	case t <- struct{}{}:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-func (t turn) give() { <-t }

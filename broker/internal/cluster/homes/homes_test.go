@@ -107,7 +107,7 @@ func TestView_EndsWithItsRankOrADenialAndIsRenewedSoonerForStrays(t *testing.T) 
 		g.Is(rig.Made(s.agreed(t.Context(), s.topic("T"))).placing.Serial > v.placing.Serial, true)
 		s.opts.Rank = func(string) Rank { return Absent }
 		g.Is(s.Elsewhere("T", "k"), false)
-		s.topic("T").failure.Store(&rig.ErrFailed)
+		s.topic("T").failure.Note(rig.ErrFailed)
 		s.look(t.Context(), s.topic("T"))
 		g.Must(s.Problem("T"))
 		g.Is(rig.Made(s.release(t.Context(), &release{"T", "k", []string{"b"}}, nil)).Done, false)
@@ -190,7 +190,7 @@ func TestStep_RetriesAStoredKeyUntilItIsHome(t *testing.T) {
 	s.Stored("T", "k")
 	g.Is(s.step(t.Context()), busyMs)
 	g.Answer(remoting.TransferMessages, nil)
-	s.topic("T").failure.Store(&rig.ErrFailed) // of an earlier survey
+	s.topic("T").failure.Note(rig.ErrFailed) // of an earlier survey
 	s.ReviewAll()
 	g.Is(s.step(t.Context()), calmMs)
 	g.Is(g.Transfer.Sent(), 1)

@@ -71,10 +71,10 @@ type topicState struct {
 	acting  sync.RWMutex
 	view    atomic.Pointer[view]
 	lookAt  atomic.Int64 // when the loop next looks at the topic
-	failure atomic.Pointer[error]
-	stuck   atomic.Pointer[error] // why the last move has failed
-	deleted atomic.Bool           // the topic was deleted, and may exist again
-	dropped atomic.Bool           // removed from Service.topics, so other groups cannot revoke the view
+	failure tasks.Failure
+	stuck   tasks.Failure // why the last move has failed
+	deleted atomic.Bool   // the topic was deleted, and may exist again
+	dropped atomic.Bool   // removed from Service.topics, so other groups cannot revoke the view
 
 	mu        sync.Mutex // guards the fields below
 	surveying *survey
@@ -242,8 +242,8 @@ func (s *Service) forget(ctx context.Context, request *remoting.ForgetGroupReque
 // Problem returns why the strays of a topic do not get home, or nil.
 func (s *Service) Problem(topic string) error {
 	t := s.topic(topic)
-	if err := cmp.Or(t.failure.Load(), t.stuck.Load()); err != nil {
-		return fmt.Errorf("the keys of topic %s cannot move: %w", topic, peers.Explain(*err))
+	if err := cmp.Or(t.failure.Err(), t.stuck.Err()); err != nil {
+		return fmt.Errorf("the keys of topic %s cannot move: %w", topic, peers.Explain(err))
 	}
 	return nil
 }
@@ -252,8 +252,8 @@ func (s *Service) Problem(topic string) error {
 func (s *Service) Check() health.Result {
 	var reasons []string
 	for t := range s.eachTopic {
-		if err := t.failure.Load(); err != nil {
-			reasons = append(reasons, fmt.Sprintf("sends with a timer key or a dedup key to topic %s may fail: %v", t.name, peers.Explain(*err)))
+		if err := t.failure.Err(); err != nil {
+			reasons = append(reasons, fmt.Sprintf("sends with a timer key or a dedup key to topic %s may fail: %v", t.name, peers.Explain(err)))
 		}
 	}
 	if len(reasons) == 0 {

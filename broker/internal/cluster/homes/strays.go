@@ -203,14 +203,14 @@ func (s *Service) listTopics(now int64) {
 // look renews a topic's view and sends its strays home. It reports whether work is left.
 func (s *Service) look(ctx context.Context, t *topicState) (busy bool) {
 	if s.opts.Rank(t.name) == Absent {
-		t.failure.Store(nil)
+		t.failure.Note(nil)
 		if t.deleted.Load() && s.opts.Lacks(t.name) {
 			s.dropDeleted(ctx, t)
 		}
 		return false
 	}
 	v := s.current(t)
-	if v == nil || s.expired(v) || t.failure.Load() != nil {
+	if v == nil || s.expired(v) || t.failure.Err() != nil {
 		if s.survey(ctx, t) != nil {
 			return true
 		}
@@ -253,10 +253,10 @@ func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, stray
 		failure = errors.Join(failure, err)
 	}
 	if failure == nil {
-		t.stuck.Store(nil)
+		t.stuck.Note(nil)
 		return staying
 	}
-	if t.stuck.Swap(&failure) == nil && ctx.Err() == nil {
+	if t.stuck.Note(failure) && ctx.Err() == nil {
 		s.opts.Log.WithError(failure).WithField("topic", t.name).Warn("cannot move keys to their homes; retrying")
 	}
 	return len(strays)

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -80,8 +80,8 @@ func (s *Service) survey(ctx context.Context, t *topicState) error {
 	case <-run.done:
 		return run.err
 	case <-ctx.Done():
-		if err := t.failure.Load(); err != nil {
-			return *err
+		if err := t.failure.Err(); err != nil {
+			return err
 		}
 		return fmt.Errorf("another broker group of the topic has not answered yet: %w", ctx.Err())
 	}
@@ -93,8 +93,8 @@ func (s *Service) runSurvey(ctx context.Context, t *topicState, run *survey) {
 	run.err = s.findView(limited, t)
 	switch {
 	case run.err == nil:
-		t.failure.Store(nil)
-	case ctx.Err() == nil && t.failure.Swap(&run.err) == nil:
+		t.failure.Note(nil)
+	case ctx.Err() == nil && t.failure.Note(run.err):
 		s.opts.Log.WithError(peers.Explain(run.err)).WithField("topic", t.name).Warn("cannot agree with the other broker groups on the homes of keys")
 	}
 	if v := t.view.Load(); run.err != nil || v == nil || s.expired(v) {
@@ -190,11 +190,7 @@ func (s *Service) ask(ctx context.Context, q *question, groups map[string]bool) 
 	}
 	names := slices.Sorted(maps.Keys(groups))
 	answers, errs := make([]answer, len(names)), make([]error, len(names))
-	var asking sync.WaitGroup
-	for i, group := range names {
-		asking.Go(func() { errs[i] = s.askOne(ctx, group, q, &answers[i]) })
-	}
-	asking.Wait()
+	tasks.Each(names, func(i int, group string) { errs[i] = s.askOne(ctx, group, q, &answers[i]) })
 	r := &round{ranks: make(map[string]Rank)}
 	var failure error
 	for i, group := range names {

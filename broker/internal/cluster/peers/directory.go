@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -131,12 +132,7 @@ func (d *Directory) routeBy(ctx context.Context, topicName string, ask func(cont
 	ctx, cancel := calllimit.Context(ctx, routeTimeout)
 	defer cancel()
 	nameServers := d.NameServers()
-	answers := make([]*remoting.TopicRouteData, len(nameServers))
-	var asking sync.WaitGroup
-	for i, addr := range nameServers {
-		asking.Go(func() { answers[i] = ask(ctx, addr, topicName) })
-	}
-	asking.Wait()
+	answers := tasks.Map(nameServers, func(addr string) *remoting.TopicRouteData { return ask(ctx, addr, topicName) })
 	answers = slices.DeleteFunc(answers, func(r *remoting.TopicRouteData) bool { return r == nil })
 	route := Route{Others: make(map[string]Listing), Blind: len(answers) == 0 && len(nameServers) > 0}
 	for _, r := range answers {

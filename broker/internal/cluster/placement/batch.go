@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -86,11 +86,7 @@ func (s *Service) placeBatch(ex *remoting.Exchange, name string, b *batch, store
 			return nil, remoting.Errorf(remoting.ServiceNotAvailable, "another broker group may hold a key: %v", peers.Explain(err))
 		}
 		parts := b.split(r, homeOf)
-		var sending sync.WaitGroup
-		for _, p := range parts {
-			sending.Go(func() { p.answer, p.err = s.sendHome(ctx, &p.request, name, p.key) })
-		}
-		sending.Wait()
+		tasks.Each(parts, func(_ int, p *part) { p.answer, p.err = s.sendHome(ctx, &p.request, name, p.key) })
 		return join(parts, len(b.items))
 	})
 }

@@ -5,10 +5,10 @@ import (
 	"context"
 	"errors"
 	"slices"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -36,12 +36,7 @@ func (s *Service) cancelAtOthers(ctx context.Context, r *request, name string) e
 	groups = slices.Concat(groups, s.opts.Members.Of(name), s.opts.Peers.Listed(ctx, name, s.opts.Tasks.Clock.NowMillis()))
 	slices.Sort(groups)
 	r.Via = []string{s.opts.Peers.Self}
-	failures := make([]error, len(groups))
-	var telling sync.WaitGroup
-	for i, group := range slices.Compact(groups) {
-		telling.Go(func() { failures[i] = s.cancelAt(ctx, group, r, name) })
-	}
-	telling.Wait()
+	failures := tasks.Map(slices.Compact(groups), func(group string) error { return s.cancelAt(ctx, group, r, name) })
 	return cmp.Or(err, cmp.Or(failures...))
 }
 

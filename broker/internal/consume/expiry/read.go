@@ -84,11 +84,7 @@ func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 
 // noteRefusal records the outcome of storing a dead letter for the health check, and returns err.
 func (s *Service) noteRefusal(r *decide.Record, err error) error {
-	if err == nil {
-		s.refusal.Store(nil)
-		return nil
-	}
-	if s.refusal.Swap(new(err)) == nil {
+	if s.refusal.Note(err) {
 		s.opts.Log.WithError(err).WithFields(logrus.Fields{"group": r.Group, "topic": r.Stored, "queueId": r.Queue, "offset": r.Offset}).
 			Error("cannot store an expired message as a dead letter; the group waits before it")
 	}
@@ -97,9 +93,9 @@ func (s *Service) noteRefusal(r *decide.Record, err error) error {
 
 // Health reports a dead letter that a group waits for.
 func (s *Service) Health() health.Result {
-	if err := s.refusal.Load(); err != nil {
+	if err := s.refusal.Err(); err != nil {
 		return health.Result{State: health.Degraded,
-			Reason: fmt.Sprintf("a group waits before an expired message whose dead letter cannot be stored: %v", *err)}
+			Reason: fmt.Sprintf("a group waits before an expired message whose dead letter cannot be stored: %v", err)}
 	}
 	return health.Result{State: health.Up}
 }

@@ -52,8 +52,8 @@ type Service struct {
 	ledger  ledger
 	index   index
 
-	unflushed atomic.Bool           // a dead letter may not be on the disk
-	refusal   atomic.Pointer[error] // of the last dead letter
+	unflushed atomic.Bool   // a dead letter may not be on the disk
+	refusal   tasks.Failure // of the last dead letter
 }
 
 // New reads the marks from the log.
