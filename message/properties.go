@@ -113,6 +113,15 @@ func indexString(b []byte, key string) int {
 	return bytes.Index(b, []byte(key))
 }
 
+// PropertyValue is PropertyGet for a caller that treats a missing property as an empty one.
+func PropertyValue(props []byte, key string) []byte {
+	value, _ := PropertyGet(props, key)
+	return value
+}
+
+// PropertyText returns a copy of PropertyValue.
+func PropertyText(props []byte, key string) string { return string(PropertyValue(props, key)) }
+
 // PropertyEach calls visit for every property in order.
 func PropertyEach(props []byte, visit func(name, value []byte)) {
 	for len(props) > 0 {

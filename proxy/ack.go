@@ -204,8 +204,7 @@ func checkRecord(ctx context.Context, receipt *lease.Receipt) (id string, err er
 		if string(record.Topic) != receipt.StoredTopic() || !h.Names(record) {
 			return convert.Errorf(v2.Code_INVALID_RECEIPT_HANDLE, "receipt handle names no message of topic %s", receipt.Topic)
 		}
-		key, _ := message.PropertyGet(record.Properties, message.PropertyUniqKey)
-		id = string(key)
+		id = message.PropertyText(record.Properties, message.PropertyUniqKey)
 		return nil
 	})
 	return id, err

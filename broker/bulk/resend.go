@@ -30,8 +30,7 @@ func Origin(v *message.View) []byte {
 	if _, derived := topic.GroupOf(string(v.Topic)); !derived {
 		return v.Topic
 	}
-	name, _ := message.PropertyGet(v.Properties, message.PropertyRetryTopic)
-	return name
+	return message.PropertyValue(v.Properties, message.PropertyRetryTopic)
 }
 
 // SendAgain copies a stored message, named by either of its IDs, and returns when the copy is durable. With a group,

@@ -60,8 +60,7 @@ func Topic(v *message.View) []byte {
 			return rest[:end]
 		}
 	}
-	name, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic)
-	return name
+	return message.PropertyValue(v.Properties, message.PropertyRealTopic)
 }
 
 // yieldEvery is the number of messages after which a sweep offers its processor to the delivery loops.

@@ -166,8 +166,7 @@ func (s *Service) read(q *store.ConsumeQueue, at int64, visit func(p Parked, v *
 
 func parkedOf(v *message.View, at int64) Parked {
 	text := func(name string) string {
-		value, _ := message.PropertyGet(v.Properties, name)
-		return string(value)
+		return message.PropertyText(v.Properties, name)
 	}
 	p := Parked{QueueOffset: at, Topic: text(PropertyTopic), Service: text(PropertyService), Reason: text(PropertyReason)}
 	if p.Topic == "" {

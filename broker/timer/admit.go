@@ -294,7 +294,7 @@ func (r *request) text(dst []byte, due message.Due) []byte {
 // ignores a delay that a forwarded copy has already served. ok is false if there is none of them.
 func (a *Admission) parse(props []byte) (r request, ok bool) {
 	startTime := a.limits.Load().StartDeliverTime
-	if !message.MayHaveTimer(props) && !(startTime && property(props, message.PropertyStartDeliverTime) != nil) {
+	if !message.MayHaveTimer(props) && !(startTime && message.PropertyValue(props, message.PropertyStartDeliverTime) != nil) {
 		return r, false
 	}
 	r.props = message.TimerPropertiesOf(props)
@@ -338,12 +338,6 @@ func (a *Admission) delivered(p *message.TimerProperties) bool {
 	}
 	at, err := strconv.ParseInt(string(p.DeliverMs), 10, 64)
 	return err == nil && message.TimerOut(at, a.opts.PrecisionMs) == out && at <= a.opts.Clock.NowMillis()
-}
-
-// property returns a property's value, or nil.
-func property(props []byte, name string) []byte {
-	value, _ := message.PropertyGet(props, name)
-	return value
 }
 
 // congestion limits the messages due in one second. It starts from the wheel's count and then counts admissions
@@ -428,7 +422,7 @@ func (a *Admission) match(req *request, rec *message.Record, due *message.Due, n
 	if !a.opts.Virtual || req.targetMs > 0 {
 		return
 	}
-	key := property(rec.Properties, message.PropertyUniqKey)
+	key := message.PropertyValue(rec.Properties, message.PropertyUniqKey)
 	if req.cancels {
 		key = message.PlainKey([]byte(rec.Topic), req.props.DelUniqKey)
 	}

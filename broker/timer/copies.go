@@ -110,8 +110,8 @@ func (s *state) expireCopies() {
 
 // isRocketMQCopy reports whether a record without a source is a timer message that RocketMQ has delivered.
 func isRocketMQCopy(v *message.View) bool {
-	return property(v.Properties, message.PropertyTimerDequeueMs) != nil &&
-		bytes.Equal(property(v.Properties, message.PropertyRealTopic), v.Topic)
+	return message.PropertyValue(v.Properties, message.PropertyTimerDequeueMs) != nil &&
+		bytes.Equal(message.PropertyValue(v.Properties, message.PropertyRealTopic), v.Topic)
 }
 
 // lastSecondOf returns the last second in which the source of a copy may be due.

@@ -133,7 +133,7 @@ func (f *Finder) Covers(commitLogOffset int64) bool {
 func (f *Finder) ByKey(ctx context.Context, key string, names bool) (Found, error) {
 	l := f.newLookup(ctx, func(v *message.View, _ int64) bool {
 		props := v.Properties
-		return message.HasKey(props, key) || (names && isNamed(props) && string(property(props, message.PropertyTimerName)) == key)
+		return message.HasKey(props, key) || (names && isNamed(props) && string(message.PropertyValue(props, message.PropertyTimerName)) == key)
 	})
 	l.continues = names
 	err := l.ask(key)

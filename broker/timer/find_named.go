@@ -47,8 +47,8 @@ func seriesSendOf(v *message.View) (send seriesSend, ok bool) {
 		return send, false
 	}
 	return seriesSend{
-		topic: string(property(v.Properties, message.PropertyRealTopic)),
-		key:   string(property(v.Properties, message.PropertyTimerName)), takenMs: p.taken, bornMs: v.BornTimestamp,
+		topic: string(message.PropertyValue(v.Properties, message.PropertyRealTopic)),
+		key:   string(message.PropertyValue(v.Properties, message.PropertyTimerName)), takenMs: p.taken, bornMs: v.BornTimestamp,
 	}, true
 }
 

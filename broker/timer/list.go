@@ -108,7 +108,7 @@ func WhyOrphaned(topics due.Topics, v *message.View, offset int64) string {
 	if sup, ok := message.SupersedesOf(v.Properties); ok {
 		offset = sup.Root
 	}
-	return due.WhyOrphaned(topics, property(v.Properties, message.PropertyRealTopic), v.Properties, offset)
+	return due.WhyOrphaned(topics, message.PropertyValue(v.Properties, message.PropertyRealTopic), v.Properties, offset)
 }
 
 func (p *PendingTimer) onWall(wallOffsetMs int64) int64 {

@@ -186,7 +186,7 @@ func (a *Admission) planFor(rec *message.Record, req *request, asked namedAsk) (
 		return "", p, errors.New("WMQ_TIMER_KEY or WMQ_REPEAT is missing")
 	case len(key) > maxKeyBytes || !utf8.ValidString(key):
 		return "", p, fmt.Errorf("WMQ_TIMER_KEY has %d bytes, want at most %d bytes of UTF-8", len(key), maxKeyBytes)
-	case property(rec.Properties, message.PropertyTimerDelUniqKey) != nil:
+	case message.PropertyValue(rec.Properties, message.PropertyTimerDelUniqKey) != nil:
 		return "", p, errors.New("TIMER_DEL_UNIQKEY cannot have a key or a rule; use WMQ_TIMER_CANCEL")
 	case p.cancel:
 		return key, a.planCancel(), nil
@@ -203,7 +203,7 @@ func keyOf(asked namedAsk, cancels bool, props []byte) string {
 	if asked.get(message.PropertyRepeat) == "" || cancels {
 		return asked.get(message.PropertyTimerKey)
 	}
-	return cmp.Or(asked.get(message.PropertyTimerKey), string(property(props, message.PropertyUniqKey)))
+	return cmp.Or(asked.get(message.PropertyTimerKey), string(message.PropertyValue(props, message.PropertyUniqKey)))
 }
 
 // planFirst sets the time of the first run from the message's delay and rule, both optional.

@@ -44,7 +44,7 @@ func (t *named) split() (topic, key string) {
 }
 
 func nameOf(props []byte) string {
-	return nameIn(property(props, message.PropertyRealTopic), props)
+	return nameIn(message.PropertyValue(props, message.PropertyRealTopic), props)
 }
 
 // nameIn is nameOf for a known topic.
@@ -54,7 +54,7 @@ func nameIn(realTopic, props []byte) string {
 	if key, ok := bytes.CutPrefix(second[:message.PropertyEnd(second, 0)], []byte(prefix)); ok {
 		return topicKey(realTopic, key)
 	}
-	return topicKey(realTopic, property(props, message.PropertyTimerName))
+	return topicKey(realTopic, message.PropertyValue(props, message.PropertyTimerName))
 }
 
 // planOf returns the plan of a timer record, if it has one.
@@ -73,7 +73,7 @@ func namedOf(name string, v *message.View, p *timerRecord, second, commitLogOffs
 	}
 	return &named{
 		name: name, id: ID{p.due.Wall, second, commitLogOffset}, dueMs: p.due.Ms, plan: plan,
-		uniq: rescheduledHash(p.realTopic, property(v.Properties, message.PropertyUniqKey)),
+		uniq: rescheduledHash(p.realTopic, message.PropertyValue(v.Properties, message.PropertyUniqKey)),
 	}
 }
 
@@ -198,7 +198,7 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 		if movedMs := t.dueMs - t.plan.at; sup == nil && movedMs != 0 && movedMs != spread.By(v.Properties) {
 			n.state.rescheduled.update(v, p)
 		}
-		n.claim(holder, t, sup, sup == nil && holder != nil && property(v.Properties, message.PropertyJob) != nil)
+		n.claim(holder, t, sup, sup == nil && holder != nil && message.PropertyValue(v.Properties, message.PropertyJob) != nil)
 	}
 	return nil
 }

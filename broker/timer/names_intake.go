@@ -103,7 +103,7 @@ func (s *Service) mayContinue(topic string, props []byte) bool {
 	if !declaresSeries(props) {
 		return false
 	}
-	pending, known := s.names.table.Load().peek(topic, string(property(props, message.PropertyTimerKey)))
+	pending, known := s.names.table.Load().peek(topic, string(message.PropertyValue(props, message.PropertyTimerKey)))
 	return pending || !known || keeps(props)
 }
 
@@ -119,7 +119,7 @@ func (s *Service) nameInMemory(topic string, props []byte, lag int64) bool {
 	if lag > 0 && s.intake.warm.Load() >= warmAfter && rand.IntN(warmSample) > 0 {
 		return true
 	}
-	_, known := s.names.table.Load().peek(topic, string(property(props, message.PropertyTimerKey)))
+	_, known := s.names.table.Load().peek(topic, string(message.PropertyValue(props, message.PropertyTimerKey)))
 	if !known {
 		s.intake.warm.Store(0)
 	} else if s.intake.warm.Load() < warmAfter {
@@ -144,7 +144,7 @@ func (s *Service) AwaitName(ctx context.Context, topic string, props []byte) err
 		slack = 0
 	}
 	if slack == 0 || s.intake.warm.Load() < warmAfter {
-		s.names.fetch(topicKey([]byte(topic), property(props, message.PropertyTimerKey)))
+		s.names.fetch(topicKey([]byte(topic), message.PropertyValue(props, message.PropertyTimerKey)))
 	}
 	if !s.awaitEnqueued(ctx, slack) {
 		return s.refusal(errors.New("earlier timer messages are still being filed"))

@@ -130,7 +130,7 @@ func (s *Service) Restore(cancel *message.View, job []byte) error {
 		return errDisabled
 	}
 	removed, _ := message.SupersedesOf(cancel.Properties)
-	target := property(cancel.Properties, message.PropertyRealTopic)
+	target := message.PropertyValue(cancel.Properties, message.PropertyRealTopic)
 	if reason := due.WhyOrphaned(s.opts.Topics, target, cancel.Properties, removed.Root); reason != "" {
 		return fmt.Errorf("%w: %s", ErrNotPending, reason)
 	}

@@ -80,7 +80,7 @@ func (s *Service) mayNeedRolls(now int64) bool {
 // cancelForRocketMQ makes a superseding record without a message a cancel for RocketMQ too, which would deliver it
 // otherwise. If the record has the UNIQ_KEY of the removed message, RocketMQ removes that as well.
 func cancelForRocketMQ(rec *message.Record) *message.Record {
-	key := property(rec.Properties, message.PropertyUniqKey)
+	key := message.PropertyValue(rec.Properties, message.PropertyUniqKey)
 	if len(key) == 0 {
 		key = []byte("none")
 	}

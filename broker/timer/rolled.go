@@ -27,14 +27,14 @@ type rolls struct {
 }
 
 func numberOf(v *message.View, name string) int64 {
-	n, _ := strconv.ParseInt(string(property(v.Properties, name)), 10, 64)
+	n, _ := strconv.ParseInt(string(message.PropertyValue(v.Properties, name)), 10, 64)
 	return n
 }
 
 // repeats reports whether v rolls a record that the timer queue has. In doubt it is false, which loses nothing.
 // takenOverMs is RocketMQ's read time at a takeover, or 0.
 func (r *rolls) repeats(v *message.View, takenOverMs int64) bool {
-	if property(v.Properties, message.PropertyTimerRollTimes) == nil || v.QueueOffset < r.inheritedTo ||
+	if message.PropertyValue(v.Properties, message.PropertyTimerRollTimes) == nil || v.QueueOffset < r.inheritedTo ||
 		numberOf(v, message.PropertyTimerDequeueMs) < max(v.StoreTimestamp-rollLagMs, takenOverMs+takeoverSlackMs) {
 		return false
 	}

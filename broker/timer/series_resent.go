@@ -11,12 +11,12 @@ import (
 
 // declaresSeries reports whether a send has a rule and a key of its own.
 func declaresSeries(props []byte) bool {
-	return property(props, message.PropertyRepeat) != nil && property(props, message.PropertyTimerKey) != nil
+	return message.PropertyValue(props, message.PropertyRepeat) != nil && message.PropertyValue(props, message.PropertyTimerKey) != nil
 }
 
 // keeps reports whether a send has WMQ_TIMER_KEEP=true.
 func keeps(props []byte) bool {
-	value := property(props, message.PropertyTimerKeep)
+	value := message.PropertyValue(props, message.PropertyTimerKeep)
 	if value == nil {
 		return false
 	}

@@ -285,7 +285,7 @@ func (s *state) yieldLock() { s.unlocked(func() {}) }
 
 // topicOf returns the count of a timer record's real topic.
 func (s *state) topicOf(v *message.View) *topicCount {
-	return s.topics.OfBytes(property(v.Properties, message.PropertyRealTopic))
+	return s.topics.OfBytes(message.PropertyValue(v.Properties, message.PropertyRealTopic))
 }
 
 func (e *env) stopped() bool { return e.loop.Context().Err() != nil }

@@ -57,7 +57,7 @@ func (r *request) spreadOut(rec *message.Record, due *message.Due, over span) {
 	if over.ms == 0 || r.targetMs > 0 {
 		return
 	}
-	id := property(rec.Properties, message.PropertyUniqKey)
+	id := message.PropertyValue(rec.Properties, message.PropertyUniqKey)
 	if r.cancels {
 		id = message.PlainKey([]byte(rec.Topic), r.props.DelUniqKey)
 	}

@@ -46,7 +46,7 @@ func (a *Admission) KeyOf(props []byte) (key string, once bool) {
 
 // Undelayed reports whether a send has a key and goes straight to its topic.
 func (a *Admission) Undelayed(props []byte, bornMs int64) bool {
-	if key, _ := a.KeyOf(props); key == "" || property(props, message.PropertyRepeat) != nil || spread.Asked(props) {
+	if key, _ := a.KeyOf(props); key == "" || message.PropertyValue(props, message.PropertyRepeat) != nil || spread.Asked(props) {
 		return false
 	}
 	req, _ := a.parse(props)
@@ -57,11 +57,11 @@ func (a *Admission) Undelayed(props []byte, bornMs int64) bool {
 // CancelsByID reports whether a send only removes the message that its TIMER_DEL_UNIQKEY names. Without a time, or with a
 // delay level, such a send is an ordinary message.
 func (a *Admission) CancelsByID(props []byte) bool {
-	if property(props, message.PropertyTimerDelUniqKey) == nil {
+	if message.PropertyValue(props, message.PropertyTimerDelUniqKey) == nil {
 		return false
 	}
 	req, _ := a.parse(props)
-	level, _ := strconv.Atoi(string(property(props, message.PropertyDelay))) // the hook refuses other text
+	level, _ := strconv.Atoi(string(message.PropertyValue(props, message.PropertyDelay))) // the hook refuses other text
 	return !req.served() && level <= 0
 }
 
@@ -192,8 +192,8 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 	if !due.Wall {
 		due.Ms += shiftMs
 	}
-	topic := string(property(v.Properties, message.PropertyRealTopic))
-	queueID, err := strconv.ParseInt(string(property(v.Properties, message.PropertyRealQueueID)), 10, 32)
+	topic := string(message.PropertyValue(v.Properties, message.PropertyRealTopic))
+	queueID, err := strconv.ParseInt(string(message.PropertyValue(v.Properties, message.PropertyRealQueueID)), 10, 32)
 	if err != nil {
 		queueID = -1 // it is parked when it is due, as it would have been
 	}

@@ -44,6 +44,5 @@ func (r *row) property(slot int) []byte {
 	if r.values != nil {
 		return r.values[slot]
 	}
-	v, _ := message.PropertyGet(r.properties, r.expression.names[slot])
-	return v
+	return message.PropertyValue(r.properties, r.expression.names[slot])
 }

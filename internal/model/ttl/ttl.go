@@ -103,8 +103,7 @@ func Origin(storedTopic, props []byte) []byte {
 	if !topicname.Is(storedTopic, topicname.Derived) {
 		return storedTopic
 	}
-	origin, _ := message.PropertyGet(props, message.PropertyRetryTopic)
-	return origin
+	return message.PropertyValue(props, message.PropertyRetryTopic)
 }
 
 // End returns the first ms at which a record is expired, or Never. topicMs is the message.ttl of its Origin, or 0. Of

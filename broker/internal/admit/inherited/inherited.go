@@ -75,8 +75,7 @@ func (s *Send) liteQueue() bool {
 }
 
 func (s *Send) get(name string) []byte {
-	value, _ := message.PropertyGet(s.Properties, name)
-	return value
+	return message.PropertyValue(s.Properties, name)
 }
 
 func (s *Send) has(name string) bool { return s.get(name) != nil }

@@ -42,9 +42,10 @@ func (s *Service) batchOf(command *remoting.Command, h *remoting.SendMessageRequ
 		if err != nil || len(b.items) == message.MaxBatchMessages {
 			return nil
 		}
-		key := property(item.Properties, message.PropertyDedupKey)
+		key := message.PropertyText(item.Properties, message.PropertyDedupKey)
 		if key == "" && topic.DedupsRetries(config) {
-			shared = cmp.Or(shared, property(item.Properties, message.PropertyUniqKey), property(h.Properties, message.PropertyUniqKey))
+			own := message.PropertyText(item.Properties, message.PropertyUniqKey)
+			shared = cmp.Or(shared, own, message.PropertyText(h.Properties, message.PropertyUniqKey))
 			key = shared
 		}
 		b.items, b.keys = append(b.items, body[:len(body)-len(rest)]), append(b.keys, key)
@@ -54,11 +55,6 @@ func (s *Service) batchOf(command *remoting.Command, h *remoting.SendMessageRequ
 		return nil
 	}
 	return b
-}
-
-func property(props []byte, name string) string {
-	value, _ := message.PropertyGet(props, name)
-	return string(value)
 }
 
 // placing returns the keys that are not empty.

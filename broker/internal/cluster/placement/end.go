@@ -12,7 +12,7 @@ import (
 // a timer which another group may hold, foresee also returns that message.
 func (s *Service) foresee(end *remoting.EndTransactionRequest) (has bool, commit *message.Record) {
 	has, commit = s.opts.Halves.Foresee(end, func(props []byte) bool {
-		return (s.opts.Members.Any() && property(props, message.PropertyTimerKey) != "") || s.opts.CancelsByID(props)
+		return (s.opts.Members.Any() && message.PropertyText(props, message.PropertyTimerKey) != "") || s.opts.CancelsByID(props)
 	})
 	if commit == nil || !HasHomes(s.opts.Topics, commit.Topic) {
 		return has, nil
@@ -48,7 +48,7 @@ func (s *Service) End(ex *remoting.Exchange) error {
 	}
 	order := ""
 	if commit != nil && !s.opts.CancelsByID(commit.Properties) {
-		order = keyOrder(commit.Topic, property(commit.Properties, message.PropertyTimerKey))
+		order = keyOrder(commit.Topic, message.PropertyText(commit.Properties, message.PropertyTimerKey))
 	}
 	return s.later(ex, order, s.endHere)
 }

@@ -175,7 +175,7 @@ func (s *Service) keyOf(name string, h *remoting.SendMessageRequest, code int32)
 		return "", false
 	}
 	key, once = s.opts.KeyOf(h.Properties)
-	if key == "" || property(h.Properties, message.PropertyTimerKey) == "" {
+	if key == "" || message.PropertyText(h.Properties, message.PropertyTimerKey) == "" {
 		key = cmp.Or(s.dedupKey(name, h.Properties), key)
 	}
 	return key, once

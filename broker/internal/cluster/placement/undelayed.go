@@ -74,7 +74,7 @@ func (r *request) asCancel() (*request, error) {
 // cancelProperties changes the ID and leaves the keys out, so that a search for the message does not find the cancel.
 func cancelProperties(sent []byte) []byte {
 	props := message.PropertyRemove(nil, sent, message.PropertyUniqKey, message.PropertyKeys, message.PropertyTimerCancel)
-	if id := property(sent, message.PropertyUniqKey); id != "" {
+	if id := message.PropertyText(sent, message.PropertyUniqKey); id != "" {
 		props = message.PropertyAppend(props, message.PropertyUniqKey, id+"-cancel")
 	}
 	return message.PropertyAppend(props, message.PropertyTimerCancel, "true")

@@ -67,13 +67,13 @@ func queueOf(s *store.Store, target *topic.Config, v *message.View, kind propert
 	if queues <= 1 || topicname.IsRetry(target.TopicName) {
 		return 0
 	}
-	messageGroup := valueOf(v, message.PropertyShardingKey) // cancels a priority; only a batch stores both
-	priority, err := strconv.ParseInt(valueOf(v, message.PropertyPriority), 10, 32)
+	messageGroup := message.PropertyText(v.Properties, message.PropertyShardingKey) // cancels a priority; only a batch stores both
+	priority, err := strconv.ParseInt(message.PropertyText(v.Properties, message.PropertyPriority), 10, 32)
 	if err == nil && priority >= 0 && messageGroup == "" {
 		return min(int32(priority), queues-1)
 	}
 	queueID, found := originalQueue(s, target.TopicName, v)
-	key := cmp.Or(valueOf(v, lightname.PropertyLite), messageGroup)
+	key := cmp.Or(message.PropertyText(v.Properties, lightname.PropertyLite), messageGroup)
 	switch {
 	case found && (queueID < queues || key == ""):
 		return queueID % queues
@@ -87,7 +87,7 @@ func originalQueue(s *store.Store, topicName string, v *message.View) (queueID i
 	if string(v.Topic) == topicName {
 		return v.QueueID, true
 	}
-	for original := range WithID(s, topicName, valueOf(v, message.PropertyUniqKey)) {
+	for original := range WithID(s, topicName, message.PropertyText(v.Properties, message.PropertyUniqKey)) {
 		queueID, found = original.QueueID, true
 	}
 	return queueID, found
@@ -100,14 +100,9 @@ func WithID(s *store.Store, topicName, id string) iter.Seq[*message.View] {
 		defer found.Release()
 		for _, record := range found.Records {
 			v, err := message.Parse(record.Bytes)
-			if err == nil && valueOf(&v, message.PropertyUniqKey) == id && !yield(&v) {
+			if err == nil && message.PropertyText(v.Properties, message.PropertyUniqKey) == id && !yield(&v) {
 				return
 			}
 		}
 	}
-}
-
-func valueOf(v *message.View, name string) string {
-	value, _ := message.PropertyGet(v.Properties, name)
-	return string(value)
 }
