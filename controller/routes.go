@@ -3,6 +3,7 @@ package controller
 import (
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -13,7 +14,7 @@ import (
 func (c *Controller) Routes() []remoting.Route {
 	const golden, admin = "controller/golden_test.go", "controller/admin_test.go"
 	routes := []remoting.Route{
-		{Code: remoting.BrokerHeartbeat, Handler: with(c.heartbeat), Since: "5.0", Test: golden},
+		{Code: remoting.BrokerHeartbeat, Handler: rpc.Handler(c.heartbeat), Since: "5.0", Test: golden},
 		{Code: remoting.ControllerGetMetadataInfo, Handler: c.metadata, Since: "5.0", Test: golden},
 		{Code: remoting.GetControllerConfig, Handler: c.getConfig, Since: "5.0", Test: admin},
 		{Code: remoting.UpdateControllerConfig, Handler: c.updateConfig, Since: "5.0", Test: admin, Status: remoting.Partial,
@@ -22,16 +23,16 @@ func (c *Controller) Routes() []remoting.Route {
 			Handler: func(ex *remoting.Exchange) error { return c.node.Serve(ex) }},
 	}
 	for _, r := range []remoting.Route{
-		{Code: remoting.ControllerGetNextBrokerID, Handler: with(c.nextID), Since: "5.1", Test: golden},
-		{Code: remoting.ControllerApplyBrokerID, Handler: with(c.applyID), Since: "5.1", Test: golden},
-		{Code: remoting.ControllerRegisterBroker, Handler: with(c.register), Since: "5.0", Test: golden},
-		{Code: remoting.ControllerElectMaster, Handler: with(c.electMaster), Since: "5.0", Test: golden},
-		{Code: remoting.ControllerGetReplicaInfo, Handler: with(c.replicaInfo), Since: "5.0", Test: golden},
-		{Code: remoting.ControllerAlterSyncStateSet, Handler: with(c.alter), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerGetNextBrokerID, Handler: rpc.Handler(c.nextID), Since: "5.1", Test: golden},
+		{Code: remoting.ControllerApplyBrokerID, Handler: rpc.Handler(c.applyID), Since: "5.1", Test: golden},
+		{Code: remoting.ControllerRegisterBroker, Handler: rpc.Handler(c.register), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerElectMaster, Handler: rpc.Handler(c.electMaster), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerGetReplicaInfo, Handler: rpc.Handler(c.replicaInfo), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerAlterSyncStateSet, Handler: rpc.Handler(c.alter), Since: "5.0", Test: golden},
 		{Code: remoting.ControllerGetSyncStateData, Handler: c.syncStateData, Since: "5.0", Test: golden},
-		{Code: remoting.CleanBrokerData, Handler: with(c.clean), Since: "5.0", Test: admin},
-		{Code: remoting.ControllerImportGroup, Handler: with(c.importGroup), Since: ownRequest, Test: admin},
-		{Code: remoting.ControllerChangePeer, Handler: with(c.changePeer), Since: ownRequest, Test: admin},
+		{Code: remoting.CleanBrokerData, Handler: rpc.Handler(c.clean), Since: "5.0", Test: admin},
+		{Code: remoting.ControllerImportGroup, Handler: rpc.Handler(c.importGroup), Since: ownRequest, Test: admin},
+		{Code: remoting.ControllerChangePeer, Handler: rpc.Handler(c.changePeer), Since: ownRequest, Test: admin},
 	} {
 		r.Class = remoting.Admin
 		routes = append(routes, r)
@@ -40,20 +41,6 @@ func (c *Controller) Routes() []remoting.Route {
 }
 
 const ownRequest = "WheelMQ only"
-
-// with returns a handler that decodes the header for serve.
-func with[H any, P interface {
-	*H
-	remoting.Header
-}](serve func(*remoting.Exchange, P) error) remoting.Handler {
-	return func(ex *remoting.Exchange) error {
-		header := P(new(H))
-		if err := remoting.DecodeHeader(&ex.Req.Ext, header); err != nil {
-			return err
-		}
-		return serve(ex, header)
-	}
-}
 
 func decodeBody(ex *remoting.Exchange, v any) error {
 	if err := fastjson.Unmarshal(ex.Req.Body, v); err != nil {

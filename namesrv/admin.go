@@ -1,9 +1,8 @@
 package namesrv
 
 import (
-	"errors"
-
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -13,11 +12,7 @@ func unitSub(flag int32) bool     { return flag&remoting.TopicFlagUnitSub != 0 }
 func unitSubOnly(flag int32) bool { return unitSub(flag) && !unit(flag) }
 
 // registerTopic serves REGISTER_TOPIC_IN_NAMESRV (217): queues of a topic on brokers that are registered.
-func (s *Server) registerTopic(ex *remoting.Exchange) error {
-	var req remoting.RegisterTopicRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) registerTopic(ex *remoting.Exchange, req *remoting.RegisterTopicRequest) error {
 	var route remoting.TopicRouteData
 	if err := fastjson.Unmarshal(ex.Req.Body, &route); err != nil {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "topic route: " + err.Error()}
@@ -35,8 +30,7 @@ func (s *Server) topicsByFlag(match func(flag int32) bool) remoting.Handler {
 
 func (s *Server) updateConfig(ex *remoting.Exchange) error {
 	err := s.config.update(string(ex.Req.Body))
-	var refusal *remoting.Error
-	if errors.As(err, &refusal) && refusal.Code == remoting.InvalidParameter && s.opts.Differences != nil {
+	if rpc.Code(err) == remoting.InvalidParameter && s.opts.Differences != nil {
 		s.opts.Differences.Use(difference.ConfigChecked)
 	}
 	return err
@@ -48,11 +42,7 @@ func (s *Server) getConfig(ex *remoting.Exchange) error {
 }
 
 // memberGroup serves GET_BROKER_MEMBER_GROUP (901), which brokers with acting masters ask.
-func (s *Server) memberGroup(ex *remoting.Exchange) error {
-	var req remoting.BrokerMemberGroupRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) memberGroup(ex *remoting.Exchange, req *remoting.BrokerMemberGroupRequest) error {
 	group := s.table.Group(req.BrokerName, s.advertiseOf(ex.Conn, ""))
 	body := []byte(`{"brokerMemberGroup":{"brokerAddrs":`)
 	body = appendAddrs(body, group.BrokerAddrs, true)
@@ -65,11 +55,7 @@ func (s *Server) memberGroup(ex *remoting.Exchange) error {
 }
 
 // heartbeat serves BROKER_HEARTBEAT (904): it keeps a registration alive between its renewals.
-func (s *Server) heartbeat(ex *remoting.Exchange) error {
-	var req remoting.BrokerHeartbeatRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) heartbeat(ex *remoting.Exchange, req *remoting.BrokerHeartbeatRequest) error {
 	s.table.beat(req.BrokerName, req.BrokerAddr, s.opts.WireClock.NowMillis())
 	s.wake()
 	return nil

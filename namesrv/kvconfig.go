@@ -47,11 +47,7 @@ func (c *kvConfig) namespace(namespace string) map[string]string {
 	return maps.Clone(c.table[namespace])
 }
 
-func (c *kvConfig) put(ex *remoting.Exchange) error {
-	var req remoting.KVConfigRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *kvConfig) put(ex *remoting.Exchange, req *remoting.KVConfigRequest) error {
 	if req.Namespace == "" || req.Key == "" {
 		return remoting.Errorf(remoting.SystemError, "namespace or key is null")
 	}
@@ -60,7 +56,7 @@ func (c *kvConfig) put(ex *remoting.Exchange) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := c.checkRoom(&req); err != nil {
+	if err := c.checkRoom(req); err != nil {
 		return err
 	}
 	if c.table[req.Namespace] == nil {
@@ -89,11 +85,7 @@ func (c *kvConfig) checkRoom(req *remoting.KVConfigRequest) error {
 		bounded.Table.Check("with this entry the KV configuration", total))
 }
 
-func (c *kvConfig) get(ex *remoting.Exchange) error {
-	var req remoting.KVConfigRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *kvConfig) get(ex *remoting.Exchange, req *remoting.KVConfigRequest) error {
 	ex.Reply.Ext.Open()
 	value, ok := c.value(req.Namespace, req.Key)
 	if !ok {
@@ -103,22 +95,14 @@ func (c *kvConfig) get(ex *remoting.Exchange) error {
 	return nil
 }
 
-func (c *kvConfig) delete(ex *remoting.Exchange) error {
-	var req remoting.KVConfigRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *kvConfig) delete(ex *remoting.Exchange, req *remoting.KVConfigRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.table[req.Namespace], req.Key)
 	return c.save()
 }
 
-func (c *kvConfig) list(ex *remoting.Exchange) error {
-	var req remoting.GetKVListByNamespaceRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *kvConfig) list(ex *remoting.Exchange, req *remoting.GetKVListByNamespaceRequest) error {
 	table := c.namespace(req.Namespace)
 	if len(table) == 0 {
 		return remoting.Errorf(remoting.QueryNotFound, "No config item, Namespace: %s", req.Namespace)

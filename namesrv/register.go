@@ -67,26 +67,18 @@ func (s *Server) OrderTopics() map[string]string {
 // does not register periodically.
 func (s *Server) OnOrderTopics(f func()) { s.kv.onOrderPut.Store(&f) }
 
-func (s *Server) unregister(ex *remoting.Exchange) error {
-	var req remoting.UnregisterBrokerRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
-	removed := s.table.Unregister(req, ex.Conn.ID())
+func (s *Server) unregister(ex *remoting.Exchange, req *remoting.UnregisterBrokerRequest) error {
+	removed := s.table.Unregister(*req, ex.Conn.ID())
 	s.opts.Log.WithFields(logrus.Fields{"broker": req.BrokerName, "addr": req.BrokerAddr, "removed": removed}).Info("a broker unregistered")
 	return nil
 }
 
-func (s *Server) dataVersion(ex *remoting.Exchange) error {
-	var req remoting.QueryDataVersionRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) dataVersion(ex *remoting.Exchange, req *remoting.QueryDataVersionRequest) error {
 	var theirs remoting.DataVersion
 	if err := fastjson.Unmarshal(ex.Req.Body, &theirs); err != nil {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "data version: " + err.Error()}
 	}
-	version, known := s.table.Seen(req, s.opts.WireClock.NowMillis())
+	version, known := s.table.Seen(*req, s.opts.WireClock.NowMillis())
 	ex.Reply.Ext.Bool("changed", !known || version != theirs)
 	if !known {
 		return nil

@@ -21,11 +21,7 @@ func (s *Server) Group(brokerName string) map[int64]string {
 	return s.table.Group(brokerName, func(r *Registration) string { return r.BrokerAddr }).BrokerAddrs
 }
 
-func (s *Server) route(ex *remoting.Exchange) error {
-	var req remoting.GetRouteInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest) error {
 	advertise := s.advertiseOf(ex.Conn, req.Topic)
 	find := s.table.Route
 	if req.Outages {
@@ -91,11 +87,7 @@ func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remo
 	return s.table.routeTo(queues, advertise)
 }
 
-func (s *Server) cluster(ex *remoting.Exchange) error {
-	var req remoting.ClusterInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) cluster(ex *remoting.Exchange, req *remoting.ClusterInfoRequest) error {
 	info := s.table.Cluster(s.advertiseOf(ex.Conn, ""))
 	if req.Absent {
 		info = s.table.withAbsent(info)
@@ -110,11 +102,7 @@ func (s *Server) topics(ex *remoting.Exchange) error {
 	return encode(ex, remoting.TopicList{TopicList: s.table.Topics("")})
 }
 
-func (s *Server) topicsByCluster(ex *remoting.Exchange) error {
-	var req remoting.GetTopicsByClusterRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) topicsByCluster(ex *remoting.Exchange, req *remoting.GetTopicsByClusterRequest) error {
 	list := remoting.TopicList{TopicList: []string{}}
 	if req.Cluster != "" {
 		list.TopicList = s.table.Topics(req.Cluster)
@@ -126,11 +114,7 @@ func (s *Server) systemTopics(ex *remoting.Exchange) error {
 	return encode(ex, s.table.SystemNames(s.advertiseOf(ex.Conn, "")))
 }
 
-func (s *Server) deleteTopic(ex *remoting.Exchange) error {
-	var req remoting.DeleteTopicInNamesrvRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *Server) deleteTopic(ex *remoting.Exchange, req *remoting.DeleteTopicInNamesrvRequest) error {
 	s.table.DeleteTopic(req.Topic, req.ClusterName)
 	return nil
 }

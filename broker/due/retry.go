@@ -1,8 +1,7 @@
 package due
 
 import (
-	"errors"
-
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -12,10 +11,7 @@ const (
 )
 
 // Permanent reports whether a refused copy would be refused again. The caller parks such a message.
-func Permanent(err error) bool {
-	var refusal *remoting.Error
-	return errors.As(err, &refusal) && refusal.Code == remoting.MessageIllegal
-}
+func Permanent(err error) bool { return rpc.Code(err) == remoting.MessageIllegal }
 
 // Backoff returns the pause in ms after consecutive failures: 100 at first, doubling up to 10,000.
 func Backoff(failures int) int64 {

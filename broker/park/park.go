@@ -4,7 +4,6 @@
 package park
 
 import (
-	"errors"
 	"fmt"
 	"strconv"
 	"sync"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -122,10 +122,7 @@ func (s *Service) Park(rec *message.Record, service, reason string) error {
 }
 
 // illegal reports whether the store will never take the message, as after maxMessageSize was lowered.
-func illegal(err error) bool {
-	var refusal *remoting.Error
-	return errors.As(err, &refusal) && refusal.Code == remoting.MessageIllegal
-}
+func illegal(err error) bool { return rpc.Code(err) == remoting.MessageIllegal }
 
 // placeholderBody marks a placeholder. It is stored, so it must not change.
 const placeholderBody = "the message is too large to be copied; it is in the log at the offset of its source identity"

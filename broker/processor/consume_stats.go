@@ -4,11 +4,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
-
-	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -64,10 +64,10 @@ type ConsumeStats struct {
 func (c *ConsumeStats) Routes() []remoting.Route {
 	const test = "broker/processor/consume_stats_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: c.ofGroup, Since: "3.0", Test: test},
-		{Code: remoting.GetBrokerConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: c.ofBroker,
+		{Code: remoting.GetConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.ofGroup), Since: "3.0", Test: test},
+		{Code: remoting.GetBrokerConsumeStats, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.ofBroker),
 			Since: "3.2", Test: test},
-		{Code: remoting.QueryConsumeTimeSpan, Does: remoting.Reads, Class: remoting.Admin, Handler: c.timeSpan, Since: "3.0",
+		{Code: remoting.QueryConsumeTimeSpan, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.timeSpan), Since: "3.0",
 			Test: test},
 	}
 }
@@ -75,11 +75,7 @@ func (c *ConsumeStats) Routes() []remoting.Route {
 // ofGroup returns a group's progress in a list of topics, in one topic, or in every topic where the group has offsets.
 // Without a list, the answer omits topics that an online group does not subscribe to. With showWaiting, the answer has
 // the lag, in the topics that lag.Meter counts for the group.
-func (c *ConsumeStats) ofGroup(ex *remoting.Exchange) error {
-	var req remoting.GetConsumeStatsRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeStatsRequest) error {
 	topics, listed := topicsOf(req.TopicList), true
 	if len(topics) == 0 {
 		topics, listed = []string{req.Topic}, false

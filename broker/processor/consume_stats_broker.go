@@ -14,11 +14,7 @@ type diffs struct{ total, inFlight int64 }
 // ofBroker returns the progress of every group, optionally for ordered topics only:
 // {"brokerAddr":…,"consumeStatsList":[{group:[one GET_CONSUME_STATS body per topic]}],"totalDiff":…,
 // "totalInflightDiff":…}.
-func (c *ConsumeStats) ofBroker(ex *remoting.Exchange) error {
-	var req remoting.GetBrokerConsumeStatsRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumeStats) ofBroker(ex *remoting.Exchange, req *remoting.GetBrokerConsumeStatsRequest) error {
 	c.Differences.Use(difference.StatsWithoutOffsets)
 	var behind diffs
 	body := append([]byte(`{"brokerAddr":`), remoting.AppendJSONString(nil, c.BrokerAddr)...)

@@ -26,11 +26,7 @@ type timeSpan struct {
 	MinTimeStampStr     string                `json:"minTimeStampStr"`
 }
 
-func (c *ConsumeStats) timeSpan(ex *remoting.Exchange) error {
-	var req remoting.QueryConsumeTimeSpanRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumeStats) timeSpan(ex *remoting.Exchange, req *remoting.QueryConsumeTimeSpanRequest) error {
 	config := c.Topics.Get([]byte(req.Topic))
 	if config == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist", req.Topic)

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -29,30 +30,26 @@ type ConsumerAdmin struct {
 func (c *ConsumerAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/consumer_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumerListByGroup, Does: remoting.Reads, Class: remoting.Inline, Handler: c.members,
+		{Code: remoting.GetConsumerListByGroup, Does: remoting.Reads, Class: remoting.Inline, Handler: rpc.Handler(c.members),
 			Since: "3.0", Test: test},
 		{Code: remoting.GetConsumerConnectionList, Does: remoting.Reads, Class: remoting.Admin,
-			Handler: c.consumerConnections, Since: "3.0", Test: test},
+			Handler: rpc.Handler(c.consumerConnections), Since: "3.0", Test: test},
 		{Code: remoting.GetProducerConnectionList, Does: remoting.Reads, Class: remoting.Admin,
-			Handler: c.producerConnections, Since: "3.0", Test: test},
+			Handler: rpc.Handler(c.producerConnections), Since: "3.0", Test: test},
 		{Code: remoting.GetAllProducerInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: c.producers, Since: "5.0",
 			Test: test},
-		{Code: remoting.QuerySubscriptionByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: c.subscription,
+		{Code: remoting.QuerySubscriptionByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.subscription),
 			Since: "4.9", Test: test},
-		{Code: remoting.QueryTopicConsumeByWho, Does: remoting.Reads, Class: remoting.Admin, Handler: c.groupsOfTopic,
+		{Code: remoting.QueryTopicConsumeByWho, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.groupsOfTopic),
 			Since: "3.0", Test: test},
-		{Code: remoting.QueryTopicsByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: c.topicsOfGroup,
+		{Code: remoting.QueryTopicsByConsumer, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(c.topicsOfGroup),
 			Since: "4.4", Test: test},
 	}
 }
 
 // members returns the client ids for rebalancing. On code 1 the Java client asks again; the Go client releases all
 // its queues.
-func (c *ConsumerAdmin) members(ex *remoting.Exchange) error {
-	var req remoting.GetConsumerListByGroupRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) members(ex *remoting.Exchange, req *remoting.GetConsumerListByGroupRequest) error {
 	ex.Reply.Ext.Open()
 	ids, expected := c.Clients.ClientIDs([]byte(req.ConsumerGroup), c.Differences.On(difference.MembersOverRestart))
 	if len(ids) == 0 {
@@ -64,11 +61,7 @@ func (c *ConsumerAdmin) members(ex *remoting.Exchange) error {
 	return encodeBody(ex, &remoting.ConsumerListBody{ConsumerIDList: c.Pace.Sharing(req.ConsumerGroup, ids)})
 }
 
-func (c *ConsumerAdmin) consumerConnections(ex *remoting.Exchange) error {
-	var req remoting.GetConsumerConnectionListRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) consumerConnections(ex *remoting.Exchange, req *remoting.GetConsumerConnectionListRequest) error {
 	group := c.Clients.Group([]byte(req.ConsumerGroup))
 	if group == nil {
 		return remoting.Errorf(remoting.ConsumerNotOnline, "the consumer group[%s] not online", req.ConsumerGroup)
@@ -96,11 +89,7 @@ func subscriptionData(s *client.Subscription) remoting.SubscriptionData {
 	return data
 }
 
-func (c *ConsumerAdmin) producerConnections(ex *remoting.Exchange) error {
-	var req remoting.GetProducerConnectionListRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) producerConnections(ex *remoting.Exchange, req *remoting.GetProducerConnectionListRequest) error {
 	members := c.Clients.Producers(req.ProducerGroup)
 	if members == nil {
 		return remoting.Errorf(remoting.SystemError, "the producer group[%s] not exist", req.ProducerGroup)
@@ -123,11 +112,7 @@ type groupList struct {
 	GroupList []string `json:"groupList"`
 }
 
-func (c *ConsumerAdmin) groupsOfTopic(ex *remoting.Exchange) error {
-	var req remoting.TopicRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) groupsOfTopic(ex *remoting.Exchange, req *remoting.TopicRequest) error {
 	groups := append(c.Clients.Groups(req.Topic), c.Offsets.Groups(req.Topic)...)
 	if c.Lite != nil {
 		for _, bound := range c.Lite.BoundTo(req.Topic) {
@@ -138,11 +123,7 @@ func (c *ConsumerAdmin) groupsOfTopic(ex *remoting.Exchange) error {
 	return encodeBody(ex, &groupList{GroupList: slices.Compact(groups)})
 }
 
-func (c *ConsumerAdmin) topicsOfGroup(ex *remoting.Exchange) error {
-	var req remoting.GetSubscriptionGroupRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) topicsOfGroup(ex *remoting.Exchange, req *remoting.GetSubscriptionGroupRequest) error {
 	topics := c.Offsets.Topics(req.Group)
 	if parent := c.Lite.Parent(req.Group); parent != "" && !slices.Contains(topics, parent) {
 		topics = append(topics, parent)
@@ -184,11 +165,7 @@ type groupSubscription struct {
 }
 
 // subscription returns an online group's subscription to a topic. A missing one is not an error.
-func (c *ConsumerAdmin) subscription(ex *remoting.Exchange) error {
-	var req remoting.QuerySubscriptionByConsumerRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (c *ConsumerAdmin) subscription(ex *remoting.Exchange, req *remoting.QuerySubscriptionByConsumerRequest) error {
 	return encodeBody(ex, &groupSubscription{
 		Group: req.Group, Topic: req.Topic, SubscriptionData: subscribedTo(c.Clients, req.Group, req.Topic),
 	})

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -50,15 +51,15 @@ func (a *GroupAdmin) Routes() []remoting.Route {
 			Handler: a.update, Since: "3.0", Test: test},
 		{Code: remoting.UpdateAndCreateSubscriptionGroupList, Does: remoting.Administers, Class: remoting.Admin,
 			Handler: a.updateAll, Since: "5.1", Test: test},
-		{Code: remoting.UpdateAndGetGroupForbidden, Does: remoting.Administers, Class: remoting.Admin, Handler: a.forbid,
+		{Code: remoting.UpdateAndGetGroupForbidden, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.forbid),
 			Since: "4.9", Test: test},
 		{Code: remoting.GetAllSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all,
 			Since: "3.0", Test: test},
-		{Code: remoting.DeleteSubscriptionGroup, Does: remoting.Administers, Class: remoting.Admin, Handler: a.delete,
+		{Code: remoting.DeleteSubscriptionGroup, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.delete),
 			Since: "3.0", Test: test},
 		{Code: remoting.DeleteSubscriptionGroupList, Does: remoting.Administers, Class: remoting.Admin,
 			Handler: a.deleteList, Since: "5.5.1", Test: test},
-		{Code: remoting.GetSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.get,
+		{Code: remoting.GetSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(a.get),
 			Since: "4.9", Test: test},
 	}
 }
@@ -129,11 +130,7 @@ type groupForbidden struct {
 }
 
 // forbid returns, and optionally sets, whether a group may read a topic.
-func (a *GroupAdmin) forbid(ex *remoting.Exchange) error {
-	var req remoting.UpdateAndGetGroupForbiddenRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *GroupAdmin) forbid(ex *remoting.Exchange, req *remoting.UpdateAndGetGroupForbiddenRequest) error {
 	if req.Readable != "" {
 		readable, err := strconv.ParseBool(req.Readable)
 		if err != nil {
@@ -157,11 +154,7 @@ func (a *GroupAdmin) all(ex *remoting.Exchange) error {
 	return encodeBody(ex, wrapper)
 }
 
-func (a *GroupAdmin) delete(ex *remoting.Exchange) error {
-	var req remoting.DeleteSubscriptionGroupRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *GroupAdmin) delete(ex *remoting.Exchange, req *remoting.DeleteSubscriptionGroupRequest) error {
 	return errors.Join(a.deleteOne(req.GroupName, req.CleanOffset), saveRows(a.SaveRows))
 }
 
@@ -221,11 +214,7 @@ func (a *GroupAdmin) DropRows(name string, withProgress bool) {
 	}
 }
 
-func (a *GroupAdmin) get(ex *remoting.Exchange) error {
-	var req remoting.GetSubscriptionGroupRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *GroupAdmin) get(ex *remoting.Exchange, req *remoting.GetSubscriptionGroupRequest) error {
 	config := a.Groups.Preview([]byte(req.Group))
 	if config == nil {
 		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "No group in this broker")

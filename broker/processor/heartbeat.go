@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -41,7 +42,7 @@ func (h *Heartbeat) Routes() []remoting.Route {
 	return []remoting.Route{
 		{Code: remoting.HeartBeat, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: h.heartbeat, Since: "3.0",
 			Test: test},
-		{Code: remoting.UnregisterClient, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: h.unregister,
+		{Code: remoting.UnregisterClient, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: rpc.Handler(h.unregister),
 			Since: "3.0", Test: test},
 		{Code: remoting.CheckClientConfig, Does: remoting.Reads, Class: remoting.Inline, Handler: h.checkConfig,
 			Since: "4.1", Test: test},
@@ -143,11 +144,7 @@ func tagHashes(set []any) []int32 {
 	return hashes
 }
 
-func (h *Heartbeat) unregister(ex *remoting.Exchange) error {
-	var req remoting.UnregisterClientRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (h *Heartbeat) unregister(ex *remoting.Exchange, req *remoting.UnregisterClientRequest) error {
 	ex.Reply.Ext.Open()
 	h.Clients.Unregister(ex.Conn, req.ClientID, req.ProducerGroup, req.ConsumerGroup)
 	return nil

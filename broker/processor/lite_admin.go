@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -40,16 +41,16 @@ func (a *LiteAdmin) Routes() []remoting.Route {
 	reads := func(code int32, handler remoting.Handler) remoting.Route {
 		return remoting.Route{Code: code, Does: remoting.Reads, Class: remoting.Admin, Handler: handler, Since: "5.5", Test: test}
 	}
-	trigger := reads(remoting.TriggerLiteDispatch, a.trigger)
+	trigger := reads(remoting.TriggerLiteDispatch, rpc.Handler(a.trigger))
 	trigger.Does = remoting.Consumes
 	trigger.Note = "it has nothing to do, because a lite topic with unread messages is always ready"
-	list := reads(remoting.ListLiteTopics, a.list)
+	list := reads(remoting.ListLiteTopics, rpc.Handler(a.list))
 	list.Since, list.Test = "WheelMQ", "broker/lite_test.go"
 	return []remoting.Route{
 		{Code: remoting.LiteSubscriptionCtl, Does: remoting.Consumes, Class: remoting.Query, Handler: a.subscribe, Since: "5.5", Test: test},
-		reads(remoting.GetBrokerLiteInfo, a.ofBroker), reads(remoting.GetParentTopicInfo, a.ofParent),
-		reads(remoting.GetLiteTopicInfo, a.ofTopic), reads(remoting.GetLiteClientInfo, a.ofClient),
-		reads(remoting.GetLiteGroupInfo, a.ofGroup), trigger, list,
+		reads(remoting.GetBrokerLiteInfo, a.ofBroker), reads(remoting.GetParentTopicInfo, rpc.Handler(a.ofParent)),
+		reads(remoting.GetLiteTopicInfo, rpc.Handler(a.ofTopic)), reads(remoting.GetLiteClientInfo, rpc.Handler(a.ofClient)),
+		reads(remoting.GetLiteGroupInfo, rpc.Handler(a.ofGroup)), trigger, list,
 	}
 }
 
@@ -97,11 +98,7 @@ func (a *LiteAdmin) ofBroker(ex *remoting.Exchange) error {
 	return encodeBody(ex, &info)
 }
 
-func (a *LiteAdmin) ofParent(ex *remoting.Exchange) error {
-	var req remoting.ParentTopicInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) ofParent(ex *remoting.Exchange, req *remoting.ParentTopicInfoRequest) error {
 	parent, err := a.parent(req.Topic)
 	if err != nil {
 		return err
@@ -116,33 +113,21 @@ func (a *LiteAdmin) ofParent(ex *remoting.Exchange) error {
 	return encodeBody(ex, &info)
 }
 
-func (a *LiteAdmin) ofTopic(ex *remoting.Exchange) error {
-	var req remoting.LiteTopicInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) ofTopic(ex *remoting.Exchange, req *remoting.LiteTopicInfoRequest) error {
 	if _, err := a.parent(req.ParentTopic); err != nil {
 		return err
 	}
 	return encodeBody(ex, a.Lite.TopicInfo(req.ParentTopic, req.LiteTopic))
 }
 
-func (a *LiteAdmin) ofClient(ex *remoting.Exchange) error {
-	var req remoting.LiteClientInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) ofClient(ex *remoting.Exchange, req *remoting.LiteClientInfoRequest) error {
 	if _, err := a.bound(req.Group, req.ParentTopic); err != nil {
 		return err
 	}
 	return encodeBody(ex, a.Lite.ClientInfo(req.Group, req.ParentTopic, req.ClientID, listLength(req.MaxCount, defaultLiteNames)))
 }
 
-func (a *LiteAdmin) ofGroup(ex *remoting.Exchange) error {
-	var req remoting.LiteGroupInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) ofGroup(ex *remoting.Exchange, req *remoting.LiteGroupInfoRequest) error {
 	group, err := a.group(req.Group)
 	if err != nil {
 		return err
@@ -165,20 +150,12 @@ func (a *LiteAdmin) ofGroup(ex *remoting.Exchange) error {
 	return encodeBody(ex, info)
 }
 
-func (a *LiteAdmin) trigger(ex *remoting.Exchange) error {
-	var req remoting.TriggerLiteDispatchRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) trigger(ex *remoting.Exchange, req *remoting.TriggerLiteDispatchRequest) error {
 	_, err := a.group(req.Group)
 	return err
 }
 
-func (a *LiteAdmin) list(ex *remoting.Exchange) error {
-	var req remoting.ListLiteTopicsRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *LiteAdmin) list(ex *remoting.Exchange, req *remoting.ListLiteTopicsRequest) error {
 	var group *subscription.Config
 	_, err := a.parent(req.Topic)
 	if req.Group != "" {

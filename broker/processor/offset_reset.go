@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -39,9 +40,9 @@ type OffsetReset struct {
 func (o *OffsetReset) Routes() []remoting.Route {
 	const test = "broker/processor/offset_reset_test.go"
 	return []remoting.Route{
-		{Code: remoting.InvokeBrokerToResetOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: o.reset,
+		{Code: remoting.InvokeBrokerToResetOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(o.reset),
 			Since: "3.0", Test: test},
-		{Code: remoting.CloneGroupOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: o.clone, Since: "3.0",
+		{Code: remoting.CloneGroupOffset, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(o.clone), Since: "3.0",
 			Test: test},
 	}
 }
@@ -52,11 +53,7 @@ type queueAt struct {
 	offset  int64
 }
 
-func (o *OffsetReset) reset(ex *remoting.Exchange) error {
-	var req remoting.InvokeBrokerToResetOffsetRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (o *OffsetReset) reset(ex *remoting.Exchange, req *remoting.InvokeBrokerToResetOffsetRequest) error {
 	o.Log.WithFields(logrus.Fields{
 		"topic": req.Topic, "group": req.Group, "timestamp": req.Timestamp, "queueId": req.QueueID, "offset": req.Offset,
 		"remote": ex.Conn.RemoteAddr().String(),
@@ -66,10 +63,10 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 	}
 	config := o.Topics.Get([]byte(req.Topic))
 	if config != nil && o.Lite.Parent(req.Group) == req.Topic {
-		return o.resetLite(ex, &req)
+		return o.resetLite(ex, req)
 	}
 	if !o.ServerSide() {
-		return o.pushReset(ex, &req, config)
+		return o.pushReset(ex, req, config)
 	}
 	switch {
 	case config == nil:
@@ -77,7 +74,7 @@ func (o *OffsetReset) reset(ex *remoting.Exchange) error {
 	case o.Groups.Lookup([]byte(req.Group)) == nil:
 		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "Group %s does not exist", req.Group)
 	}
-	targets, err := o.targets(&req, config)
+	targets, err := o.targets(req, config)
 	if err != nil {
 		return err
 	}
@@ -236,9 +233,7 @@ func (o *OffsetReset) pushReset(
 		if m.Version < resetPushSince {
 			return remoting.Errorf(remoting.SystemError, "the client does not support this feature. version=%d", m.Version)
 		}
-		var ext remoting.ExtWriter
-		remoting.EncodeHeader(&ext, &head)
-		if err := client.Notify(m.Conn, remoting.ResetConsumerClientOffset, &ext, body); err != nil {
+		if err := client.Notify(m.Conn, remoting.ResetConsumerClientOffset, rpc.Ext(&head), body); err != nil {
 			o.Log.WithError(err).WithFields(logrus.Fields{"group": req.Group, "clientId": m.ClientID}).
 				Warn("cannot push an offset reset to a client")
 		}
@@ -290,11 +285,7 @@ type listedOffset struct {
 
 // clone copies offsets between groups. Unless the request says offline, clone skips topics that the online source group
 // does not subscribe to.
-func (o *OffsetReset) clone(ex *remoting.Exchange) error {
-	var req remoting.CloneGroupOffsetRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (o *OffsetReset) clone(ex *remoting.Exchange, req *remoting.CloneGroupOffsetRequest) error {
 	if o.Offsets.Owned(req.DestGroup) {
 		return ownOffsets(req.DestGroup)
 	}

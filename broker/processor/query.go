@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -39,24 +40,20 @@ type Query struct {
 // Routes returns the request codes and their handlers.
 func (q *Query) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.QueryMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: q.query, Since: "3.0",
+		Code: remoting.QueryMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: rpc.Handler(q.query), Since: "3.0",
 		Test: "broker/processor/query_test.go",
 	}}
 }
 
-func (q *Query) query(ex *remoting.Exchange) error {
-	var req remoting.QueryMessageRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *Query) query(ex *remoting.Exchange, req *remoting.QueryMessageRequest) error {
 	if req.IndexType == remoting.IndexHidden && q.Hidden != nil {
 		return q.hidden(ex, req.Key)
 	}
 	if req.IndexType == remoting.IndexOrphaned && q.Orphaned != nil {
-		return q.orphaned(ex, &req)
+		return q.orphaned(ex, req)
 	}
 	if req.IndexType == remoting.IndexWaits && q.Waits != nil {
-		return q.waits(ex, &req)
+		return q.waits(ex, req)
 	}
 	maxNum := int(req.MaxNum)
 	if req.UniqueKey {

@@ -3,6 +3,7 @@ package processor
 import (
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -18,20 +19,16 @@ type QueueOffset struct {
 func (q *QueueOffset) Routes() []remoting.Route {
 	const test = "broker/processor/queue_offset_test.go"
 	return []remoting.Route{
-		{Code: remoting.SearchOffsetByTimestamp, Does: remoting.ReadsLog, Class: remoting.Query, Handler: q.search,
+		{Code: remoting.SearchOffsetByTimestamp, Does: remoting.ReadsLog, Class: remoting.Query, Handler: rpc.Handler(q.search),
 			Since: "3.0", Test: test},
-		{Code: remoting.GetMaxOffset, Does: remoting.ReadsLog, Class: remoting.Inline, Handler: q.max, Since: "3.0", Test: test},
-		{Code: remoting.GetMinOffset, Does: remoting.Reads, Class: remoting.Inline, Handler: q.min, Since: "3.0", Test: test},
-		{Code: remoting.GetEarliestMsgStoretime, Does: remoting.Reads, Class: remoting.Query, Handler: q.earliest,
+		{Code: remoting.GetMaxOffset, Does: remoting.ReadsLog, Class: remoting.Inline, Handler: rpc.Handler(q.max), Since: "3.0", Test: test},
+		{Code: remoting.GetMinOffset, Does: remoting.Reads, Class: remoting.Inline, Handler: rpc.Handler(q.min), Since: "3.0", Test: test},
+		{Code: remoting.GetEarliestMsgStoretime, Does: remoting.Reads, Class: remoting.Query, Handler: rpc.Handler(q.earliest),
 			Since: "3.0", Test: test},
 	}
 }
 
-func (q *QueueOffset) max(ex *remoting.Exchange) error {
-	var req remoting.GetMaxOffsetRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *QueueOffset) max(ex *remoting.Exchange, req *remoting.GetMaxOffsetRequest) error {
 	var resp remoting.GetMaxOffsetResponse
 	if queue := q.Store.Queue(req.Topic, req.QueueID); queue != nil {
 		resp.Offset = queue.Max()
@@ -40,11 +37,7 @@ func (q *QueueOffset) max(ex *remoting.Exchange) error {
 	return nil
 }
 
-func (q *QueueOffset) min(ex *remoting.Exchange) error {
-	var req remoting.GetMinOffsetRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *QueueOffset) min(ex *remoting.Exchange, req *remoting.GetMinOffsetRequest) error {
 	var resp remoting.GetMinOffsetResponse
 	if queue := q.Store.Queue(req.Topic, req.QueueID); queue != nil {
 		resp.Offset = queue.Min()
@@ -53,11 +46,7 @@ func (q *QueueOffset) min(ex *remoting.Exchange) error {
 	return nil
 }
 
-func (q *QueueOffset) earliest(ex *remoting.Exchange) error {
-	var req remoting.GetEarliestMsgStoretimeRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *QueueOffset) earliest(ex *remoting.Exchange, req *remoting.GetEarliestMsgStoretimeRequest) error {
 	resp := remoting.GetEarliestMsgStoretimeResponse{Timestamp: -1}
 	if queue := q.Store.Queue(req.Topic, req.QueueID); queue != nil && queue.Max() > queue.Min() {
 		if ms, ok := q.Store.StoreTimestamp(queue, queue.Min()); ok {
@@ -68,11 +57,7 @@ func (q *QueueOffset) earliest(ex *remoting.Exchange) error {
 	return nil
 }
 
-func (q *QueueOffset) search(ex *remoting.Exchange) error {
-	var req remoting.SearchOffsetRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *QueueOffset) search(ex *remoting.Exchange, req *remoting.SearchOffsetRequest) error {
 	var resp remoting.SearchOffsetResponse
 	if queue := q.Store.Queue(topicOrLite(&ex.Req.Ext, req.Topic), req.QueueID); queue != nil {
 		upper := strings.EqualFold(req.BoundaryType, "upper")

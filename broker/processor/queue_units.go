@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -29,7 +30,7 @@ type QueueUnits struct {
 // Routes returns the request codes and their handlers.
 func (q *QueueUnits) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.QueryConsumeQueue, Does: remoting.Reads, Class: remoting.Query, Handler: q.units, Since: "4.1",
+		Code: remoting.QueryConsumeQueue, Does: remoting.Reads, Class: remoting.Query, Handler: rpc.Handler(q.units), Since: "4.1",
 		Test: "broker/processor/queue_units_test.go",
 	}}
 }
@@ -65,11 +66,7 @@ type popInFlight struct {
 }
 
 // units answers code 0 without a body when the queue has nothing at the index, as RocketMQ.
-func (q *QueueUnits) units(ex *remoting.Exchange) error {
-	var req remoting.QueryConsumeQueueRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (q *QueueUnits) units(ex *remoting.Exchange, req *remoting.QueryConsumeQueueRequest) error {
 	queue := q.Store.Queue([]byte(req.Topic), req.QueueID)
 	if queue == nil {
 		return remoting.Errorf(remoting.SystemError, "%d@%s is not exist!", req.QueueID, req.Topic)
@@ -93,7 +90,7 @@ func (q *QueueUnits) units(ex *remoting.Exchange) error {
 	if req.ConsumerGroup != "" && q.Pops != nil && q.Differences.On(difference.PopInFlightShown) {
 		body.PopInFlightKnown = true
 		if q.Lite.Parent(req.ConsumerGroup) != "" {
-			q.markLite(&req, body.QueueData)
+			q.markLite(req, body.QueueData)
 		}
 		q.markFlights(pop.Key{Group: req.ConsumerGroup, Topic: req.Topic, QueueID: req.QueueID}, req.Index, body.QueueData)
 	}

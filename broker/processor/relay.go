@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,31 +32,23 @@ type Relay struct {
 func (r *Relay) Routes() []remoting.Route {
 	const test = "broker/processor/relay_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetConsumerRunningInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: r.runningInfo,
+		{Code: remoting.GetConsumerRunningInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(r.runningInfo),
 			Since: "3.0", Test: test},
-		{Code: remoting.ConsumeMessageDirectly, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: r.consume,
+		{Code: remoting.ConsumeMessageDirectly, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: rpc.Handler(r.consume),
 			Since: "3.0", Test: test},
-		{Code: remoting.InvokeBrokerToGetConsumerStatus, Does: remoting.Reads, Class: remoting.Admin, Handler: r.status,
+		{Code: remoting.InvokeBrokerToGetConsumerStatus, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(r.status),
 			Since: "3.0", Test: test},
 	}
 }
 
-func (r *Relay) runningInfo(ex *remoting.Exchange) error {
-	var req remoting.GetConsumerRunningInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (r *Relay) runningInfo(ex *remoting.Exchange, req *remoting.GetConsumerRunningInfoRequest) error {
 	q := client.Question{Code: remoting.GetConsumerRunningInfo}
 	q.Ext.Copy(&ex.Req.Ext)
 	return r.ask(ex, req.ConsumerGroup, req.ClientID, &q)
 }
 
 // consume makes a client consume one message immediately.
-func (r *Relay) consume(ex *remoting.Exchange) error {
-	var req remoting.ConsumeMessageDirectlyRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (r *Relay) consume(ex *remoting.Exchange, req *remoting.ConsumeMessageDirectlyRequest) error {
 	_, at, err := message.ParseOffsetID(req.MsgID)
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "%q is not an offset message id: %v", req.MsgID, err)

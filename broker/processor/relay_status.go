@@ -22,11 +22,7 @@ type consumerStatus struct {
 
 // status asks one or all members of a group for their offsets in a topic, concurrently. It omits members that do not
 // respond.
-func (r *Relay) status(ex *remoting.Exchange) error {
-	var req remoting.InvokeBrokerToGetConsumerStatusRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (r *Relay) status(ex *remoting.Exchange, req *remoting.InvokeBrokerToGetConsumerStatusRequest) error {
 	online := r.Clients.Group([]byte(req.Group))
 	if online == nil {
 		return remoting.Errorf(remoting.SystemError, "No Any Consumer online in the consumer group: [%s]", req.Group)

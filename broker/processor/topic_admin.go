@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
@@ -64,29 +65,25 @@ type TopicAdmin struct {
 func (a *TopicAdmin) Routes() []remoting.Route {
 	const test = "broker/processor/topic_admin_test.go"
 	return []remoting.Route{
-		{Code: remoting.UpdateAndCreateTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: a.update,
+		{Code: remoting.UpdateAndCreateTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.update),
 			Since: "3.0", Test: test},
 		{Code: remoting.UpdateAndCreateTopicList, Does: remoting.Administers, Class: remoting.Admin, Handler: a.updateList,
 			Since: "5.2", Test: test},
-		{Code: remoting.UpdateAndCreateStaticTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: a.update,
+		{Code: remoting.UpdateAndCreateStaticTopic, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.update),
 			Since: "5.0",
 			Test:  "test/mixed/static_test.go"},
 		{Code: remoting.GetAllTopicConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all, Since: "3.0", Test: test},
-		{Code: remoting.DeleteTopicInBroker, Does: remoting.Administers, Class: remoting.Admin, Handler: a.delete,
+		{Code: remoting.DeleteTopicInBroker, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.delete),
 			Since: "3.0", Test: test},
 		{Code: remoting.DeleteTopicInBrokerList, Does: remoting.Administers, Class: remoting.Admin, Handler: a.deleteList,
 			Since: "5.5.1", Test: test},
 		{Code: remoting.GetSystemTopicListFromBroker, Does: remoting.Reads, Class: remoting.Admin, Handler: a.system,
 			Since: "3.0", Test: test},
-		{Code: remoting.GetTopicConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.get, Since: "4.9", Test: test},
+		{Code: remoting.GetTopicConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(a.get), Since: "4.9", Test: test},
 	}
 }
 
-func (a *TopicAdmin) update(ex *remoting.Exchange) error {
-	var req remoting.CreateTopicRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *TopicAdmin) update(ex *remoting.Exchange, req *remoting.CreateTopicRequest) error {
 	attributes, err := attribute.Parse(req.Attributes)
 	if err != nil {
 		return err
@@ -200,11 +197,7 @@ func (a *TopicAdmin) updateList(ex *remoting.Exchange) error {
 	return a.put(nil, configs...)
 }
 
-func (a *TopicAdmin) delete(ex *remoting.Exchange) error {
-	var req remoting.DeleteTopicRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *TopicAdmin) delete(ex *remoting.Exchange, req *remoting.DeleteTopicRequest) error {
 	return a.deleteAll([]string{req.Topic})
 }
 
@@ -298,11 +291,7 @@ func (a *TopicAdmin) Remove(name string) error {
 	return withOutcome(a.Data.DeleteTopic(name), "the topic "+name+" is deleted, but its messages stay until cleanUnusedTopic")
 }
 
-func (a *TopicAdmin) get(ex *remoting.Exchange) error {
-	var req remoting.GetTopicConfigRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (a *TopicAdmin) get(ex *remoting.Exchange, req *remoting.GetTopicConfigRequest) error {
 	config := a.Topics.Readable([]byte(req.Topic))
 	if config == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "No topic in this broker. topic: %s", req.Topic)

@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -30,20 +31,16 @@ type TopicStats struct {
 func (s *TopicStats) Routes() []remoting.Route {
 	const test = "broker/processor/topic_stats_test.go"
 	return []remoting.Route{
-		{Code: remoting.GetTopicStatsInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: s.topicStats, Since: "3.0",
+		{Code: remoting.GetTopicStatsInfo, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(s.topicStats), Since: "3.0",
 			Test: test},
-		{Code: remoting.ViewBrokerStatsData, Does: remoting.Reads, Class: remoting.Admin, Handler: s.brokerStats, Since: "3.2",
+		{Code: remoting.ViewBrokerStatsData, Does: remoting.Reads, Class: remoting.Admin, Handler: rpc.Handler(s.brokerStats), Since: "3.2",
 			Status: remoting.Partial, Note: "connection and registration statistics are only available as metrics", Test: test},
 	}
 }
 
 // topicStats has a row for each queue that can be read or written. SCHEDULE_TOPIC_XXXX is
 // a topic like any other here: a queue per delay level.
-func (s *TopicStats) topicStats(ex *remoting.Exchange) error {
-	var req remoting.GetTopicStatsRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *TopicStats) topicStats(ex *remoting.Exchange, req *remoting.GetTopicStatsRequest) error {
 	config := s.Topics.Get([]byte(req.Topic))
 	if config == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist", req.Topic)
@@ -97,11 +94,7 @@ func (s *TopicStats) queue(topicName []byte, queueID int32) remoting.TopicOffset
 }
 
 // brokerStats returns one statistic. Tools read the error remark as zero.
-func (s *TopicStats) brokerStats(ex *remoting.Exchange) error {
-	var req remoting.ViewBrokerStatsDataRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (s *TopicStats) brokerStats(ex *remoting.Exchange, req *remoting.ViewBrokerStatsDataRequest) error {
 	view, ok := s.Stats.View(req.StatsName, req.StatsKey)
 	if !ok {
 		return remoting.Errorf(remoting.SystemError, "The stats <%s> <%s> not exist", req.StatsName, req.StatsKey)

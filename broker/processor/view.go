@@ -2,6 +2,7 @@ package processor
 
 import (
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -27,16 +28,12 @@ type View struct {
 // Routes returns the request codes and their handlers.
 func (v *View) Routes() []remoting.Route {
 	return []remoting.Route{{
-		Code: remoting.ViewMessageByID, Does: remoting.ReadsLog, Class: remoting.Query, Handler: v.view, Since: "3.0",
+		Code: remoting.ViewMessageByID, Does: remoting.ReadsLog, Class: remoting.Query, Handler: rpc.Handler(v.view), Since: "3.0",
 		Test: "broker/processor/view_test.go",
 	}}
 }
 
-func (v *View) view(ex *remoting.Exchange) error {
-	var req remoting.ViewMessageRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (v *View) view(ex *remoting.Exchange, req *remoting.ViewMessageRequest) error {
 	denied := denialOf(v.Rights, ex)
 	if v.Outlived != nil && req.Offset < v.Store.MinCommitLogOffset() {
 		if record := v.Outlived.RecordAt(req.Offset); record != nil && !denied.hidesRecord(record) {

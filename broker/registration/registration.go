@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -278,9 +279,7 @@ func (l *link) beat() {
 	}
 	ctx, cancel := calllimit.Context(l.ctx, callTimeout)
 	defer cancel()
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, new(l.identity()))
-	_ = l.conn.Notify(ctx, remoting.BrokerHeartbeat, &ext, nil)
+	_ = l.conn.Notify(ctx, remoting.BrokerHeartbeat, rpc.Ext(new(l.identity())), nil)
 }
 
 // setResult records the outcome for the health check and logs transitions.
@@ -381,9 +380,7 @@ func (l *link) send(body []byte) error {
 		BrokerIdentity: identity, HAServerAddr: l.s.opts.HA.Beside(identity.BrokerAddr),
 		BodyCRC32: int64(crc32.ChecksumIEEE(body) & 0x7FFFFFFF), ZoneName: l.s.opts.Zone,
 	}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &header)
-	reply, err := l.conn.Call(ctx, remoting.RegisterBroker, &ext, body)
+	reply, err := l.conn.Call(ctx, remoting.RegisterBroker, rpc.Ext(&header), body)
 	if err != nil || len(reply.Body) == 0 {
 		return err
 	}
@@ -418,9 +415,7 @@ func (l *link) unregister() {
 	ctx, cancel := calllimit.Context(context.Background(), unregisterTimeout)
 	defer cancel()
 	identity := l.identity()
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &identity)
-	if _, err := l.conn.Call(ctx, remoting.UnregisterBroker, &ext, nil); err != nil {
+	if _, err := l.conn.Call(ctx, remoting.UnregisterBroker, rpc.Ext(&identity), nil); err != nil {
 		l.s.opts.Log.WithError(err).WithField("nameServer", l.addr).Debug("cannot unregister from the name server")
 	}
 	_ = l.conn.Close()

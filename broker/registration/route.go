@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -34,9 +35,7 @@ func (s *Service) routeFrom(ctx context.Context, addr, topic string) (route remo
 		return route, fmt.Errorf("registration: %w", err)
 	}
 	defer conn.Close()
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.GetRouteInfoRequest{Topic: topic})
-	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topic}), nil)
 	if err != nil {
 		return route, fmt.Errorf("registration: route of %s: %w", topic, err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/registration"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -227,7 +228,7 @@ func (m *Member) askHAAddress(ctx context.Context, master *peer) (string, error)
 	switch {
 	case err == nil:
 		err = remoting.DecodeHeader(&reply.Ext, &info)
-	case hasCode(err, remoting.RequestCodeNotSupported): // RocketMQ 4
+	case rpc.Code(err) == remoting.RequestCodeNotSupported: // RocketMQ 4
 		err = nil
 	}
 	if c := m.opts.Config; c.HAMasterAddress != "" && !c.EnableControllerMode {

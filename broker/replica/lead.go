@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -158,7 +159,7 @@ func (m *Member) invite(addrs []string) {
 		defer m.inviting.Store(false)
 		tasks.Map(addrs, func(addr string) error {
 			info := remoting.ExchangeHAInfo{MasterHAAddress: m.haAddress(m.opts.Address), MasterAddress: m.opts.Address}
-			_, err := m.peers.call(m.ctx, addr, remoting.ExchangeBrokerHAInfo, header(&info))
+			_, err := m.peers.call(m.ctx, addr, remoting.ExchangeBrokerHAInfo, rpc.Ext(&info))
 			return err // the next step invites again
 		})
 	})

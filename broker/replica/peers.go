@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -88,7 +89,7 @@ func (p *peers) examine(ctx context.Context, addr string) peer {
 	found := peer{addr: addr}
 	found.err = p.fetch(ctx, addr, remoting.GetReplicaStatus, &found.Status)
 	found.native = found.err == nil
-	if hasCode(found.err, remoting.RequestCodeNotSupported) {
+	if rpc.Code(found.err) == remoting.RequestCodeNotSupported {
 		found.err = p.examineRocketMQ(ctx, &found)
 	}
 	return found
@@ -155,15 +156,4 @@ func (m *Member) registered(ctx context.Context) map[string]int64 {
 		}
 	}
 	return ids
-}
-
-func header(h remoting.Header) *remoting.ExtWriter {
-	ext := new(remoting.ExtWriter)
-	remoting.EncodeHeader(ext, h)
-	return ext
-}
-
-func hasCode(err error, code int32) bool {
-	refusal, ok := errors.AsType[*remoting.Error](err)
-	return ok && refusal.Code == code
 }

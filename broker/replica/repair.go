@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -50,7 +51,7 @@ func (p *peer) follows(master *Status) bool {
 func (m *Member) FetchRecord(ctx context.Context, addrs []string, offset int64) ([]byte, error) {
 	var failures []error
 	for _, addr := range addrs {
-		reply, err := m.peers.call(ctx, addr, remoting.ViewMessageByID, header(&remoting.ViewMessageRequest{Offset: offset}))
+		reply, err := m.peers.call(ctx, addr, remoting.ViewMessageByID, rpc.Ext(&remoting.ViewMessageRequest{Offset: offset}))
 		if err == nil {
 			return reply.Body, nil
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -18,7 +19,7 @@ func (m *Member) Routes() []remoting.Route {
 		{Code: remoting.NotifyMinBrokerIDChange, Does: remoting.ChangesOwn, Handler: m.notified, Since: "5.0",
 			Status: remoting.Partial,
 			Note:   "a slave looks for its master at once, but never acts as one"},
-		{Code: remoting.ExchangeBrokerHAInfo, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: m.exchangeHAInfo,
+		{Code: remoting.ExchangeBrokerHAInfo, Does: remoting.ChangesOwn, Class: remoting.Admin, Handler: rpc.Handler(m.exchangeHAInfo),
 			Since: "5.0"},
 		{Code: remoting.GetBrokerHAStatus, Does: remoting.Reads, Class: remoting.Query, Handler: m.haStatus, Since: "5.0"},
 		{Code: remoting.GetBrokerEpochCache, Does: remoting.Reads, Class: remoting.Query, Handler: m.epochCache, Since: "5.0"},
@@ -67,11 +68,7 @@ func answer(ex *remoting.Exchange, body any) (err error) {
 }
 
 // exchangeHAInfo takes a new master's address, or tells this master's.
-func (m *Member) exchangeHAInfo(ex *remoting.Exchange) error {
-	var info remoting.ExchangeHAInfo
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &info); err != nil {
-		return err
-	}
+func (m *Member) exchangeHAInfo(ex *remoting.Exchange, info *remoting.ExchangeHAInfo) error {
 	ex.Reply.Ext.Open()
 	v := m.view()
 	if info.MasterHAAddress != "" || v.role != Master || v.broker == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -180,7 +181,7 @@ func call(ctx context.Context, conn *client.Conn, code int32, body []byte, timeo
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	reply, err := conn.Call(ctx, code, nil, body)
-	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.RequestCodeNotSupported {
+	if rpc.Code(err) == remoting.RequestCodeNotSupported {
 		return nil, errRocketMQ
 	} else if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -46,7 +47,7 @@ func (r *rocketMQ) fetch(ctx context.Context, wanted map[string]string) (a *answ
 			continue
 		default:
 			// An old master lacks the request, and one with the service switched off answers with an error.
-			if c, err = r.whole(ctx, p.Code); unsupported(err) || refusal(err) == remoting.SystemError {
+			if c, err = r.whole(ctx, p.Code); unsupported(err) || rpc.Code(err) == remoting.SystemError {
 				continue
 			}
 		}
@@ -88,7 +89,7 @@ func (r *rocketMQ) offsets(ctx context.Context) (content, error) {
 			ConsumerGroup: []byte(o.Group), Topic: []byte(o.Topic), QueueID: o.QueueID, CommitOffset: o.Offset,
 		})
 		// The master refuses a group or topic that it does not know. That must not stop the copying.
-		if _, err := r.conn.Call(ctx, remoting.UpdateConsumerOffset, &ext, nil); err != nil && refusal(err) == 0 {
+		if _, err := r.conn.Call(ctx, remoting.UpdateConsumerOffset, &ext, nil); err != nil && rpc.Code(err) == 0 {
 			return c, err
 		}
 	}

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -328,12 +328,4 @@ func (s *session) report() {
 	}
 }
 
-// refusal returns the code with which the master answered, or 0 if err is no answer.
-func refusal(err error) int32 {
-	if refused := (*remoting.Error)(nil); errors.As(err, &refused) {
-		return refused.Code
-	}
-	return 0
-}
-
-func unsupported(err error) bool { return refusal(err) == remoting.RequestCodeNotSupported }
+func unsupported(err error) bool { return rpc.Code(err) == remoting.RequestCodeNotSupported }

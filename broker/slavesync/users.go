@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -72,7 +73,7 @@ func (c *Client) CopyUsers(ctx context.Context, master Conn) error {
 		return nil
 	}
 	lists, err := askUsers(ctx, master)
-	if err != nil && refusal(err) == 0 {
+	if err != nil && rpc.Code(err) == 0 {
 		return fmt.Errorf("copy the users: %w", err)
 	}
 	if err == nil {
@@ -96,7 +97,7 @@ func askUsers(ctx context.Context, master Conn) (userLists, error) {
 		return userLists{}, err
 	}
 	acls, err := master.Call(ctx, remoting.AuthListACL, nil, nil)
-	if refusal(err) == remoting.SystemError {
+	if rpc.Code(err) == remoting.SystemError {
 		return userLists{users: list.Body}, nil // RocketMQ without authorization
 	}
 	if err != nil {

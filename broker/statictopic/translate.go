@@ -2,12 +2,12 @@ package statictopic
 
 import (
 	"cmp"
-	"errors"
 	"math"
 	"slices"
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -198,7 +198,7 @@ func (s *Service) committed(ex *remoting.Exchange, q queue, next remoting.Handle
 	return s.async(ex, func(reply *remoting.Reply) error {
 		for _, from := range slices.Backward(q.readable()) {
 			offset, err := s.offset(q, from, remoting.QueryConsumerOffset, fields)
-			if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.QueryNotFound {
+			if rpc.Code(err) == remoting.QueryNotFound {
 				continue
 			}
 			if err == nil {

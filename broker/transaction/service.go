@@ -2,7 +2,6 @@ package transaction
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/netip"
 	"sync"
@@ -20,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -120,7 +120,7 @@ func (s *Service) Start() { s.loop.Go(func() { s.loop.Run(s.worker.pass) }) }
 func (s *Service) Close() error {
 	s.loop.Stop()
 	err := s.Save()
-	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.ServiceNotAvailable {
+	if rpc.Code(err) == remoting.ServiceNotAvailable {
 		s.opts.Log.WithError(err).Warn("some ended transactions will be checked again")
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -27,12 +28,7 @@ func DecodeState(cmd *remoting.Command) (State, error) {
 }
 
 // Code returns the response code in err, or 0 if no controller answered.
-func Code(err error) int32 {
-	if refusal, ok := errors.AsType[*remoting.Error](err); ok {
-		return refusal.Code
-	}
-	return 0
-}
+func Code(err error) int32 { return rpc.Code(err) }
 
 // Refused reports whether a failed request certainly had no effect. Any other failed request may still take effect.
 func Refused(err error) bool {

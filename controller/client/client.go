@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
@@ -157,7 +158,7 @@ func (c *Client) exchange(ctx context.Context, code int32, h remoting.Header, bo
 		}
 		// The answer then proves that the leader has a heartbeat as recent as the request.
 		c.beat(conn)
-		reply, err := conn.Exchange(ctx, code, encode(h), body)
+		reply, err := conn.Exchange(ctx, code, rpc.Ext(h), body)
 		if err == nil && reply.Code != remoting.ControllerNotLeader {
 			return reply, nil
 		}
@@ -166,12 +167,4 @@ func (c *Client) exchange(ctx context.Context, code int32, h remoting.Header, bo
 			return nil, fmt.Errorf("controller %s: %w", leader.addr, err)
 		}
 	}
-}
-
-func encode(h remoting.Header) *remoting.ExtWriter {
-	ext := new(remoting.ExtWriter)
-	if h != nil {
-		remoting.EncodeHeader(ext, h)
-	}
-	return ext
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	wire "github.com/wheelmq/wheelmq/remoting/client"
@@ -44,7 +45,7 @@ func (c *Client) probe(conn *wire.Conn, timeout time.Duration) (meta remoting.Co
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, timeout)
 	defer cancel()
-	reply, err := conn.Call(ctx, remoting.ControllerGetMetadataInfo, encode(nil), nil)
+	reply, err := conn.Call(ctx, remoting.ControllerGetMetadataInfo, rpc.Ext(nil), nil)
 	if err == nil {
 		err = remoting.DecodeHeader(&reply.Ext, &meta)
 	}
@@ -107,6 +108,6 @@ func (c *Client) beat(conn *wire.Conn) {
 	if h, ok := c.opts.Heartbeat(); ok {
 		ctx, cancel := context.WithTimeout(c.ctx, probeTimeout)
 		defer cancel()
-		_ = conn.Notify(ctx, remoting.BrokerHeartbeat, encode(&h), nil)
+		_ = conn.Notify(ctx, remoting.BrokerHeartbeat, rpc.Ext(&h), nil)
 	}
 }

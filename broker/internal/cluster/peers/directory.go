@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -168,9 +169,7 @@ func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoti
 	if err != nil {
 		return nil
 	}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.GetRouteInfoRequest{Topic: topicName})
-	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topicName}), nil)
 	if err != nil || (reply.Code != remoting.Success && reply.Code != remoting.TopicNotExist) {
 		return nil
 	}

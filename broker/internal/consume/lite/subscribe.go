@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -314,9 +315,7 @@ func (s *Service) send(n notice) {
 	if n.conn == nil {
 		return // the set was restored; the client's next complete set gets the notice
 	}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &n.NotifyUnsubscribeLiteRequest)
-	if err := client.Notify(n.conn, remoting.NotifyUnsubscribeLite, &ext, nil); err != nil {
+	if err := client.Notify(n.conn, remoting.NotifyUnsubscribeLite, rpc.Ext(&n.NotifyUnsubscribeLiteRequest), nil); err != nil {
 		s.opts.Log.WithError(err).WithFields(logrus.Fields{"group": n.ConsumerGroup, "clientId": n.ClientID, "liteTopic": n.LiteTopic}).
 			Debug("cannot tell a client that it has lost a lite topic; its next complete set repeats the notice")
 	}
