@@ -44,6 +44,7 @@ type Client struct {
 	opts Options
 	// topicsAsOf is the log offset below which the topic table knows the topics of all records, or -1.
 	topicsAsOf atomic.Int64
+	changesEnd int64 // the end of the last logged change; only TakeOver uses it
 
 	mu      sync.Mutex // serializes changes of session; guards closed
 	session atomic.Pointer[session]

@@ -20,8 +20,8 @@ const (
 // adoptTopics creates the topics and queues that the log names after the last copy of the topic table.
 func (c *Client) adoptTopics() {
 	topics := c.opts.Topics
-	if asOf := c.topicsAsOf.Load(); asOf >= 0 && c.opts.Changes != nil {
-		c.topicsAsOf.Store(max(asOf, c.opts.Changes.LastEnd()))
+	if c.opts.Changes != nil {
+		c.changesEnd = c.opts.Changes.LastEnd()
 	}
 	for name, queues := range c.youngQueues() {
 		old := topics.GetString(name)
@@ -69,14 +69,10 @@ func (c *Client) youngQueues() map[string]int32 {
 	return need
 }
 
-// covers reports whether the table's row of a topic is newer than a record. The record's queue was then taken away on purpose.
+// covers reports whether a logged change is newer than a record of a topic. A queue that the table lacks was then taken
+// away on purpose. A whole topic counts as taken away only if the table was copied since the start.
 func (c *Client) covers(name string, commitLogOffset int64) bool {
-	logged := c.opts.Store.Queue([]byte(message.TopicChanges), 0)
-	if logged == nil || c.opts.Topics.GetString(name) == nil {
-		return false
-	}
-	last, ok := logged.Unit(logged.Max() - 1)
-	return ok && commitLogOffset < last.CommitLogOffset
+	return commitLogOffset < c.changesEnd && (c.topicsAsOf.Load() >= 0 || c.opts.Topics.GetString(name) != nil)
 }
 
 // firstYoung returns the log offset of a queue's first record that the topic table may not cover.

@@ -151,12 +151,15 @@ func (s *Service) Uncover() {
 	}
 }
 
-// LastEnd returns the end of the last record that is applied, or 0.
-func (s *Service) LastEnd() (end int64) {
-	s.applying.Lock()
-	defer s.applying.Unlock()
-	for _, k := range s.kinds {
-		end = max(end, k.last)
+// LastEnd returns the end of the last record that is applied, also by an earlier run, or 0.
+func (s *Service) LastEnd() int64 {
+	q, applied := s.queue(), s.applied.Load()
+	if q == nil {
+		return 0
 	}
-	return end
+	last, ok := q.Unit(q.Search(applied) - 1)
+	if !ok || len(s.read(last.CommitLogOffset, applied)) == 0 { // a record that a client has forged holds no change
+		return 0
+	}
+	return last.CommitLogOffset + int64(last.Size)
 }
