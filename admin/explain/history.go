@@ -6,7 +6,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
-	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -89,10 +88,10 @@ func (h *history) take(m *admin.Message) {
 		h.parked = m
 		h.setTopic(m.Properties[park.PropertyTopic])
 	case topicname.IsRetry(topic):
-		h.retries[h.groupOf(m, message.PrefixRetry)] = m
-		delete(h.dead, h.groupOf(m, message.PrefixRetry)) // it was sent back
+		h.retries[h.groupOf(m)] = m
+		delete(h.dead, h.groupOf(m)) // it was sent back
 	case topicname.IsDeadLetter(topic):
-		h.dead[h.groupOf(m, message.PrefixDLQ)] = m
+		h.dead[h.groupOf(m)] = m
 	case topicname.Is(topic, topicname.Internal):
 	case m.Properties[message.PropertyFor] != "":
 		h.handed[m.Properties[message.PropertyFor]] = m
@@ -131,24 +130,12 @@ func (h *history) setTopic(topic string) {
 	}
 }
 
-// groupOf returns the group of a retry or dead letter. A pop's retry topic ends in the topic or the light queue.
-func (h *history) groupOf(m *admin.Message, prefix string) string {
-	if group := m.Properties[message.PropertyOriginGroup]; group != "" && prefix == message.PrefixRetry {
+// groupOf returns the group of a retry or dead letter.
+func (h *history) groupOf(m *admin.Message) string {
+	if group, dead := topicname.CutDeadLetter(m.Topic); dead {
 		return group
 	}
-	return h.groupIn(strings.TrimPrefix(m.Topic, prefix))
-}
-
-func (h *history) groupIn(name string) string {
-	for _, between := range []string{"_", "+"} {
-		if group, ok := strings.CutSuffix(name, between+h.topic); ok && h.topic != "" {
-			return group
-		}
-		if group, _, ok := strings.Cut(name, between+lightname.Prefix); ok {
-			return group
-		}
-	}
-	return name
+	return cmp.Or(m.Properties[message.PropertyOriginGroup], topicname.RetryGroup(m.Topic, h.topic))
 }
 
 // failedGroup returns the group of a waiting retry, or "".
@@ -156,9 +143,5 @@ func (h *history) failedGroup() string {
 	if h.waiting == nil {
 		return ""
 	}
-	name, retry := topicname.CutRetry(target(h.waiting))
-	if !retry {
-		return ""
-	}
-	return h.groupIn(name)
+	return topicname.RetryGroup(target(h.waiting), h.topic)
 }

@@ -2,6 +2,8 @@
 package topicname
 
 import (
+	"strings"
+
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -67,6 +69,29 @@ func IsOwn[T lightname.Text](name T) bool { return hasPrefix(name, message.Prefi
 
 // CutRetry returns what a retry topic is named after: a group, and for pops also a topic. Any other name returns unchanged.
 func CutRetry[T lightname.Text](name T) (rest T, ok bool) { return cut(name, message.PrefixRetry) }
+
+// SplitRetry returns the group and the popped topic of a name like %RETRY%group+topic. Neither part can hold a plus.
+func SplitRetry(name string) (group, popped string, ok bool) {
+	rest, retry := CutRetry(name)
+	if !retry {
+		return "", "", false
+	}
+	return strings.Cut(rest, "+")
+}
+
+// RetryGroup returns the group of a retry topic that holds a message of the topic origin. A pop's retry topic ends in
+// origin or in a light queue. Any other name yields "".
+func RetryGroup(name, origin string) string {
+	rest, _, split := SplitRetry(name)
+	if split {
+		return rest
+	}
+	if group, ok := strings.CutSuffix(rest, origin); ok && origin != "" && strings.HasSuffix(group, "_") {
+		return strings.TrimSuffix(group, "_")
+	}
+	group, _, _ := strings.Cut(rest, "_"+lightname.Prefix)
+	return group
+}
 
 // CutDeadLetter returns the group of a dead-letter topic. Any other name returns unchanged.
 func CutDeadLetter[T lightname.Text](name T) (group T, ok bool) { return cut(name, message.PrefixDLQ) }

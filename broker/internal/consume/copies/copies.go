@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"iter"
 	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
@@ -40,8 +39,8 @@ func Properties(dst, props []byte, kind property.Copy, replaced ...string) []byt
 
 // AppendReadFrom appends PropertyReadFrom if stored is a light queue, or the topic of a light queue's retries.
 func AppendReadFrom(props []byte, stored string) []byte {
-	if topicname.IsRetry(stored) {
-		_, stored, _ = strings.Cut(stored, "+")
+	if _, popped, ok := topicname.SplitRetry(stored); ok {
+		stored = popped
 	}
 	if !lightname.Is(stored) {
 		return props

@@ -25,7 +25,7 @@ func readings(name string) iter.Seq[owner] {
 		if !ok {
 			return
 		}
-		if group, topic, ok := strings.Cut(rest, "+"); ok {
+		if group, topic, ok := topicname.SplitRetry(name); ok {
 			yield(owner{group, topic})
 			return
 		}
