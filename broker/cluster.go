@@ -50,6 +50,7 @@ func (b *Broker) assembleCluster() (err error) {
 	log := o.Log.WithField("part", "cluster")
 	c.tasks = tasks.New(o.WireClock)
 	c.state = logstate.New(b.store, c.tasks)
+	c.state.ReportDamage(log)
 	c.members = peers.NewMembers(c.state)
 	c.peers = peers.NewDirectory(peers.Options{Self: o.Config.BrokerName, BuiltIn: o.BuiltInRoute, NameServers: b.nameServers, Dialer: o.Dialer})
 	if c.transfer, err = transfer.New(transfer.Options{

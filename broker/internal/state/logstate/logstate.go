@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"sync/atomic"
+
+	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
@@ -54,6 +57,21 @@ func New(s *store.Store, g *tasks.Group) *Log {
 	l.inherited.Store(math.MaxInt64)
 	l.renewal = g.NewLoop(l.renew)
 	return l
+}
+
+// ReportDamage logs each record that a read skips for good, once. Call it before the first read.
+func (l *Log) ReportDamage(log logrus.FieldLogger) {
+	for name := range names {
+		for _, q := range []*Queue{&l.values[name].wholes, &l.values[name].patches} {
+			var reported sync.Map // by queue offset
+			q.Damaged = func(at int64, err error) {
+				if _, again := reported.LoadOrStore(at, nil); !again {
+					log.WithError(err).WithFields(logrus.Fields{"topic": q.Topic, "queueId": q.ID, "offset": at}).
+						Error("a record of the broker's state is damaged; its change is lost")
+				}
+			}
+		}
+	}
 }
 
 // Start begins to fold and renew the values. The broker must be the master.

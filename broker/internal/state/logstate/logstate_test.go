@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	logtest "github.com/sirupsen/logrus/hooks/test"
+
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -142,4 +144,16 @@ func TestRenew_ReplacesADamagedValueAndKeepsASpareOfAnOldOne(t *testing.T) {
 	r.Advance(renewMs)
 	l.renew(t.Context())
 	r.Is(r.Queue(message.TopicCluster).Max(), 3)
+}
+
+func TestPeek_ReportsEachLostRecordOnce(t *testing.T) {
+	r, l := open(t)
+	log, lines := logtest.NewNullLogger()
+	l.ReportDamage(log)
+	r.Store.GiveUp(r.Damage(r.Put(message.TopicCluster, "2", ""), true))
+	r.Must(rig.Err(l.values[Members].patches.Put([]byte("{"))))
+	for range 2 {
+		r.Must(l.Peek(Members, new(int)))
+		r.Is(len(lines.AllEntries()), 2)
+	}
 }

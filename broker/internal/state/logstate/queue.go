@@ -28,7 +28,7 @@ type Queue struct {
 	Clock clock.Clock
 	Topic string
 	ID    int32
-	// Damaged, if set, hears of each record that Follow skips for good.
+	// Damaged, if set, hears of each record that Follow or Last skips for good.
 	Damaged func(at int64, err error)
 }
 
@@ -106,6 +106,8 @@ func (q *Queue) Last(use func(*message.View) error) (err error) {
 			break
 		} else if store.MayReturn(err) {
 			missed = err
+		} else if q.Damaged != nil {
+			q.Damaged(at, err)
 		}
 	}
 	return cmp.Or(missed, err)
