@@ -119,6 +119,7 @@ func (b *Broker) assembleOffsets() (err error) {
 	})
 	b.add(service{
 		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.SaveAll, topics: b.offsets, progress: b.offsets,
+		holds:   held{stageUnconsumed: b.countUnconsumed},
 		promote: func() error { b.offsets.SetStandby(false); return nil },
 		follow:  func(_, c *config.Config) { b.offsets.SaveWithin(c.FlushConsumerOffsetInterval) },
 	})
@@ -191,7 +192,10 @@ func (b *Broker) assemblePark() (err error) {
 		QueueLength: b.parked, Records: b.store, Table: b.tables(), QueueFor: b.topics.QueueFor,
 		LogEnd: b.store.MaxCommitLogOffset, Standby: o.Standby,
 	})
-	b.add(service{name: "park", promote: b.park.Promote})
+	b.add(service{
+		name: "park", promote: b.park.Promote,
+		holds: held{stageParked: func(s *remoting.DrainStatus) { s.Parked = b.park.Count() }},
+	})
 	return err
 }
 

@@ -80,6 +80,7 @@ func (b *Broker) assembleCluster() (err error) {
 	o.Health.Register("transfer", c.transfer.Check)
 	b.add(service{
 		name: "cluster", start: b.startCluster, close: b.closeCluster, pin: c.pinned, topics: c,
+		holds:   held{stageInTransit: func(s *remoting.DrainStatus) { s.InTransit = c.transfer.InTransit() }},
 		promote: func() error { b.leadCluster(); return nil },
 	})
 	return err

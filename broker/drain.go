@@ -26,18 +26,41 @@ const (
 	maxLightNamed = 10_000
 )
 
-// countHeld counts what would be lost if the broker group were switched off. It counts the stages in the order in
-// which a message passes them, so one that moves on meanwhile is counted twice instead of not at all.
+// The stages, in the order in which a message passes them. A drain counts in this order, so a message that moves on
+// meanwhile is counted twice instead of not at all.
+const (
+	stageHalf = iota
+	stagePending
+	stageInTransit
+	stageParked
+	stageUnbegun
+	stageUnconsumed
+	stageLeftInLane
+	stageDead
+	stages
+)
+
+// held has a function for each stage at which a service holds messages. The function adds them to a drain's status.
+type held [stages]func(*remoting.DrainStatus)
+
+// countHeld counts what would be lost if the broker group were switched off.
 func (b *Broker) countHeld(s *remoting.DrainStatus) {
-	s.Transactions = b.halves.Open()
-	_, s.Pending = b.schedule.Due()
-	s.Pending += b.timer.Held()
-	s.InTransit = b.cluster.transfer.InTransit()
-	s.Parked = b.park.Count()
-	b.countUnbegun(s)
-	b.countUnconsumed(s)
-	b.countLeftInLanes(s)
+	for stage := range stages {
+		for _, row := range b.services {
+			if count := row.holds[stage]; count != nil {
+				count(s)
+			}
+		}
+	}
 	s.Consumers = largest(s.Consumers)
+}
+
+func (b *Broker) countInLevels(s *remoting.DrainStatus) {
+	_, messages := b.schedule.Due()
+	s.Pending += messages
+}
+
+func (b *Broker) countDeadLetters(s *remoting.DrainStatus) {
 	for _, g := range b.jobs.DeadLetterGroups() {
 		s.DeadLetters += g.Messages
 	}

@@ -39,6 +39,7 @@ func (b *Broker) assembleJobs() (err error) {
 	b.add(service{name: "census", start: b.census.Start, close: b.census.Close})
 	b.add(service{
 		name: "jobs", start: b.jobs.Start, close: b.jobs.Close, promote: b.jobs.Promote,
+		holds: held{stageDead: b.countDeadLetters},
 		parts: []slavesync.Part{{Name: "jobs", Progress: true, Version: b.jobs.Version, Export: b.jobs.Export, Import: b.jobs.Import}},
 	})
 	var end context.CancelFunc

@@ -17,6 +17,7 @@ func (b *Broker) assembleLanes() error {
 	o.Health.Register("lanes", b.lanes.Check)
 	b.add(service{
 		name: "lanes", start: b.lanes.Start, close: b.lanes.Close, promote: b.lanes.Promote, settle: b.lanes.Settle,
+		holds: held{stageLeftInLane: b.countLeftInLanes},
 		hears: message.PrefixRetry, arrived: b.lanes.Arrived, pin: pinOf(b.lanes.Pinned, "the state of a lane"), decides: b.lanes.DeciderFor,
 	})
 	return metrics.Register(o.Metrics, "lanes", b.lanes.Table())

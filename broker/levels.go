@@ -25,6 +25,7 @@ func (b *Broker) assembleLevels() (err error) {
 	})
 	b.add(service{
 		name: "schedule", start: b.schedule.Start, close: b.schedule.Close, save: b.schedule.Save, promote: b.schedule.Promote,
+		holds: held{stagePending: b.countInLevels},
 		hears: message.TopicSchedule, arrived: b.schedule.Arrived, pin: b.oldestOfLevels, settle: b.schedule.Settle,
 		delays: b.schedule, recheck: b.schedule.Recheck, follow: b.followLevels,
 	})

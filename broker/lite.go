@@ -25,6 +25,7 @@ func (b *Broker) assembleLite() error {
 	b.lite = s
 	b.add(service{
 		name: "lite", start: s.Start, close: s.Close, save: s.Save, promote: s.Promote, settle: s.Settle, recheck: s.Recheck,
+		holds: held{stageUnbegun: b.countUnbegun},
 		hears: lightname.LitePrefix, arrived: s.Arrived, topics: s, groups: s,
 		parts:  []slavesync.Part{{Name: "liteSubscriptions", Version: s.SetsVersion, Export: s.ExportSets, Import: s.ImportSets}},
 		follow: func(_, c *config.Config) { s.Set(liteSettings(c)) },

@@ -30,6 +30,7 @@ type service struct {
 	settle  func(context.Context) (int64, error) // does what is due and returns the next due time
 	delays  delays                               // set if it delivers delayed messages
 	decides decide.Source                        // keeps records from consumers; reads ask the rows in order
+	holds   held                                 // counts the messages that a drain must wait for
 
 	topics   processor.TopicRows // forgets a deleted topic
 	groups   processor.GroupRows // forgets a deleted group

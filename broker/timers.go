@@ -24,6 +24,7 @@ func (b *Broker) assembleTimers() (err error) {
 	})
 	b.add(service{
 		name: "timers", start: b.timer.Start, close: b.timer.Close, save: b.timer.Save, promote: b.timer.Promote,
+		holds: held{stagePending: func(s *remoting.DrainStatus) { s.Pending += b.timer.Held() }},
 		hears: message.TopicTimer, arrived: b.timer.Arrived, settle: b.timer.Settle,
 		pin:    pinOf(b.timer.Pinned, "a timer message that is due within two hours, or a due one that its topic refuses"),
 		delays: b.timer, recheck: b.timer.Recheck, follow: b.followTimers,
