@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 // refuseFiles fails every write of the broker's small files, as a full disk does, until mend is called.
@@ -72,4 +73,19 @@ func TestChanges_ASlaveThatCannotSaveThemKeepsThem(t *testing.T) {
 			check()
 		})
 	}
+}
+
+func TestFullDisk_TheFirstPopTakesFromTheReserve(t *testing.T) {
+	l := openedLab(t)
+	l.setQueues("T", 1, 1)
+	l.same(l.popAll("G", "T", false), "")
+	l.send("T", 0, "kept", 0)
+	l.restart()
+	l.broker.Store().CheckSpace()
+	l.disk.SetLimit(1 << 40)
+	l.disk.SetLimit(rig.Made(l.disk.Space()).Used)
+	l.same(l.popAll("G", "T", false), "kept")
+	l.disk.SetLimit(0)
+	l.restart()
+	l.same(l.popAll("G", "T", false), "") // the smaller file is replayed
 }

@@ -133,6 +133,11 @@ func (s *Store) WriteFile(name string, b []byte) error {
 	return s.withReserve(func() error { return s.fs.WriteFile(name, b) })
 }
 
+// LendReserve lets create make a file of up to maxBytes on a full disk. The file takes a quarter of the reserve at most.
+func (s *Store) LendReserve(create func(maxBytes int) error) error {
+	return s.withReserve(func() error { return create(s.reserve.size * reservePieces / 4) })
+}
+
 // withReserve repeats a write that lacks space, and frees a piece of the reserve each time.
 func (s *Store) withReserve(write func() error) error {
 	for {

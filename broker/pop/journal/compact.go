@@ -57,7 +57,7 @@ func (j *Journal) makeSpare() error {
 	number := j.number()
 	j.making = true
 	j.mu.Unlock()
-	f, err := j.create(number)
+	f, err := j.create(number, j.opts.FileSize)
 	j.mu.Lock()
 	j.making = false
 	j.made.Broadcast()

@@ -55,6 +55,8 @@ type Options struct {
 	WireClock clock.Clock
 	Log       logrus.FieldLogger
 	State     State
+	// LendReserve, if set, finds room on a full disk for the first file of a run; see store.Store.LendReserve.
+	LendReserve func(create func(maxBytes int) error) error
 }
 
 // Subject is the owner of records. Its declaration precedes them in every file. The caller synchronizes access.
@@ -183,7 +185,13 @@ func (j *Journal) room(s *Subject, n int, urgent bool) (*file, error) {
 
 // addSpare allocates the next file. j.mu is held.
 func (j *Journal) addSpare() error {
-	f, err := j.create(j.number())
+	f, err := j.create(j.number(), j.opts.FileSize)
+	if j.sealed && j.opts.LendReserve != nil && errors.Is(err, region.ErrNoSpace) {
+		err = j.opts.LendReserve(func(maxBytes int) (err error) {
+			f, err = j.create(j.number(), min(j.opts.FileSize, maxBytes))
+			return err
+		})
+	}
 	j.setSpare(f, err)
 	return err
 }
@@ -254,12 +262,12 @@ func (j *Journal) begin(next, last *file) error {
 }
 
 // create creates a file with reserved space and a durable name.
-func (j *Journal) create(number uint32) (*file, error) {
+func (j *Journal) create(number uint32, size int) (*file, error) {
 	name := nameOf(j.opts.Dir, number)
 	if err := j.opts.FS.Remove(name); err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
-	r, err := j.opts.FS.Open(name, j.opts.FileSize)
+	r, err := j.opts.FS.Open(name, size)
 	if err != nil {
 		return nil, fmt.Errorf("journal: %w", err)
 	}
