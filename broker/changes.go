@@ -64,7 +64,7 @@ func (b *Broker) recoverChanges() error {
 	changes.Add(log, change.Topic, changes.Kind[topic.Config]{Snapshot: true, All: values(b.topics.Rows), Set: b.setTopics})
 	changes.Add(log, change.Mapping, changes.Kind[topic.Mapping]{All: values(b.topics.Mappings), Set: b.topics.ApplyMappings})
 	changes.Add(log, change.TopicDeleted, changes.Kind[int64]{
-		All: deletions.All, Set: deletions.Apply, Then: b.forgetTopic, Flush: b.dropQueues,
+		Snapshot: true, All: deletions.All, Set: deletions.Apply, Then: b.forgetTopic, Flush: b.dropQueues,
 	})
 	changes.Add(log, change.Group, changes.Kind[subscription.Config]{Snapshot: true, All: values(b.groups.Rows), Set: b.setGroups})
 	changes.Add(log, change.Forbidden, changes.Kind[map[string]int32]{

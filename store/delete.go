@@ -83,9 +83,10 @@ func (s *Store) deleteQueues(d deletion) error {
 	if err != nil {
 		return err
 	}
-	if d.whole && s.HasRule(topic) {
+	below := min(cmp.Or(d.below, math.MaxInt64), s.commitLog.min())
+	if rule, ok := s.RuleOf(topic); d.whole && ok && rule.Below < below {
 		// The log remembers the deletion only for its own records.
-		s.logRulesError(s.Hide(map[string]int64{topic: min(cmp.Or(d.below, math.MaxInt64), s.commitLog.min())}))
+		s.logRulesError(s.Hide(map[string]int64{topic: below}))
 	}
 	for _, q := range queues {
 		if failed := s.queues.erase(q); failed != nil {

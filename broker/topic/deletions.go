@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -14,6 +15,9 @@ import (
 // deletionsFile is the file of Deletions. The first deletion creates it.
 const deletionsFile = "wheelmqDeletions.json"
 
+// fewDeletions is the length up to which every change of the list writes the file. A longer list is a snapshot.
+const fewDeletions = 500
+
 // Deletions remembers where the log ended when a topic was last deleted. A message that was stored before that was
 // meant for the deleted topic, not for a later one of its name. The store forgets its own list with the log, which
 // timers outlive. Deletions is safe for concurrent use, and lookups neither lock nor allocate.
@@ -21,7 +25,8 @@ type Deletions struct {
 	dir    persist.Dir  // may be nil
 	logEnd func() int64 // nil: nothing is remembered
 
-	mu      sync.Mutex // serialises changes
+	mu      sync.Mutex // serialises changes, and guards unsaved
+	unsaved bool       // only the log has the last changes
 	ends    atomic.Pointer[map[string]int64]
 	changes atomic.Int64
 }
@@ -56,24 +61,47 @@ func (t *Table) loadDeletions() {
 
 // edit applies f to a copy of the list, and saves the result if it differs.
 func (d *Deletions) edit(f func(ends map[string]int64)) error {
+	return d.editSavingUpTo(math.MaxInt, f)
+}
+
+// editSavingUpTo is edit, but leaves a list of more than limit rows to snapshot. The log must have such a change.
+func (d *Deletions) editSavingUpTo(limit int, f func(ends map[string]int64)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	ends := make(map[string]int64)
+	ends := make(map[string]int64, len(d.All()))
 	maps.Copy(ends, d.All())
 	f(ends)
 	if maps.Equal(ends, d.All()) {
 		return nil
 	}
-	if d.dir != nil {
-		// The second save puts the same list into the backup, which would otherwise lack the last deletion.
-		for range 2 {
-			if err := d.dir.Save(deletionsFile, savedDeletions{ends}); err != nil {
-				return fmt.Errorf("topic: save the deletions: %w", err)
-			}
-		}
+	if len(ends) > limit {
+		d.unsaved = true
+	} else if err := d.write(ends); err != nil {
+		return err
 	}
 	d.ends.Store(&ends)
 	d.changes.Add(1)
+	return nil
+}
+
+// snapshot writes the file if it lacks a change.
+func (d *Deletions) snapshot() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.unsaved {
+		return nil
+	}
+	return d.write(d.All())
+}
+
+// write saves a list twice, because the backup would otherwise lack the last deletion. The caller holds mu.
+func (d *Deletions) write(ends map[string]int64) error {
+	for i := 0; i < 2 && d.dir != nil; i++ {
+		if err := d.dir.Save(deletionsFile, savedDeletions{ends}); err != nil {
+			return fmt.Errorf("topic: save the deletions: %w", err)
+		}
+	}
+	d.unsaved = false
 	return nil
 }
 
@@ -82,7 +110,7 @@ func (d *Deletions) add(name string) error {
 	if d.logEnd == nil {
 		return nil
 	}
-	return d.edit(func(ends map[string]int64) { ends[name] = d.logEnd() })
+	return d.editSavingUpTo(fewDeletions, func(ends map[string]int64) { ends[name] = d.logEnd() })
 }
 
 // All returns the log end at the last deletion by topic. The map must not be modified.
@@ -101,7 +129,7 @@ func (d *Deletions) Replace(master *map[string]int64) error {
 
 // Apply takes over rows of a master's list. A nil row is removed.
 func (d *Deletions) Apply(rows map[string]*int64) error {
-	return d.edit(func(ends map[string]int64) {
+	return d.editSavingUpTo(fewDeletions, func(ends map[string]int64) {
 		for name, end := range rows {
 			delete(ends, name)
 			if end != nil {

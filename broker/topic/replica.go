@@ -77,6 +77,9 @@ func (t *Table) Covers() (logOffset int64, ok bool) {
 
 // Snapshot writes topics.json with the log offset that it and the other tables' files cover.
 func (t *Table) Snapshot(logOffset int64) error {
+	if err := t.deletions.snapshot(); err != nil {
+		return err
+	}
 	t.mu.Lock()
 	t.covers = &logOffset
 	t.edits++

@@ -406,7 +406,7 @@ func (t *Table) Delete(name string) (bool, error) {
 	t.advance()
 	err = t.setMapping(name, nil)
 	if save {
-		err = errors.Join(err, t.save())
+		err = errors.Join(err, t.deletions.snapshot(), t.save())
 	}
 	t.mu.Unlock()
 	t.notify(nil, []string{name})
@@ -423,7 +423,7 @@ func (t *Table) logDeletion(name string) (save bool, err error) {
 	if err := t.deletions.add(name); err != nil {
 		return false, err
 	}
-	save, err = t.opts.Journal.Require(t.topics.Len(),
+	save, err = t.opts.Journal.Require(max(t.topics.Len(), len(t.deletions.All())),
 		change.Made{Kind: change.Topic, Name: name},
 		change.Made{Kind: change.TopicDeleted, Name: name, Row: t.deletions.All()[name]},
 	)

@@ -23,9 +23,9 @@ func (s *Service) catchUp() {
 		return
 	}
 	once, end := false, s.opts.Store.Published()
-	count := s.apply(s.applied.Load(), end, func(k *kind) bool {
-		once = once || !k.snapshot
-		return true
+	count := s.apply(s.applied.Load(), end, func(k *kind, c logged) error {
+		once = once || k.once()
+		return k.apply(c)
 	})
 	s.applied.Store(end)
 	if count > 0 {
@@ -62,16 +62,16 @@ func (s *Service) read(from, to int64) (list []logged) {
 	return list
 }
 
-// apply applies the wanted kinds in the log range [from, to), and returns the number of all changes in the range. Unknown
+// apply passes the changes in the log range [from, to) to use, and returns their number. Unknown
 // kinds, which a later release has written, are skipped.
-func (s *Service) apply(from, to int64, wanted func(*kind) bool) int {
+func (s *Service) apply(from, to int64, use func(*kind, logged) error) int {
 	list := s.read(from, to)
 	for _, c := range list {
 		k := s.kinds[c.Kind]
-		if k == nil || !wanted(k) {
+		if k == nil {
 			continue
 		}
-		if err := k.apply(c); err != nil {
+		if err := use(k, c); err != nil {
 			s.missed(err, logrus.Fields{"kind": c.Kind, "name": c.Name})
 		}
 	}
@@ -79,16 +79,34 @@ func (s *Service) apply(from, to int64, wanted func(*kind) bool) int {
 }
 
 func (k *kind) apply(c logged) error {
+	if err := k.setRow(c); err != nil || k.then == nil {
+		return err
+	}
+	return k.then(c.Read, c.offset)
+}
+
+func (k *kind) setRow(c logged) error {
 	k.last = c.end
-	if k.set != nil && c.offset >= k.copied {
-		if err := k.set(rows{c.Name: c.Row}); err != nil {
-			return err
-		}
+	if k.set == nil || c.offset < k.copied {
+		return nil
 	}
-	if k.then != nil {
-		return k.then(c.Read, c.offset)
+	return k.set(rows{c.Name: c.Row})
+}
+
+// restore is the part of apply that brings a snapshot up to date.
+func (k *kind) restore(c logged) error {
+	if !k.snapshot {
+		return nil
 	}
-	return nil
+	return k.setRow(c)
+}
+
+// finish applies a change that restore does not complete.
+func (k *kind) finish(c logged) error {
+	if !k.once() {
+		return nil
+	}
+	return k.apply(c)
 }
 
 // missed reports a change that is not applied. A slave then copies its master's rows again.

@@ -12,7 +12,7 @@ type rows = map[string]json.RawMessage
 
 // A Kind says what the rows of one kind do. Every function is optional.
 type Kind[R any] struct {
-	// Snapshot is set if the rows are saved only by Options.Snapshot. Otherwise Set and Then save what they change.
+	// Snapshot is set if the rows are saved only by Options.Snapshot. Otherwise Set saves what it changes, as Then does.
 	Snapshot bool
 	// All returns the rows for a slave's copy.
 	All func() map[string]R
@@ -36,6 +36,9 @@ type kind struct {
 	last   int64 // end of the last applied record with this kind
 	copied int64 // the table has the master's rows as of this log offset
 }
+
+// once reports whether the records have an effect that no snapshot holds, and that a start must not repeat.
+func (k *kind) once() bool { return !k.snapshot || k.then != nil }
 
 // Add registers a kind of rows. Call it before Recover.
 func Add[R any](s *Service, name string, k Kind[R]) {

@@ -39,17 +39,17 @@ func (s *Service) Recover(covers int64, marked bool) {
 	}
 	s.applied.Store(max(s.done, s.covered.Load()))
 	s.marked = marked
-	if s.apply(s.covered.Load(), end, func(k *kind) bool { return k.snapshot }) > 0 || covers > end {
+	if s.apply(s.covered.Load(), end, (*kind).restore) > 0 || covers > end {
 		s.edits++
 	}
 }
 
-// applyLeft applies the kinds without a snapshot. Recover leaves these out because they need all services.
+// applyLeft applies the effects that no snapshot holds. Recover leaves these out because they need all services.
 func (s *Service) applyLeft() {
 	s.applying.Lock()
 	defer s.applying.Unlock()
 	end := s.opts.Store.Published()
-	s.apply(s.applied.Load(), end, func(k *kind) bool { return !k.snapshot })
+	s.apply(s.applied.Load(), end, (*kind).finish)
 	s.applied.Store(end)
 }
 
@@ -64,7 +64,7 @@ func (s *Service) Save() error {
 	if current {
 		return nil
 	}
-	err := s.flush()
+	err := s.flush(func(*kind) bool { return true })
 	if err == nil {
 		err = s.opts.Snapshot(covers)
 	}
@@ -114,7 +114,7 @@ func (s *Service) saveDone() {
 	s.saving.Lock()
 	defer s.saving.Unlock()
 	// The next snapshot repeats a failed flush, and reports it.
-	if settled := s.Settled(); settled > s.done && s.flush() == nil {
+	if settled := s.Settled(); settled > s.done && s.flush((*kind).once) == nil {
 		s.writeDone(settled)
 	}
 }

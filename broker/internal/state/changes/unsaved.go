@@ -66,11 +66,11 @@ func (u *Unsaved) flush() (err error) {
 	return err
 }
 
-// flush saves all that is in force and in no snapshot. Until that succeeds, a start applies the records again.
-func (s *Service) flush() error {
+// flush saves the refused files and the wanted kinds. Until that succeeds, a start applies the records again.
+func (s *Service) flush(wanted func(*kind) bool) error {
 	err := s.opts.Unsaved.flush()
 	for _, k := range s.kinds {
-		if k.flush != nil {
+		if k.flush != nil && wanted(k) {
 			err = errors.Join(err, k.flush())
 		}
 	}

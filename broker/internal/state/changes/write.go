@@ -72,7 +72,7 @@ func (s *Service) append(changes []change.Made) bool {
 		return false
 	}
 	s.lastEnd = res.CommitLogOffset + int64(res.Size)
-	if slices.ContainsFunc(changes, func(c change.Made) bool { return !s.kinds[c.Kind].snapshot }) {
+	if slices.ContainsFunc(changes, func(c change.Made) bool { return s.kinds[c.Kind].once() }) {
 		s.onceEnd = s.lastEnd
 	}
 	return true

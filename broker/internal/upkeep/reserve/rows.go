@@ -41,7 +41,8 @@ func logHidden(log change.Journal, topic string, below int64) {
 // AddKinds lets a store follow the rules in the log. Call recovered after changes.Service.Recover. A start applies only
 // the last row of each topic, because an outdated removal of a rule would hide what was carried since.
 func AddKinds(log *changes.Service, s *store.Store) (recovered func() error) {
-	last := make(map[string]*Row) // nil after the start
+	last := make(map[string]*Row)    // nil after the start
+	hidden := make(map[string]int64) // what the start has yet to hide
 	changes.Add(log, change.Reserve, changes.Kind[Row]{
 		Snapshot: true, Flush: s.SaveRules,
 		All: func() map[string]Row {
@@ -61,12 +62,22 @@ func AddKinds(log *changes.Service, s *store.Store) (recovered func() error) {
 	})
 	// These records are needed even after a copy of the rows, which hides only the log that the slave has so far.
 	changes.Add(log, change.Hidden, changes.Kind[map[string]int64]{
-		Then: func(_ string, below map[string]int64, _ int64) error { return s.Hide(below) },
+		Snapshot: true,
+		Set: func(rows map[string]*map[string]int64) error {
+			below := *cmp.Or(rows[""], new(map[string]int64))
+			if last == nil {
+				return hide(s, below)
+			}
+			for name, offset := range below {
+				hidden[name] = max(hidden[name], offset)
+			}
+			return nil
+		},
 	})
 	return func() error {
 		rows := last
 		last = nil
-		return setRules(s, rows)
+		return errors.Join(setRules(s, rows), hide(s, hidden))
 	}
 }
 
@@ -81,8 +92,19 @@ func setRules(s *store.Store, rows map[string]*Row) (err error) {
 		_, failed := s.SetLoggedReserve(name, row.ReserveMs, row.Below)
 		err = errors.Join(err, failed)
 	}
+	return errors.Join(err, hide(s, below))
+}
+
+// hide is store.Store.Hide for offsets from the log. One offset that hides nothing new waits for the next snapshot.
+func hide(s *store.Store, below map[string]int64) error {
 	if len(below) == 0 {
-		return err
+		return nil
 	}
-	return errors.Join(err, s.Hide(below))
+	for name, offset := range below {
+		if rule, _ := s.RuleOf(name); len(below) == 1 && rule.ReserveMs > 0 && offset <= rule.Below {
+			_, err := s.SetLoggedReserve(name, rule.ReserveMs, offset)
+			return err
+		}
+	}
+	return s.Hide(below)
 }
