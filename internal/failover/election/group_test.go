@@ -279,6 +279,17 @@ func TestAdopt_TakesOnlyASoundDescription(t *testing.T) {
 		assert.Equal(t, reflect.DeepEqual(g.Describe(nil), from.Describe(nil)), sound, master)
 		assert.Equal(t, g.LastID == 4, sound, master)
 	}
+	for want, spoil := range map[string]func(*Group){
+		"addresses":    func(g *Group) { g.Members[4] = Member{} },
+		"above 0":      func(g *Group) { g.Members[0] = g.Members[1] },
+		"master epoch": func(g *Group) { g.MasterEpoch = 0 },
+		"in-sync set":  func(g *Group) { g.Master, g.InSync = NoMaster, nil },
+	} {
+		from, g := sample(), Group{Name: "a"}
+		spoil(from)
+		assert.ErrorContains(t, g.Adopt(from.Describe(nil)), want)
+		assert.ErrorContains(t, forget("", true)(&g, nil), "has registered")
+	}
 }
 
 func TestLiveness_FollowsABrokersConnections(t *testing.T) {

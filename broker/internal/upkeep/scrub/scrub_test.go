@@ -2,6 +2,7 @@ package scrub
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"testing"
@@ -133,6 +134,28 @@ func TestRepair_ReadersWaitFiveSecondsForAReplica(t *testing.T) {
 		}
 		r.Is(store.MayReturn(rig.Err(r.Store.Record(0, v.Size))), false)
 		r.Says(string(rig.Made(r.Store.FS().ReadFile(fileName))), "damaged")
+		r.Must(s.Close())
+	})
+}
+
+func TestStart_RemembersAndGivesUpEachDamagedRecord(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rig.New(t)
+		var known saved
+		for range 2 {
+			v := r.Put("T", "m", "")
+			v.Body[0] ^= 1
+			known.Damaged = append(known.Damaged, store.Damage{Topic: "T", QueueOffset: v.QueueOffset, Offset: v.CommitLogOffset, Size: int64(v.Size)})
+			r.Put("T", "intact", "")
+		}
+		r.Must(r.Store.WriteFile(fileName, rig.Made(json.Marshal(known))))
+		s := open(r)
+		r.Says(s.check(), "2 damaged records are withheld")
+		s.Start()
+		elapse(r, patienceMs)
+		for _, d := range known.Damaged {
+			r.Is(store.MayReturn(rig.Err(r.Store.Record(d.Offset, int32(d.Size)))), false)
+		}
 		r.Must(s.Close())
 	})
 }
