@@ -98,3 +98,11 @@ func TestLoops_KeepTheirPausesUntilTheGroupStops(t *testing.T) {
 		c.Is(tasks.Wait(g.Context(), wire, 99, nil) || tasks.Pause(g.Context(), time.Hour), false)
 	})
 }
+
+func TestFailure_KeepsTheFirstUntilASuccess(t *testing.T) {
+	c, f := rig.Check(t), new(tasks.Failure)
+	f.Keep(rig.ErrFailed)
+	f.Keep(context.Canceled)
+	c.Is(f.Err(), rig.Failed)
+	c.Is([]bool{f.Note(rig.ErrFailed), f.Note(nil), f.Note(rig.ErrFailed)}, "[false false true]")
+}

@@ -31,3 +31,12 @@ func TestIs_GivesEachNameOneRole(t *testing.T) {
 		assert.Equal(t, MayBeRetryOf(name, "G"), want, name)
 	}
 }
+
+func TestRetryGroup_CutsOnlyWhatAPopHasAdded(t *testing.T) {
+	for name, want := range map[string]string{
+		"G_T": "", "%RETRY%G": "G", "%RETRY%GT": "GT", "%RETRY%G_U": "G_U", "%RETRY%G_T": "G", "%RETRY%G_T+T": "G_T", "%RETRY%G_%LMQ%a": "G",
+	} {
+		assert.Equal(t, RetryGroup(name, "T"), want, name)
+	}
+	assert.Equal(t, RetryGroup("%RETRY%G_", ""), "G_")
+}
