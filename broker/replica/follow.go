@@ -23,7 +23,8 @@ const (
 	// linkPoll is how often a follower looks whether its log connection is up.
 	linkPoll = 20 * time.Millisecond
 	// probationLimit bounds how long a slave that has the log waits for the tables before it counts as a copy. Some
-	// tables wait for records that the master confirms only with this slave's help.
+	// tables wait for records that the master confirms only with this slave's help. The time counts from the end of the
+	// first round of copying, so that a slave that is merely slow cannot be elected with its old offsets.
 	probationLimit = time.Second
 	// divergedPause is the pause after a master with another log. Only an operator repairs that.
 	divergedPause = 5 * time.Second
@@ -180,7 +181,7 @@ func (f *follower) awaitTables(ctx context.Context) {
 		if link.Connected && tables.Synced {
 			return
 		}
-		if link.CaughtUp && !tables.AwaitsUsers {
+		if link.CaughtUp && tables.Tried && !tables.AwaitsUsers {
 			waited += linkPoll
 		}
 	}

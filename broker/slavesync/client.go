@@ -37,6 +37,8 @@ type Status struct {
 	Err    error // why something is not being copied
 	// AwaitsUsers means that the master answers, but changes have overtaken every copy of its users so far.
 	AwaitsUsers bool
+	// Tried means that the first round of copying has ended, with or without success.
+	Tried bool
 }
 
 // Client is the replica's side. It is safe for concurrent use.

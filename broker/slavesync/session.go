@@ -319,6 +319,7 @@ func (s *session) err() error {
 func (s *session) report() {
 	missing := slices.ContainsFunc(s.copies, func(p replicaPart) bool { return !p.applied })
 	now := Status{Synced: !missing && !s.users.missing(), Polled: s.polled, AtMs: s.answered, Err: cmp.Or(s.err(), s.users.err)}
+	now.Tried = true
 	now.AwaitsUsers = now.Err == nil && s.users.missing()
 	switch before := s.status.Swap(&now); {
 	case now.Err != nil && before.Err == nil:

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -84,6 +85,21 @@ func TestElected_CutBrokerCopiesTheTablesBeforeItCounts(t *testing.T) {
 		}
 	}
 	t.Error("the former master has counted from its first connection on")
+}
+
+func TestElected_ASlowSlaveCountsOnlyWithTheOffsets(t *testing.T) {
+	const place = "consumerGroup=G topic=T queueId=0"
+	_, master, slave := startElectedPair(t)
+	slave.stop()
+	master.send("second")
+	master.await("one copy", func(s replica.Status) bool { return s.Copies == 1 })
+	master.want(0, "", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G"}`)
+	master.want(0, "", remoting.UpdateConsumerOffset, place+" commitOffset=2", "")
+	require.Value(master.Control().AddFault(fault.Rule{Code: remoting.GetReplicaState, Delay: 3 * time.Second}))(t)
+	slave.start()
+	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
+	offset, _ := slave.callAt(slave.BrokerAddr(), "", remoting.QueryConsumerOffset, place, "").Ext.Get("offset")
+	assert.Equal(t, string(offset), "2")
 }
 
 func TestSyncMaster_RecallWithoutItsSlaveFails(t *testing.T) {
