@@ -39,7 +39,7 @@ func (s *Service) check() health.Result {
 		return degraded("cannot save the timer checkpoint; crash recovery will take longer: %v", err)
 	}
 	if err := s.names.table.Load().rows.Err(); err != nil {
-		return degraded("cannot write the table of named timers: %v", err)
+		return degraded("cannot write the table of timer keys: %v", err)
 	}
 	if n := s.records.unreadable.Load(); n > 0 {
 		return degraded("%s lost",

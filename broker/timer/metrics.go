@@ -30,7 +30,7 @@ func (s *Service) register() error {
 		metrics.Counter("wheelmq_timer_unreadable_total", "Pending timer messages that could not be read.",
 			s.records.unreadable.Load),
 		metrics.Gauge("wheelmq_timer_names", "Pending timer messages with a key or a rule.", s.names.count),
-		metrics.Counter("wheelmq_timer_names_rebuilt_total", "Rebuilds of the table of named timers after a failed read.",
+		metrics.Counter("wheelmq_timer_names_rebuilt_total", "Rebuilds of the table of timer keys after a failed read.",
 			s.mender.rebuilds.Load),
 		metrics.Counter("wheelmq_timer_unread_total", "Records that a list, count or change could not read.",
 			s.records.scanErrors.Load))

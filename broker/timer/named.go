@@ -108,7 +108,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 	if err == nil {
 		changed.id.CommitLogOffset = res.CommitLogOffset
 		s.series.logFor(&changed).WithField("paused", changed.plan.paused()).WithField("rule", changed.plan.rule).
-			Info("changed a named timer")
+			Info("changed a keyed timer")
 	} else if !errors.Is(err, errUnchanged) {
 		return Named{}, err
 	}
@@ -132,7 +132,7 @@ func (s *Service) EndNamed(ctx context.Context, topic, key string) error {
 		return res, pending, nil
 	})
 	if err == nil {
-		s.series.logFor(t).Info("ended a named timer")
+		s.series.logFor(t).Info("ended a keyed timer")
 	}
 	return err
 }

@@ -90,7 +90,7 @@ func (s *Service) Names(topic, keyPrefix string) iter.Seq[Named] {
 				func(t *named) bool { return yield(s.describe(t, wallOffsetMs)) })
 		}
 		if err != nil {
-			s.log.WithError(err).Error("cannot list all named timers")
+			s.log.WithError(err).Error("cannot list all timer keys")
 		}
 	}
 }

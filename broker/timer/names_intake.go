@@ -199,7 +199,7 @@ const (
 	fullWaitMs  = 2000
 )
 
-var errNamesFull = errors.New("the disk does not keep up with the table of named timers")
+var errNamesFull = errors.New("the disk does not keep up with the table of timer keys")
 
 // awaitRoom returns when a table has written enough of its changes, or errNamesFull if that takes too long.
 func (e *env) awaitRoom(t *nameTable) error {
@@ -225,7 +225,7 @@ func (k *roomKeeper) keep() {
 	}
 	if err := k.awaitRoom(k.table); err != nil {
 		k.gaveUp = true
-		k.log.WithError(err).Warn("keeping named timers in memory")
+		k.log.WithError(err).Warn("keeping timer keys in memory")
 	}
 }
 

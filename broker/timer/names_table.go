@@ -35,7 +35,7 @@ const (
 	valueRoom = 128
 )
 
-var errBadRow = fmt.Errorf("%w: a row of a named timer is invalid", keytable.ErrDamaged)
+var errBadRow = fmt.Errorf("%w: a row of a keyed timer is invalid", keytable.ErrDamaged)
 
 // nameCount counts the pending names of a topic, and the series among them.
 type nameCount struct{ names, series int64 }
@@ -64,7 +64,7 @@ func openNameTable(o *Options, state []byte) (t *nameTable, err error) {
 		FS: o.FS, Dir: namesDir, MemoryBytes: o.NamesMemory, FilterBytes: namesFilterBytes, Obsolete: t.obsolete, Clock: o.WireClock,
 	}, state)
 	if err != nil {
-		return nil, fmt.Errorf("timer: open the table of named timers: %w", err)
+		return nil, fmt.Errorf("timer: open the table of timer keys: %w", err)
 	}
 	return t, nil
 }

@@ -40,7 +40,7 @@ type series struct {
 func (s *series) put(rec *message.Record) error {
 	res, pending, err := s.opts.Appender.Put(rec, appender.FromScheduler, s)
 	if err != nil {
-		return fmt.Errorf("timer: store the next record of a named timer: %w", err)
+		return fmt.Errorf("timer: store the next record of a keyed timer: %w", err)
 	}
 	if pending {
 		s.unconfirmed.Add(1)
@@ -219,7 +219,7 @@ func (s *series) changedRecord(v *message.View, t *named, p *plan, dueMs int64) 
 // abandon ends a timer that cannot continue.
 func (s *series) abandon(t *named, reason string) {
 	s.names.end(t)
-	s.logFor(t).WithField("reason", reason).Error("a named timer cannot continue; this run is its last")
+	s.logFor(t).WithField("reason", reason).Error("a keyed timer cannot continue; this run is its last")
 }
 
 func (s *series) logFor(t *named) logrus.FieldLogger {

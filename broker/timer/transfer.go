@@ -152,7 +152,7 @@ func (s *Service) giveUp(t *named, v *message.View, job []byte) error {
 // end stores the record that cancels t. It needs the lock.
 func (s *Service) end(t *named, cancel *message.Record) error {
 	if _, _, err := s.opts.Appender.Put(cancel, appender.FromScheduler, nil); err != nil {
-		return fmt.Errorf("timer: end a named timer: %w", err)
+		return fmt.Errorf("timer: end a keyed timer: %w", err)
 	}
 	s.withhold(t.id)
 	return nil

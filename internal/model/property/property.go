@@ -65,7 +65,7 @@ const (
 )
 
 var copyNames = [...]string{
-	"delay level", "timer", "named timer", "reschedule", "due message", "half message", "commit", "retry", "pop retry", "moved retry",
+	"delay level", "timer", "keyed timer", "reschedule", "due message", "half message", "commit", "retry", "pop retry", "moved retry",
 	"resend", "redrive", "hand-over", "moved timer", "moved dead letter", "store for RocketMQ", "import", "import into another topic",
 }
 
