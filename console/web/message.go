@@ -182,17 +182,14 @@ func describe(r *request, m *admin.Message) string {
 	return r.T("Stored in %s, queue %s, offset %s", m.Topic, int(m.QueueID), m.QueueOffset)
 }
 
-// retryGroup returns the group of a record in a retry topic. The name of a pop's retry topic ends in the original topic.
+// retryGroup returns the group of a record in a retry topic. A group's own name may end like that of a pop's retry topic.
 func retryGroup(m *admin.Message) string {
-	name := strings.TrimPrefix(m.Topic, message.PrefixRetry)
-	if group, _, ok := strings.Cut(name, "+"); ok {
-		return group
-	}
+	name, _ := topicname.CutRetry(m.Topic)
 	pulled := m.Properties[message.PropertyRealTopic] == m.Topic
-	if pulled || m.Origin() == "" || m.Properties[message.PropertyOriginGroup] == name {
-		return name
+	if pulled || m.Properties[message.PropertyOriginGroup] == name {
+		return topicname.RetryGroup(m.Topic, "")
 	}
-	return strings.TrimSuffix(name, "_"+m.Origin())
+	return topicname.RetryGroup(m.Topic, m.Origin())
 }
 
 func describeWaiting(r *request, m *admin.Message) string {

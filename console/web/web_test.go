@@ -100,6 +100,7 @@ func TestDescribe_NamesTheGroupOfARetry(t *testing.T) {
 		{"%RETRY%zz+ex3", "zz", "", "zz"},
 		{"%RETRY%zz_ex3", "", "", "zz"},
 		{"%RETRY%zz", "", "", "zz"},
+		{"%RETRY%zz_%LMQ%news", "zz", "", "zz"},
 		{"%RETRY%zz_ex3", "zz_ex3", "", "zz_ex3"},
 		{"%RETRY%zz_ex3", "", "%RETRY%zz_ex3", "zz_ex3"},
 	} {
