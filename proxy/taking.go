@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/grpcauth"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy/backend"
@@ -56,11 +57,7 @@ func (r *taking) awaitTopic(ctx context.Context) (*backend.Topic, error) {
 		if len(topic.Shares) > 1 || r.Cluster.Local() == nil {
 			wait = min(wait, topicInterval)
 		}
-		select {
-		case <-changed:
-		case <-time.After(wait):
-		case <-ctx.Done():
-		}
+		tasks.PauseOr(ctx, wait, changed)
 		r.fromStart = true
 		if ctx.Err() != nil || !time.Now().Before(r.end) {
 			return nil, errNoNewMessage

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -60,12 +61,7 @@ func (g *gap) await(ctx context.Context) bool {
 	if g == nil || g.endsMs == 0 {
 		return false
 	}
-	select {
-	case <-time.After(time.Until(time.UnixMilli(g.endsMs))):
-		return true
-	case <-ctx.Done():
-		return false
-	}
+	return tasks.Pause(ctx, time.Until(time.UnixMilli(g.endsMs)))
 }
 
 // refuseOrder returns the error for an ordered send whose queue is unknown. Clients retry it.
