@@ -6,9 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
@@ -25,15 +26,20 @@ func copyStore(ctx context.Context, from, to string, done func(bytes, of int64))
 		return err
 	}
 	c := copier{ctx: ctx, buf: make([]byte, copyStep), done: done}
-	if err := eachFile(from, func(_, _ string, info fs.FileInfo) error {
-		c.total += info.Size()
-		return nil
-	}); err != nil {
-		return err
+	// Everything is listed first, because a link can lead to the copy.
+	sizes := make(map[string]int64)
+	if err := listFiles(from, ".", sizes); err != nil {
+		return fmt.Errorf("broker: copy %s: %w", from, err)
 	}
-	return eachFile(from, func(path, name string, info fs.FileInfo) error {
-		return c.copy(path, filepath.Join(to, name), info.Size())
-	})
+	for _, size := range sizes {
+		c.total += size
+	}
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		if err := c.copy(filepath.Join(from, name), filepath.Join(to, name), sizes[name]); err != nil {
+			return fmt.Errorf("broker: copy %s: %w", from, err)
+		}
+	}
+	return nil
 }
 
 // emptyDir creates a directory or checks that it is empty.
@@ -53,30 +59,25 @@ func emptyDir(dir string) error {
 
 var errNotEmpty = errors.New("it holds files already; name a new directory")
 
-// eachFile visits the files that copyStore copies.
-func eachFile(dir string, visit func(path, name string, info fs.FileInfo) error) error {
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
+// listFiles adds the files below root/dir that an export takes to sizes. It follows links, as the server does.
+func listFiles(root, dir string, sizes map[string]int64) error {
+	entries, err := stray.ReadDir(filepath.Join(root, dir))
+	for _, entry := range entries {
+		name := filepath.Join(dir, entry.Name())
+		if declared.Has(name, declared.NoExport) {
+			continue
+		}
+		info, err := os.Stat(filepath.Join(root, name))
+		if err == nil && info.IsDir() {
+			err = listFiles(root, name, sizes)
+		} else if err == nil && info.Mode().IsRegular() {
+			sizes[name] = info.Size()
+		}
 		if err != nil {
 			return err
 		}
-		name, err := filepath.Rel(dir, path)
-		skipped := path != dir && (stray.Is(d.Name()) || declared.Has(name, declared.NoExport))
-		if skipped && d.IsDir() {
-			return filepath.SkipDir
-		}
-		if err != nil || skipped || d.IsDir() {
-			return err
-		}
-		info, err := os.Stat(path) // follows links
-		if err != nil || !info.Mode().IsRegular() {
-			return err
-		}
-		return visit(path, name, info)
-	})
-	if err != nil {
-		return fmt.Errorf("broker: copy %s: %w", dir, err)
 	}
-	return nil
+	return err
 }
 
 type copier struct {

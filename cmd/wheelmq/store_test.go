@@ -146,13 +146,18 @@ func TestProgress(t *testing.T) {
 // TestStore_Export copies a store, leaves it as it is, and copies over nothing.
 func TestStore_Export(t *testing.T) {
 	t.Parallel()
-	dir, to := smallStore(t), filepath.Join(t.TempDir(), "made", "copy")
+	dir, to := filepath.Join(t.TempDir(), "link"), filepath.Join(t.TempDir(), "made", "copy")
+	require.NoError(t, os.Symlink(smallStore(t), dir))
+	otherDisk := filepath.Join(t.TempDir(), "log")
+	require.NoError(t, os.Rename(filepath.Join(dir, "commitlog"), otherDisk))
+	require.NoError(t, os.Symlink(otherDisk, filepath.Join(dir, "commitlog")))
 	out, errs := exits(t, 0, "store", "export", "--to", to, dir)
 	require.Equal(t, errs, "")
 	assert.Contains(t, out, "0 messages wait")
 	assert.Contains(t, out, "  mappedFileSizeCommitLog=131072\n")
 	succeeds(t, "store", "check", dir)
 	succeeds(t, "store", "check", to)
+	require.Value(os.Stat(filepath.Join(to, "commitlog", "00000000000000000000")))(t)
 	if c, ok, err := rocketmq.ReadCheckpoint(region.OS{Root: to}); !ok || err != nil || !c.Ours() {
 		t.Errorf("the copy's timers begin at %+v, %t, %v", c, ok, err)
 	}
