@@ -208,12 +208,7 @@ func (t *adminClient) open(ctx context.Context, action *operations.Action, value
 	}
 	if reply.StatusCode >= http.StatusBadRequest {
 		said, err := io.ReadAll(reply.Body)
-		err = errors.Join(refusedHTTP(t.addr, reply.StatusCode, said), err, reply.Body.Close())
-		denied := reply.StatusCode == http.StatusUnauthorized || reply.StatusCode == http.StatusForbidden
-		if denied && action.Covers == oneServer { // the other commands were released with the exit code 1
-			err = &exitError{exitRefused, err}
-		}
-		return nil, err
+		return nil, errors.Join(refusedHTTP(t.addr, reply.StatusCode, said), err, reply.Body.Close())
 	}
 	t.header = reply.Header
 	var omitted []operations.LeftOut

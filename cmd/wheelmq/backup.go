@@ -63,31 +63,17 @@ func backupCommand() *cobra.Command {
 		Use: "backup DIR", Short: "Copy the store of a running server", Args: cobra.ExactArgs(1),
 		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
 			"and replaces the earlier backup only when it is complete.\n" +
-			"With -n or a context, and several broker groups, copy each master into DIR/NAME. With --http, copy that one server.\n\n" +
+			"With -n and several broker groups, copy each master into DIR/NAME. Over HTTP, copy the one server that is asked.\n\n" +
 			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 9 a broker group was left out, 1 anything else.",
 	}
 	server := newAdminClient(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if server.namesrv != "" || server.widenToCluster(cmd, args[0]) {
+		if server.namesrv != "" {
 			return withExitCode(server.backUpGroups(cmd, args[0]))
 		}
 		return server.backUpServer(cmd, args[0])
 	}
 	return cmd
-}
-
-// widenToCluster leads from a context's HTTP port to the name servers, if these list several broker groups. Otherwise, and for
-// a directory with the backup of one broker, backUpServer copies what it can and names the rest.
-func (t *adminClient) widenToCluster(cmd *cobra.Command, path string) bool {
-	if contextOf(cmd) == "" || (backup.Finished(path) && t.broker == "") {
-		return false
-	}
-	var err error
-	if t.namesrv, err = nameServersAt(cmd, t.addr); err != nil || t.namesrv == "" {
-		return false
-	}
-	view, err := t.view(cmd.Context())
-	return t.broker != "" || (err == nil && view.Several())
 }
 
 // receiveBackup stores the stream that open returns for the files that the directory has.
@@ -119,11 +105,7 @@ func (t *adminClient) backUpServer(cmd *cobra.Command, path string) error {
 	}
 	result.Broker = t.header.Get(httpapi.BrokerHeader)
 	if others := t.header.Get(httpapi.OtherBrokersHeader); others != "" {
-		gap := "the backup holds " + result.Broker + ", not " + others + "; -n copies every broker group into a new directory"
-		if contextOf(cmd) != "" { // a context stands for a whole cluster
-			return errors.Join(result.print(cmd, "saved"), &exitError{exitDown, errors.New(gap)})
-		}
-		cmd.PrintErrln(oneLine("wheelmq: warning: " + gap))
+		cmd.PrintErrln(oneLine("wheelmq: warning: the backup holds " + result.Broker + ", not " + others + "; -n copies every broker group"))
 	}
 	return result.print(cmd, "saved")
 }

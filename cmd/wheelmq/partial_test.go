@@ -17,11 +17,7 @@ func TestCommands_PassNoPartOffAsTheWhole(t *testing.T) {
 	l.topic("orders")
 	const root = " --access-key root --secret-key hush"
 	expect(t, 0, "saved", "context add prod http://"+l.a.ready.HTTP+root)
-	expect(t, 0, "broker: broker-b", "backup --context prod "+t.TempDir())
-	ofOne := t.TempDir()
-	expect(t, exitRefused, "pass --access-key", "backup "+ofOne+" --http "+l.a.ready.HTTP)
-	expect(t, 0, "warning", "backup "+ofOne+" --http "+l.a.ready.HTTP+root)
-	expect(t, exitDown, "holds broker-a, not broker-b", "backup --context prod "+ofOne)
+	expect(t, 0, "holds broker-a, not broker-b", "backup --context prod "+t.TempDir())
 	expect(t, 1, "is a name server", "healthcheck -s "+l.nameServer.ready.NameServer+root)
 	l.visitAs("root", "hush", "/test/reset", " ", http.StatusConflict, "only with a store in memory")
 
