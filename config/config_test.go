@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func write(t *testing.T, content string) string {
@@ -50,7 +49,8 @@ func TestLoad_NamesFileAndKey(t *testing.T) {
 	_, err := config.Default().Load(path)
 	assert.ErrorContains(t, err, path)
 	assert.ErrorContains(t, err, `listenPort="many"`)
-	assert.Error(t, rig.Err(config.Default().Load(path+".none")), "a file that is not there was read")
+	_, failure := config.Default().Load(path + ".none")
+	assert.Error(t, failure, "a file that is not there was read")
 }
 
 func TestExampleFile_ChangesNothing(t *testing.T) {
@@ -106,8 +106,8 @@ func TestSet_WarnsOfKeysWithoutEffect(t *testing.T) {
 func TestChanged_LastWins(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
-	require.NoError(t, rig.Err(c.SetFrom("broker.conf", "listenPort", "1")))
-	require.NoError(t, rig.Err(c.Set("listenPort = 2")))
+	require.Value(c.SetFrom("broker.conf", "listenPort", "1"))(t)
+	require.Value(c.Set("listenPort = 2"))(t)
 	assert.EqualSlices(t, c.Changed(), []string{"listenPort=2 (--set)"}, "changed")
 }
 
@@ -137,7 +137,7 @@ func TestProperties_ReadBack(t *testing.T) {
 	assert.AtLeast(t, len(pairs), len(config.Keys()))
 	again := config.Default()
 	for _, p := range pairs {
-		assert.NoError(t, rig.Err(again.SetFrom("text", p.Key, p.Value)))
+		require.Value(again.SetFrom("text", p.Key, p.Value))(t)
 	}
 	assert.Equal(t, again.Properties(), text, "read back")
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -68,7 +67,7 @@ func TestLoad_DamageDoesNotReachTheBackup(t *testing.T) {
 				require.NoError(t, persist.Load(file, &got))
 				assert.Equal(t, got.Offsets["a"], want, file)
 			}
-			assert.Equal(t, string(rig.Made(os.ReadFile(path+".damaged"))), damaged, "the damaged file was not put aside")
+			assert.Equal(t, string(require.Value(os.ReadFile(path+".damaged"))(t)), damaged, "the damaged file was not put aside")
 		})
 	}
 }
@@ -102,8 +101,8 @@ func TestIn_KeepsWholeFilesInATree(t *testing.T) {
 	require.NoError(t, dir.Load("x.json", &got))
 	require.Equal(t, got.Offsets["a"], 1)
 	assert.NoError(t, dir.Restore("x.json"))
-	assert.Contains(t, string(rig.Made(tree.ReadFile("config/x.json"))), "1")
-	assert.Equal(t, string(rig.Made(tree.ReadFile("config/x.json.damaged"))), "\x00\x00", "put aside")
+	assert.Contains(t, string(require.Value(tree.ReadFile("config/x.json"))(t)), "1")
+	assert.Equal(t, string(require.Value(tree.ReadFile("config/x.json.damaged"))(t)), "\x00\x00", "put aside")
 	require.Equal(t, len(noticed), 1, "noticed")
 	assert.Contains(t, noticed[0], "x.json: persist: config/x.json", "noticed")
 }

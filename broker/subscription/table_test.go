@@ -10,16 +10,15 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func newTable(t testing.TB, dir string, autoCreate bool) *subscription.Table {
 	t.Helper()
-	return rig.Made(subscription.New(subscription.Options{
+	return require.Value(subscription.New(subscription.Options{
 		Clock: clock.NewVirtual(1_800_000_000_000), Log: testlog.Quiet(), Config: persist.At(dir), AutoCreate: autoCreate,
-	}))
+	}))(t)
 }
 
 func TestFind_CreatesOnlyWhatMayBe(t *testing.T) {
@@ -70,12 +69,12 @@ func TestTable_SurvivesARestart(t *testing.T) {
 	config.RetryMaxTimes, config.ConsumeEnable = 3, false
 	require.NoError(t, table.Update(config))
 	table.Find([]byte("gone"))
-	require.True(t, rig.Made(table.Delete("gone")))
+	require.True(t, require.Value(table.Delete("gone"))(t))
 	again := newTable(t, dir, false)
 	assert.Equal(t, again.Get("g").RetryMaxTimes, 3)
 	assert.False(t, again.Get("g").ConsumeEnable)
 	assert.True(t, again.Find([]byte("gone")) == nil, "a deleted group is back")
-	assert.False(t, rig.Made(again.Delete("gone")), "deleting what does not exist")
+	assert.False(t, require.Value(again.Delete("gone"))(t), "deleting what does not exist")
 }
 
 func TestUpdate_RefusesIllegalNames(t *testing.T) {

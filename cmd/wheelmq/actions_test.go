@@ -143,9 +143,9 @@ func (l *actionTrial) ask(s *server, line string) (verdict, answer string) {
 		return cmp.Or(map[int]string{0: "done", exitDown: "partly"}[code], "failed"), strings.ReplaceAll(printed, `"`, "")
 	}
 	target, body := "http://root:hush@"+s.ready.HTTP+words[1], strings.NewReader(strings.Join(words[2:], " "))
-	reply := must(http.DefaultClient.Do(must(http.NewRequestWithContext(l.Context(), words[0], target, body))(l)))(l)
+	reply := require.Value(http.DefaultClient.Do(require.Value(http.NewRequestWithContext(l.Context(), words[0], target, body))(l)))(l)
 	defer reply.Body.Close()
-	answer = strings.ReplaceAll(string(must(io.ReadAll(reply.Body))(l)), `"`, "")
+	answer = strings.ReplaceAll(string(require.Value(io.ReadAll(reply.Body))(l)), `"`, "")
 	switch {
 	case reply.StatusCode >= http.StatusBadRequest:
 		return "failed", answer

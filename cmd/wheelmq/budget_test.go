@@ -22,13 +22,13 @@ import (
 // request sends a remoting request with fields, given as names and values, as the super user of a usersLab.
 func (l *groupsLab) request(addr string, code int32, body string, fields ...string) *remoting.Command {
 	l.Helper()
-	conn := must(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr))(l)
+	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr))(l)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	for field := range slices.Chunk(fields, 2) {
 		ext.String(field[0], field[1])
 	}
-	return must(conn.Exchange(l.Context(), code, &ext, []byte(body)))(l)
+	return require.Value(conn.Exchange(l.Context(), code, &ext, []byte(body)))(l)
 }
 
 // sendCompressed sends a small body that expands to size bytes.

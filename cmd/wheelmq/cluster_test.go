@@ -33,7 +33,7 @@ type trio struct {
 }
 
 func startTrio(t *testing.T) *trio {
-	text := must(os.ReadFile("../../deploy/compose-cluster.yaml"))(t)
+	text := require.Value(os.ReadFile("../../deploy/compose-cluster.yaml"))(t)
 	hosts, ports := []string{"mq1", "mq2", "mq3"}, map[string]string{}
 	var renames []string
 	for _, host := range hosts {

@@ -185,7 +185,7 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 	} {
 		var status int
 		var path string
-		must(fmt.Sscan(request, &status, &path))(t)
+		require.Value(fmt.Sscan(request, &status, &path))(t)
 		l.visit(a, "POST /console/"+path, status, want)
 	}
 	l.expect(exitNotFound, "", "groups x")
@@ -244,7 +244,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 		t.Helper()
 		seen := make(map[string]bool)
 		for text := range strings.Lines(l.visit(a, "GET /console/download?format=jsonl&"+query, http.StatusOK)) {
-			m := must(messageline.Parse([]byte(text)))(t)
+			m := require.Value(messageline.Parse([]byte(text)))(t)
 			list, seen[m.MsgID] = append(list, m), true
 		}
 		require.Equal(t, len(list), want, query)

@@ -64,7 +64,7 @@ func TestDocs_NameExistingCommandsAndFlags(t *testing.T) {
 	pages, _ := filepath.Glob("../../docs/*/*.md") // the pattern is valid
 	checked := 0
 	for _, page := range append(pages, "../../README.md", "../../README.zh-CN.md") {
-		text := must(os.ReadFile(page))(t)
+		text := require.Value(os.ReadFile(page))(t)
 		for _, found := range documented.FindAllStringSubmatch(strings.ReplaceAll(string(text), "\\\n", " "), -1) {
 			line := found[1] + found[2]
 			if line == "changes <brokerName>" { // a salt in formats.md

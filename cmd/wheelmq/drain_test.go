@@ -130,7 +130,7 @@ func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
 	stopped := freeport.Addr(t)
 	expect(t, 0, "no name server listens at "+stopped, "cluster forget broker-b --timeout "+await.Patience.String()+living+stopped)
 
-	silent := must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	silent := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	defer silent.Close()
 	await.Until(t, "the partial result", func() bool {
 		code, output := execute(strings.Fields("cluster forget broker-b --timeout 1s" + living + silent.Addr().String())...)

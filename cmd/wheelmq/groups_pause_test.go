@@ -16,7 +16,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	l.expect(exitNotFound, "", "groups pause billing")
 	l.expect(0, "", "groups create billing --set max.receive.tps=50")
 	for _, s := range []*server{a, b} {
-		conn := must(client.Dialer{}.Dial(t.Context(), s.ready.Broker))(t)
+		conn := require.Value(client.Dialer{}.Dial(t.Context(), s.ready.Broker))(t)
 		defer conn.Close()
 		_, err := conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
 			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`))

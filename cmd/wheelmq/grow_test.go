@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -18,13 +19,13 @@ import (
 // callBroker sends one request and returns the body of its answer.
 func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting.Header, body string) string {
 	t.Helper()
-	conn := must(d.Dial(t.Context(), s.ready.Broker))(t)
+	conn := require.Value(d.Dial(t.Context(), s.ready.Broker))(t)
 	defer conn.Close()
 	var ext remoting.ExtWriter
 	if h != nil {
 		remoting.EncodeHeader(&ext, h)
 	}
-	return string(must(conn.Call(t.Context(), code, &ext, []byte(body)))(t).Body)
+	return string(require.Value(conn.Call(t.Context(), code, &ext, []byte(body)))(t).Body)
 }
 
 func TestGrow(t *testing.T) {

@@ -43,7 +43,7 @@ func output(t *testing.T, line string) string {
 func essence(t *testing.T, export string) (list []string) {
 	t.Helper()
 	for text := range strings.Lines(export) {
-		line := must(messageline.Parse([]byte(text)))(t)
+		line := require.Value(messageline.Parse([]byte(text)))(t)
 		m, place := line.ToSend(), ""
 		if line.DueMs == 0 {
 			place = fmt.Sprint(line.Broker, line.QueueID, line.MsgID)
@@ -146,7 +146,7 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 	for _, topic := range []string{"orders", "other"} {
 		l.expect(0, "", "send "+topic+" x --count 4 --in 5h")
 	}
-	c := must((&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client())(t)
+	c := require.Value((&askFlags{namesrv: l.nameServer.ready.NameServer, timeout: await.Patience}).client())(t)
 	defer c.Close()
 	for _, meanwhile := range []struct {
 		command string
@@ -159,9 +159,9 @@ func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
 		{"drain broker-b", true},
 		{"timers count", false},
 	} {
-		view := must(clusterOf(c, "").View(t.Context(), ""))(t)
+		view := require.Value(clusterOf(c, "").View(t.Context(), ""))(t)
 		e := new(exporter)
-		e.gaps = must(view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
+		e.gaps = require.Value(view.EachPending(t.Context(), "orders", sync.OnceFunc(func() { l.expect(0, "", meanwhile.command) }),
 			func(*control.Pending) error { return nil }))(t)
 		quiet := new(cobra.Command)
 		quiet.SetErr(io.Discard)
@@ -179,9 +179,9 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 	l.await("timers list --json", `"WMQ_TIMER_RUN":"2"`)
 	swept = append(swept, printed[control.PendingPage](l, "timers list").Pending...)
 
-	c := must((&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client())(t)
+	c := require.Value((&askFlags{namesrv: s.ready.NameServer, timeout: await.Patience}).client())(t)
 	defer c.Close()
-	view := must(clusterOf(c, "").View(t.Context(), ""))(t)
+	view := require.Value(clusterOf(c, "").View(t.Context(), ""))(t)
 	var export strings.Builder
 	e := newExporter(&export)
 	for i := range swept {
@@ -261,7 +261,7 @@ func TestSend_ACancelHasNoDueTime(t *testing.T) {
 func TestTail_WaitsForANewTopic(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
 	tail := commandLine(t, strings.Fields("tail fresh --follow --last 0"+at)...)
-	out := must(tail.StdoutPipe())(t)
+	out := require.Value(tail.StdoutPipe())(t)
 	tail.Stderr = tail.Stdout
 	require.NoError(t, tail.Start())
 	lines := bufio.NewScanner(out)

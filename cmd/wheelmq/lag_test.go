@@ -24,8 +24,8 @@ func TestLagWatch_GoesOnAfterARestart(t *testing.T) {
 	args := free("--namesrv-port", port, "--store", t.TempDir())
 	s := startServer(t, args...)
 	cmd := commandLine(t, "lag", "--watch=100ms", "--json", "--namesrv", "127.0.0.1:"+port)
-	out := must(cmd.StdoutPipe())(t)
-	stderr := must(cmd.StderrPipe())(t)
+	out := require.Value(cmd.StdoutPipe())(t)
+	stderr := require.Value(cmd.StderrPipe())(t)
 	require.NoError(t, cmd.Start())
 	told := bufio.NewScanner(stderr)
 	var last atomic.Int64

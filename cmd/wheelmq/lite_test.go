@@ -62,7 +62,7 @@ type popped struct {
 
 func (l *liteLab) member(broker int, group string, names ...string) *liteMember {
 	l.Helper()
-	conn := must(client.Dial(l.Context(), l.brokers[broker].ready.Broker))(l)
+	conn := require.Value(client.Dial(l.Context(), l.brokers[broker].ready.Broker))(l)
 	l.Cleanup(func() { _ = conn.Close() })
 	m := &liteMember{l.T, conn, group}
 	m.subscribe(names...)
@@ -75,7 +75,7 @@ func (m *liteMember) call(code int32, header remoting.Header, body []byte) *remo
 	if header != nil {
 		remoting.EncodeHeader(&ext, header)
 	}
-	return must(m.conn.Call(m.Context(), code, &ext, body))(m)
+	return require.Value(m.conn.Call(m.Context(), code, &ext, body))(m)
 }
 
 func (m *liteMember) subscribe(names ...string) {
@@ -98,7 +98,7 @@ func (m *liteMember) pop(n int) (list []popped) {
 	var head remoting.PopLiteResponse
 	require.NoError(m, remoting.DecodeHeader(&reply.Ext, &head))
 	for rest := reply.Body; len(rest) > 0; {
-		v := must(message.Parse(rest))(m)
+		v := require.Value(message.Parse(rest))(m)
 		p := popped{Message: admin.MessageOf(&v, "")}
 		p.offset, _ = p.LightOffset(lightname.OfLite("chats", p.LiteTopic))
 		p.handle = fmt.Appendf(nil, "0 %d %d 999 0 broker-a 0 %d", head.PopTime, liteInvisibleMs, p.offset)
@@ -131,7 +131,7 @@ func (m *liteMember) giveUp(p popped) {
 	ext.String("originMsgId", p.MsgID)
 	ext.Int("offset", p.CommitLogOffset)
 	ext.Int("delayLevel", -1)
-	must(m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, &ext, nil))(m)
+	require.Value(m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, &ext, nil))(m)
 	m.ack(p)
 }
 
@@ -213,7 +213,7 @@ func TestLite_SendAndTail(t *testing.T) {
 func TestLite_TailFollowsALiteTopicThatDoesNotExistYet(t *testing.T) {
 	l := newLiteLab(t, "broker-a", "broker-b")
 	cmd := commandLine(t, strings.Fields("tail chats --lite new --follow"+l.at)...)
-	out := must(cmd.StdoutPipe())(t)
+	out := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	lines := bufio.NewScanner(out)
 	for _, body := range []string{"one", "two"} {
@@ -339,7 +339,7 @@ func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 
 	var ext remoting.ExtWriter
 	ext.String("topic", lightname.OfLite("chats", "chat-1"))
-	must(m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, &ext, nil))(t)
+	require.Value(m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, &ext, nil))(t)
 	want(0, explain.Expired, "its lite topic has expired")
 	l.send("chat-1", "anew")
 	want(0, explain.Expired, "its lite topic has expired")

@@ -91,7 +91,7 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *server {
 	t.Helper()
 	cmd.Args = append(cmd.Args, "--log-format=json")
 	s := &server{cmd: cmd}
-	stderr := must(s.cmd.StderrPipe())(t)
+	stderr := require.Value(s.cmd.StderrPipe())(t)
 	require.NoError(t, s.cmd.Start())
 	s.lines = bufio.NewScanner(stderr)
 	for s.lines.Scan() {
@@ -155,7 +155,7 @@ func serveInParallel(t *testing.T, args ...string) (s *server, at string) {
 
 func freePort(t *testing.T) string {
 	t.Helper()
-	port := must(freeport.Take(1))(t)
+	port := require.Value(freeport.Take(1))(t)
 	return strconv.Itoa(port)
 }
 
@@ -231,7 +231,7 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 	cmd := commandLine(t, free("-q", "--namesrv-port", freePort(t))...)
 	var stderr bytes.Buffer
 	cmd.Stderr = &stderr
-	stdout := must(cmd.StdoutPipe())(t)
+	stdout := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	assert.NoError(t, err)
@@ -247,7 +247,7 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 
 func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 	t.Parallel()
-	taken := must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	taken := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { taken.Close() })
 	_, port, err := net.SplitHostPort(taken.Addr().String())
 	require.NoError(t, err)
@@ -345,13 +345,4 @@ func TestJSON_IsAnOptionOfEveryCommand(t *testing.T) {
 		}
 	}
 	check(command())
-}
-
-// must returns the result of a call, or ends the test after its error: must(os.ReadFile(path))(t).
-func must[V any](result V, err error) func(require.T) V {
-	return func(t require.T) V {
-		t.Helper()
-		require.NoError(t, err)
-		return result
-	}
 }

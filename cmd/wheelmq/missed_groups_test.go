@@ -127,7 +127,7 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 		LeftOut: func(group string, cause error) { named = group + ": " + cause.Error() },
 	})
 	defer c.Close()
-	sender := must(c.Sender(t.Context(), "orders"))(t)
+	sender := require.Value(c.Sender(t.Context(), "orders"))(t)
 
 	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
 	await.Until(t, "the sends leave out the frozen master", func() bool {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestScrub(t *testing.T) {
@@ -22,9 +23,9 @@ func TestScrub(t *testing.T) {
 	expect(t, 0, "last full check: none yet", "scrub"+http)
 	expect(t, 0, "0 found, 0 repaired", "scrub start --wait"+http)
 
-	log := must(os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0))(t)
+	log := require.Value(os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0))(t)
 	defer log.Close()
-	must(log.WriteAt([]byte("9"), 88+int64(len("amount="))))(t)
+	require.Value(log.WriteAt([]byte("9"), 88+int64(len("amount="))))(t)
 	var out, said bytes.Buffer
 	code := run(strings.Fields("backup --json "+saved+http), &out, &said)
 	if code != 0 || !strings.Contains(said.String(), "1 damaged record") || !strings.Contains(out.String(), `"damaged": 1`) {

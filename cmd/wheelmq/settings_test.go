@@ -39,9 +39,9 @@ func onLoopback(args ...string) []string { return append(args, "--bind=127.0.0.1
 // call sends one request and returns the body of the answer.
 func call(t *testing.T, addr string, code int32, body string) string {
 	t.Helper()
-	conn := must(client.Dial(t.Context(), addr))(t)
+	conn := require.Value(client.Dial(t.Context(), addr))(t)
 	defer conn.Close()
-	return string(must(conn.Call(t.Context(), code, nil, []byte(body)))(t).Body)
+	return string(require.Value(conn.Call(t.Context(), code, nil, []byte(body)))(t).Body)
 }
 
 // awaitBroker waits until a name server gives clients the address want.
@@ -206,7 +206,7 @@ func TestPublicFiles(t *testing.T) {
 		t.Skip("its input is large")
 	}
 	t.Parallel()
-	dir := must(filepath.Abs("../../../shared/conf"))(t)
+	dir := require.Value(filepath.Abs("../../../shared/conf"))(t)
 	files, _ := filepath.Glob(filepath.Join(dir, "[0-9]*.[cp][or]*")) // .conf and .properties
 	if len(files) == 0 {
 		t.Skipf("no files in %s", dir)
@@ -235,7 +235,7 @@ func (s sample) check(t *testing.T, file string) {
 	if code != 0 {
 		return
 	}
-	text := must(os.ReadFile(file))(t)
+	text := require.Value(os.ReadFile(file))(t)
 	got := propertiesOf(t, out.String())
 	for key, want := range propertiesOf(t, string(text)+"\n"+s.value) {
 		value, ok := got[key]
@@ -253,7 +253,7 @@ func (s sample) check(t *testing.T, file string) {
 
 func propertiesOf(t *testing.T, text string) map[string]string {
 	t.Helper()
-	pairs := must(config.ParseProperties(text))(t)
+	pairs := require.Value(config.ParseProperties(text))(t)
 	values := make(map[string]string)
 	for _, p := range pairs {
 		values[p.Key] = p.Value

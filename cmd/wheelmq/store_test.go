@@ -41,9 +41,9 @@ func smallStore(t *testing.T) string {
 func change(t *testing.T, path, content string) {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	f := must(os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600))(t)
+	f := require.Value(os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600))(t)
 	defer f.Close()
-	must(f.WriteString(content))(t)
+	require.Value(f.WriteString(content))(t)
 }
 
 // TestStore_ExitCodes runs both commands on what they may be given.

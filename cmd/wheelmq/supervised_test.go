@@ -19,7 +19,7 @@ import (
 
 func readNotice(t *testing.T, path string) (n readyNotice) {
 	t.Helper()
-	content := must(os.ReadFile(path))(t)
+	content := require.Value(os.ReadFile(path))(t)
 	require.NoError(t, json.Unmarshal(content, &n), "%s", content)
 	return n
 }
@@ -96,7 +96,7 @@ func TestMemory_WritesNothing(t *testing.T) {
 
 func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {
 	socket := fmt.Sprintf("%s/wheelmq-%d.notify", os.TempDir(), os.Getpid()) // t.TempDir can be too long for a socket
-	manager := must(net.ListenPacket("unixgram", socket))(t)
+	manager := require.Value(net.ListenPacket("unixgram", socket))(t)
 	defer os.Remove(socket)
 	defer manager.Close()
 	t.Setenv("NOTIFY_SOCKET", socket)

@@ -41,7 +41,7 @@ func TestTimers(t *testing.T) {
 		request, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body))
 		require.NoError(t, err)
 		request.Header.Set("Authorization", "Bearer "+token)
-		reply := must(http.DefaultClient.Do(request))(t)
+		reply := require.Value(http.DefaultClient.Do(request))(t)
 		require.NoError(t, reply.Body.Close())
 		require.Equal(t, reply.StatusCode, http.StatusCreated)
 	}

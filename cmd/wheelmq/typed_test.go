@@ -103,7 +103,7 @@ func wantInert(t *testing.T, source, output string) {
 // joinAsTroublemaker registers a consumer and commits offsets under hostile names.
 func joinAsTroublemaker(t *testing.T, broker string) {
 	t.Helper()
-	conn := must(client.Dial(t.Context(), broker))(t)
+	conn := require.Value(client.Dial(t.Context(), broker))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	inJSON := strings.NewReplacer("\x1b", `\u001b`, "\r", `\r`, "\n", `\n`, "\t", `\t`).Replace
 	for _, group := range []string{"readers", troublemaker} {
@@ -114,7 +114,7 @@ func joinAsTroublemaker(t *testing.T, broker string) {
 		remoting.EncodeHeader(&commit, &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")})
 		// The broker may refuse the hostile group.
 		for _, code := range []int32{remoting.HeartBeat, remoting.UpdateConsumerOffset} {
-			must(conn.Exchange(t.Context(), code, &commit, []byte(heartbeat)))(t)
+			require.Value(conn.Exchange(t.Context(), code, &commit, []byte(heartbeat)))(t)
 		}
 	}
 }

@@ -52,9 +52,9 @@ func (l *usersLab) visitAs(user, password, path, form string, status int, want .
 	if form != "" {
 		method = http.MethodPost
 	}
-	request := must(http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form)))(l)
+	request := require.Value(http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form)))(l)
 	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	reply := must(http.DefaultClient.Do(request))(l)
+	reply := require.Value(http.DefaultClient.Do(request))(l)
 	defer reply.Body.Close()
 	body, err := io.ReadAll(reply.Body)
 	if err != nil || reply.StatusCode != status || strings.Contains(string(body), "hush") {
@@ -238,7 +238,7 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 		l.expect(exitRefused, refusal, line)
 		l.expect(exitRefused, refusal, line+" --token guess")
 	}
-	conn := must(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
+	conn := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
 	defer conn.Close()
 	reply, err := conn.Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`))
 	require.NoError(t, err, reply)

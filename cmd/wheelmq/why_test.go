@@ -102,9 +102,9 @@ func TestWhy_SeesTheOffsetOfAGroupWhoseMembersReadAnotherTopic(t *testing.T) {
 	id := printed[admin.Sent](l, "send orig x").MsgID
 	l.visit(a, "POST /console/new-group?group=mixed&topic=orig&target=start", http.StatusOK)
 	l.visit(a, "POST /api/v1/topics/orig/groups/mixed/receive?tag=other&wait=0s", http.StatusOK)
-	member := must(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
+	member := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
 	defer member.Close()
-	must(member.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
+	require.Value(member.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
 		`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"copy","subString":"*"}]}]}`)))(t)
 	l.expect(0, "consumed: group mixed", "why "+id)
 }

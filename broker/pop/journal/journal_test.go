@@ -16,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -51,7 +50,7 @@ func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Fo
 	r.journal = journal.Open(journal.Options{
 		FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 7, Sync: synchronous, WireClock: clock.Real{}, Log: log, State: r,
 	})
-	found := rig.Made(r.journal.Replay(func(file uint32, kind byte, payload []byte) {
+	found := require.Value(r.journal.Replay(func(file uint32, kind byte, payload []byte) {
 		switch {
 		case kind == kindDeclared && string(payload) == "register":
 		case kind == kindSet && len(payload) == 16:
@@ -59,7 +58,7 @@ func open(t *testing.T, disk region.FS, synchronous bool) (*register, journal.Fo
 		default:
 			t.Errorf("a record of kind %d: %q", kind, payload)
 		}
-	}))
+	}))(t)
 	r.journal.Start()
 	return r, found
 }
@@ -138,7 +137,7 @@ func (r *register) fill(t *testing.T, rng *rand.Rand, values map[uint64]uint64, 
 	t.Helper()
 	for range n {
 		key, v := rng.Uint64N(20), rng.Uint64()
-		require.NoError(t, rig.Err(r.set(key, v, false, nil)))
+		require.Value(r.set(key, v, false, nil))(t)
 		values[key] = v
 	}
 }
@@ -177,7 +176,7 @@ func TestJournal_NothingIsMadeForNothing(t *testing.T) {
 	r, _ := open(t, disk, false)
 	require.NoError(t, r.journal.Sync())
 	require.NoError(t, r.journal.Close())
-	assert.Equal(t, len(rig.Made(disk.List("pop"))), 0)
+	assert.Equal(t, len(require.Value(disk.List("pop"))(t)), 0)
 }
 
 func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
@@ -192,7 +191,7 @@ func TestJournal_AKillAndAPowerCutLeaveWhatWasAnswered(t *testing.T) {
 			for range rng.IntN(60) {
 				key, v := rng.Uint64N(20), rng.Uint64()
 				done := make(chan error, 1)
-				pending := rig.Made(r.set(key, v, false, func(err error) { done <- err }))
+				pending := require.Value(r.set(key, v, false, func(err error) { done <- err }))(t)
 				if pending {
 					require.NoError(t, <-done)
 				}
@@ -218,7 +217,7 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 		disk := region.NewMemory()
 		r, _ := open(t, disk, false)
 		for i := range uint64(rng.IntN(100)) {
-			require.NoError(t, rig.Err(r.set(i%20, i, false, nil)))
+			require.Value(r.set(i%20, i, false, nil))(t)
 			if rng.IntN(10) == 0 {
 				r.journal.Hold(func() { disk.WriteBack(rng) })
 			}
@@ -244,7 +243,7 @@ func TestJournal_APowerCutLeavesTheStateOfSomeInstant(t *testing.T) {
 // spoil changes a byte of a file.
 func spoil(t *testing.T, disk *region.Memory, name string, at int) {
 	t.Helper()
-	r := rig.Made(disk.Open(name, 0))
+	r := require.Value(disk.Open(name, 0))(t)
 	r.Bytes()[at] ^= 0xFF
 	require.NoError(t, r.Sync(0, len(r.Bytes())))
 }
@@ -259,10 +258,10 @@ func TestJournal_DamageIsToldAndCostsWhatItHits(t *testing.T) {
 		disk := region.NewMemory()
 		r, _ := open(t, disk, false)
 		for key := range uint64(40) {
-			require.NoError(t, rig.Err(r.set(key, key, false, nil)))
+			require.Value(r.set(key, key, false, nil))(t)
 		}
 		require.NoError(t, r.journal.Close())
-		names := rig.Made(disk.List("pop"))
+		names := require.Value(disk.List("pop"))(t)
 		most := harm(disk, "pop/"+names[1].Name)
 		r, found := open(t, disk, false)
 		values := r.told()
@@ -283,14 +282,14 @@ func TestJournal_OfAnotherStoreIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
+	require.Value(r.set(1, 1, false, nil))(t)
 	require.NoError(t, r.journal.Close())
-	names := rig.Made(disk.List("pop"))
+	names := require.Value(disk.List("pop"))(t)
 	require.NotEqual(t, len(names), 0)
 	require.True(t, strings.HasPrefix(names[0].Name, "000"), "%v", names)
 	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: disk, Dir: "pop", FileSize: fileSize, Epoch: 8, WireClock: clock.Real{}, Log: log, State: &register{}})
-	require.NoError(t, rig.Err(j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") })))
+	require.Value(j.Replay(func(uint32, byte, []byte) { t.Error("a record of another store") }))(t)
 	require.NoError(t, j.Close())
 }
 
@@ -311,7 +310,8 @@ func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
 	}
 	require.ErrorIs(t, refused, region.ErrNoSpace, "refused")
 	assert.ErrorIs(t, r.journal.Err(), region.ErrNoSpace, "trouble")
-	assert.NoError(t, rig.Err(r.set(1, 2, true, nil)), "an urgent record is refused")
+	_, failure := r.set(1, 2, true, nil)
+	assert.NoError(t, failure, "an urgent record is refused")
 	disk.SetLimit(0)
 	require.NoError(t, r.journal.Close())
 	r, _ = open(t, disk, false)
@@ -321,7 +321,7 @@ func TestJournal_OnAFullDiskRoomIsLeftForUrgentRecords(t *testing.T) {
 
 func spareThere(t *testing.T, disk *region.Memory, r *register) bool {
 	t.Helper()
-	return len(rig.Made(disk.List("pop"))) > r.journal.Files()
+	return len(require.Value(disk.List("pop"))(t)) > r.journal.Files()
 }
 
 // keeper is an empty journal.State.
@@ -338,7 +338,7 @@ func TestClose_NothingIsLeftToSync(t *testing.T) {
 	t.Parallel()
 	log := testlog.Quiet()
 	j := journal.Open(journal.Options{FS: region.OS{Root: t.TempDir()}, Dir: "pop", FileSize: 64 << 10, WireClock: clock.Real{}, Log: log, State: keeper{}})
-	require.NoError(t, rig.Err(j.Replay(func(uint32, byte, []byte) {})))
+	require.Value(j.Replay(func(uint32, byte, []byte) {}))(t)
 	j.Start()
 	subject := journal.Subject{Kind: 1, Declaration: []byte("window")}
 	for range 2 {
@@ -355,7 +355,7 @@ func TestClose_ALostHeaderIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
+	require.Value(r.set(1, 1, false, nil))(t)
 	require.NoError(t, r.journal.Close())
 	spoil(t, disk, "pop/0000000001", 20)
 	r, found := open(t, disk, false)
@@ -369,7 +369,7 @@ func TestReplay_ALostHeaderAfterAKillIsDamage(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	r, _ := open(t, disk, false)
-	require.NoError(t, rig.Err(r.set(1, 1, false, nil)))
+	require.Value(r.set(1, 1, false, nil))(t)
 	var left *region.Memory
 	r.journal.Hold(func() { left = disk.Killed() })
 	require.NoError(t, r.journal.Close())
@@ -387,7 +387,7 @@ func TestFailedSync_IsFinalAndTheNextReplayWritesAgain(t *testing.T) {
 	_, err := r.set(1, 10, false, nil)
 	require.NoError(t, errors.Join(err, r.journal.Sync()))
 	disk.FailSyncs("pop", true)
-	require.NoError(t, rig.Err(r.set(2, 20, true, nil)))
+	require.Value(r.set(2, 20, true, nil))(t)
 	first := r.journal.Sync()
 	disk.FailSyncs("pop", false)
 	for i, err := range []error{first, r.journal.Sync(), r.journal.Err(), r.journal.Close()} {

@@ -44,7 +44,7 @@ func (g guarded) giveUp(offset int64) {
 
 func (g guarded) messagesOf(topic string) []control.Message {
 	g.t.Helper()
-	return must(g.Control().Messages(topic))(g.t)
+	return require.Value(g.Control().Messages(topic))(g.t)
 }
 
 func (g guarded) wantBodies(topic string, want ...string) {
@@ -88,8 +88,8 @@ func TestOrigin_AConsumerWritesToNoTopicThroughDeadLetters(t *testing.T) {
 	g.put("writer", dead("RETRY_TOPIC=T"), "permitted")
 	g.giveUp(g.put("writer", withProperties("T", "RETRY_TOPIC=U"), "inherited"))
 
-	job := must(g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test"))(t)
-	await.Until(t, "the job", func() bool { return must(g.Control().Job(job.ID))(t).State == bulk.Done })
+	job := require.Value(g.Control().StartJob(t.Context(), control.Change{Action: bulk.Resend, Group: "G", All: true, ToTopic: true}, "test"))(t)
+	await.Until(t, "the job", func() bool { return require.Value(g.Control().Job(job.ID))(t).State == bulk.Done })
 	g.wantBodies("T", "real", "inherited", "real", "permitted", "inherited")
 	g.wantBodies("U", "foreign")
 	g.wantBodies(message.TopicSelfTest)

@@ -72,7 +72,7 @@ func tryGuarded(t *testing.T, cfg node.Config, set ...string) (g guarded, err er
 
 func startGuarded(t *testing.T, cfg node.Config, set ...string) guarded {
 	t.Helper()
-	return must(tryGuarded(t, cfg, set...))(t)
+	return require.Value(tryGuarded(t, cfg, set...))(t)
 }
 
 func (g guarded) logged(text string) (n int) {
@@ -93,9 +93,9 @@ func (g guarded) callAt(addr, user string, code int32, fields, body string) *rem
 	}
 	ctx, cancel := await.Context()
 	defer cancel()
-	conn := must(d.Dial(ctx, addr))(g.t)
+	conn := require.Value(d.Dial(ctx, addr))(g.t)
 	defer conn.Close()
-	return must(conn.Exchange(ctx, code, extOf(fields), []byte(body)))(g.t)
+	return require.Value(conn.Exchange(ctx, code, extOf(fields), []byte(body)))(g.t)
 }
 
 func extOf(fields string) *remoting.ExtWriter {
@@ -270,7 +270,7 @@ func TestAccess_HTTP(t *testing.T) {
 		if key, value, ok := strings.Cut(tt.header, "="); ok {
 			r.Header.Set(key, value)
 		}
-		reply := must(http.DefaultClient.Do(r))(t)
+		reply := require.Value(http.DefaultClient.Do(r))(t)
 		body, _ := io.ReadAll(reply.Body)
 		reply.Body.Close()
 		assert.Equal(t, reply.StatusCode, tt.want, "%+v: %.200s", tt, body)

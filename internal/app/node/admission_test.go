@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -77,10 +78,10 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 	}
 	constant := regexp.MustCompile(`(?m)^(?:const |\t)(?:[Tt]opic[A-Z]|Rocks|Checkpoint)\w* += "(.+?)"`)
 	for _, pattern := range []string{"../../../message/*.go", "../../model/topicname/topicname.go"} {
-		files := must(filepath.Glob(pattern))(t)
+		files := require.Value(filepath.Glob(pattern))(t)
 		found := 0
 		for _, file := range files {
-			source := must(os.ReadFile(file))(t)
+			source := require.Value(os.ReadFile(file))(t)
 			for _, match := range constant.FindAllSubmatch(source, -1) {
 				found++
 				_, listed := takesSends[string(match[1])]

@@ -179,7 +179,7 @@ func (c *wallClient) cancels(far farDelay, byHandle bool) {
 	} else {
 		c.send("Far", "TIMER_DEL_UNIQKEY="+far.key, fmt.Sprint("TIMER_DELIVER_MS=", c.dueOf(far)))
 	}
-	page := must(c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key}))(c.t)
+	page := require.Value(c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key}))(c.t)
 	require.Equal(c.t, len(page.Pending), 0, "%s after a cancel (by handle: %v)", far.key, byHandle)
 }
 
@@ -262,7 +262,7 @@ func TestWallClockSteps_SeriesEndsAtAWallTime(t *testing.T) {
 			c.wall.ahead.Add(int64(step))
 			since := c.wall.millis()
 			c.send("Runs", "WMQ_TIMER_KEY=report", "WMQ_REPEAT=@every 1h", fmt.Sprint("WMQ_REPEAT_UNTIL=", c.wall.millis()+90*60_000))
-			series := must(c.Control().NamedTimer(t.Context(), "Runs", "report"))(t)
+			series := require.Value(c.Control().NamedTimer(t.Context(), "Runs", "report"))(t)
 			c.wantWithin("the next run less an hour", series.Due.Add(-time.Hour).UnixMilli(), since)
 			_, err := c.Control().ChangeNamed(t.Context(), "Runs", "report",
 				control.NamedChange{Until: new(c.wall.now().Add(30 * time.Minute))})
@@ -310,7 +310,7 @@ func startStepped(t *testing.T, dir string, wall func() time.Time) *node.Instanc
 	cfg.MessageDelayLevel = "2s 4s"
 	start := node.Config{Config: cfg, Log: testlog.Quiet()}
 	start.SetWall(wall)
-	return must(node.Start(t.Context(), start))(t)
+	return require.Value(node.Start(t.Context(), start))(t)
 }
 
 func sendDelayed(t *testing.T, addr, level string) {

@@ -31,7 +31,7 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	calllimit.Raise(await.Request) // a search that runs out of time shows fewer rows
 	defer calllimit.Raise(0)
 	o := operate(t)
-	encoder := must(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
+	encoder := require.Value(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
 	for range messages {
 		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
@@ -54,9 +54,9 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	assert.Equal(t, strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`), control.MaxPageBytes/bodyBytes+1)
 
 	const fitting = 32 << 20 / bodyBytes
-	found := must(o.admin.WithKey(t.Context(), "T", "k"))(o)
-	stored := must(o.Control().Messages("T"))(o)
-	pending := must(o.Control().Pending(t.Context()))(o)
+	found := require.Value(o.admin.WithKey(t.Context(), "T", "k"))(o)
+	stored := require.Value(o.Control().Messages("T"))(o)
+	pending := require.Value(o.Control().Pending(t.Context()))(o)
 	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
 		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
 			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)

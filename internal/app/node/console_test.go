@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -48,7 +49,7 @@ func (g guarded) visit(v visit) (page string) {
 
 func (g guarded) produce(p control.Produce) control.Produced {
 	g.t.Helper()
-	return must(g.Control().Produce(g.t.Context(), p))(g.t)
+	return require.Value(g.Control().Produce(g.t.Context(), p))(g.t)
 }
 
 // consoleSend has the password as its body, which the log must not contain.

@@ -31,10 +31,10 @@ const firstLogFile = "commitlog/00000000000000000000"
 // flipAt turns one bit of a file in place, so that a server that has mapped it sees the change.
 func flipAt(t *testing.T, path string, at int, mask byte) {
 	t.Helper()
-	f := must(os.OpenFile(path, os.O_RDWR, 0))(t)
+	f := require.Value(os.OpenFile(path, os.O_RDWR, 0))(t)
 	b := []byte{0}
-	must(f.ReadAt(b, int64(at)))(t)
-	must(f.WriteAt([]byte{b[0] ^ mask}, int64(at)))(t)
+	require.Value(f.ReadAt(b, int64(at)))(t)
+	require.Value(f.WriteAt([]byte{b[0] ^ mask}, int64(at)))(t)
 	require.NoError(t, f.Close())
 }
 
@@ -42,7 +42,7 @@ func flipAt(t *testing.T, path string, at int, mask byte) {
 func flipNear(t *testing.T, dir, body string, distance int) {
 	t.Helper()
 	path := filepath.Join(dir, firstLogFile)
-	log := must(os.ReadFile(path))(t)
+	log := require.Value(os.ReadFile(path))(t)
 	flipAt(t, path, bytes.Index(log, []byte(body))+distance, 1)
 }
 
@@ -52,7 +52,7 @@ const toMagic = -84
 func recordsOf(t *testing.T, b []byte) (list []message.View) {
 	t.Helper()
 	for len(b) > 0 {
-		v := must(message.Parse(b))(t)
+		v := require.Value(message.Parse(b))(t)
 		list, b = append(list, v), b[v.Size:]
 	}
 	return list
@@ -82,9 +82,9 @@ func (g guarded) pulled(topic string) (bodies []string) {
 
 func (g guarded) scrubbed() (status broker.ScrubStatus) {
 	g.t.Helper()
-	must(g.Control().StartScrub())(g.t)
+	require.Value(g.Control().StartScrub())(g.t)
 	await.Until(g.t, "the end of the scrub", func() bool {
-		status = must(g.Control().Scrub())(g.t)
+		status = require.Value(g.Control().Scrub())(g.t)
 		return !status.Running
 	})
 	return status
@@ -205,7 +205,7 @@ func TestDamage_TheScrubReadsTheTimersFiles(t *testing.T) {
 	t.Parallel()
 	dir := writeSample(t)
 	flipRandom(t, rand.New(rand.NewPCG(1, 1)), dir, "timer/delay/far", 1)
-	g := must(startVirtual(t, dir))(t)
+	g := require.Value(startVirtual(t, dir))(t)
 	status := g.scrubbed()
 	assert.True(t, status.DamagedTimers == 1 && g.Health().State == health.Degraded, "the scrub found %+v", status)
 }
@@ -275,7 +275,7 @@ const popFields = "consumerGroup=P queueId=0 maxMsgNums=32 invisibleTime=30000 p
 // writeSample leaves a stopped store with every kind of file.
 func writeSample(t *testing.T) (dir string) {
 	dir = t.TempDir()
-	g := must(startVirtual(t, dir))(t)
+	g := require.Value(startVirtual(t, dir))(t)
 	for n := range sentOfEach {
 		for _, topic := range slices.Sorted(maps.Keys(sampleTopics)) {
 			g.sendWith(topic, sampleBody(topic, n), sampleTopics[topic]...)
@@ -332,7 +332,7 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 		}
 	}
 	wasSent := func(body string) bool { return slices.Contains(sent, body) }
-	must(g.Control().Advance(t.Context(), 6*time.Hour))(t)
+	require.Value(g.Control().Advance(t.Context(), 6*time.Hour))(t)
 	for n := range sentOfEach {
 		want := sampleBody("Plain", n)
 		is := func(body string) bool { return body == want }
@@ -364,7 +364,7 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 	sample := writeSample(t)
 	rounds := 1
 	if text := os.Getenv("WHEELMQ_DAMAGE_ROUNDS"); text != "" {
-		rounds = must(strconv.Atoi(text))(t)
+		rounds = require.Value(strconv.Atoi(text))(t)
 	}
 	for _, kind := range []struct {
 		name         string

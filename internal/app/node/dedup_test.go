@@ -90,7 +90,7 @@ func TestDedup_ABatchGoesToTheHomesOfItsKeys(t *testing.T) {
 			want = append(want, fmt.Sprint("v2-", i))
 		}
 	}
-	reply := must(b.dial("root").Exchange(t.Context(), remoting.SendBatchMessage, l.header("T", "batch"), items))(t)
+	reply := require.Value(b.dial("root").Exchange(t.Context(), remoting.SendBatchMessage, l.header("T", "batch"), items))(t)
 	got := strings.Split(fieldOf(reply, "msgId"), ",")
 	if reply.Code != remoting.Success || len(got) != 20 || !slices.Equal(got[:10], ids) || fieldOf(reply, remoting.FieldDuplicates) != "10" {
 		t.Fatalf("code %d %s, IDs %v", reply.Code, reply.Remark, got)

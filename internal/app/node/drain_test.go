@@ -78,7 +78,7 @@ func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
 	a.put("named", keyed("named")...)
 	a.put("paused", "WMQ_TIMER_KEY", "paused", "WMQ_REPEAT", "@every 2h")
 	a.put("cron", "WMQ_TIMER_KEY", "cron", "WMQ_REPEAT", "0 0 1 1 *", "WMQ_REPEAT_TIMES", "7", "WMQ_REPEAT_MISSED", "skip")
-	must(a.Control().PauseNamed(t.Context(), "T", "paused"))(t)
+	require.Value(a.Control().PauseNamed(t.Context(), "T", "paused"))(t)
 	a.sendBack(a.put("retry"), 16)
 	a.sendBack(a.put("dead"), -1)
 	a.createTopic("Gone", 6)
@@ -335,9 +335,9 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 	a.want(0, "root", remoting.DeleteTopicInBroker, "topic=Gone", "")
 	require.NoError(t, a.Control().FireNow(ctx, dueTimes(a)["parked"].ID))
 	await.Until(t, "the parked message", func() bool { return len(a.parked()) == 1 })
-	dead := must(a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1))(t)
+	dead := require.Value(a.Control().DeadLetters(ctx, "G", control.Selection{}, "", 1))(t)
 	resendAll := control.Change{Action: bulk.Resend, Group: "G", All: true, Rate: 1}
-	job := must(a.Control().StartJob(ctx, resendAll, ""))(t)
+	job := require.Value(a.Control().StartJob(ctx, resendAll, ""))(t)
 
 	a.drain("{}")
 	refused := func(what string, err error) {
@@ -354,8 +354,8 @@ func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {
 	await.Until(t, "the move", func() bool { return a.drainStatus().DeadLetters == 0 })
 	resent, moved := len(a.stored("%RETRY%G")), len(b.stored("%DLQ%G"))
 	assert.Equal(t, resent+moved, 30, "of 30 dead letters, %d were resent and %d moved", resent, moved)
-	must(a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", ""))(t)
+	require.Value(a.Control().Resend(ctx, fieldOf(ordinary, "msgId"), "", ""))(t)
 
 	a.drain(`{"cancel":true}`)
-	must(a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", ""))(t)
+	require.Value(a.Control().Resend(ctx, dead.DeadLetters[0].ID, "", ""))(t)
 }

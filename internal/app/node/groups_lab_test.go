@@ -41,7 +41,7 @@ type group struct {
 
 func startGroups(t *testing.T, n int, set ...string) *groups {
 	t.Parallel()
-	port := must(freeport.Take(1))(t)
+	port := require.Value(freeport.Take(1))(t)
 	l := &groups{t: t, set: append([]string{fmt.Sprint("namesrvListenPort=", port)}, set...)}
 	l.startNameServer()
 	for range n {
@@ -93,7 +93,7 @@ func (g *group) awaitListed(topic string, perm int32) {
 
 func (g *group) dial(user string) *client.Conn {
 	g.t.Helper()
-	conn := must(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
+	conn := require.Value(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -150,7 +150,7 @@ func fieldOf(reply *remoting.Command, name string) string {
 
 func (g *group) pending() []control.Pending {
 	g.t.Helper()
-	return must(g.Control().Pending(g.t.Context()))(g.t)
+	return require.Value(g.Control().Pending(g.t.Context()))(g.t)
 }
 
 // pending returns the sorted bodies that are pending at the given groups, or at all.
@@ -192,7 +192,7 @@ func putKeys(n int, version string, to ...*group) (bodies []string) {
 
 func (g *group) named() map[string]control.NamedTimer {
 	g.t.Helper()
-	page := must(g.Control().NamedTimers(g.t.Context(), control.NamedFilter{Limit: 1000}))(g.t)
+	page := require.Value(g.Control().NamedTimers(g.t.Context(), control.NamedFilter{Limit: 1000}))(g.t)
 	byKey := make(map[string]control.NamedTimer)
 	for _, n := range page.Timers {
 		byKey[n.Key] = n

@@ -56,16 +56,16 @@ func appendBatchItem(items, body, props []byte) []byte {
 // run writes everything at once and returns the replies by opaque.
 func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 	t.Helper()
-	c := must(net.Dial("tcp", addr))(t)
+	c := require.Value(net.Dial("tcp", addr))(t)
 	defer c.Close()
 	require.NoError(t, c.SetDeadline(time.Now().Add(await.Patience)))
 	go func() { _, _ = c.Write(l.frames) }()
 	replies := make([]*remoting.Command, l.sent)
 	for range replies {
 		frame := make([]byte, 4)
-		must(io.ReadFull(c, frame))(t)
+		require.Value(io.ReadFull(c, frame))(t)
 		frame = append(frame, make([]byte, binary.BigEndian.Uint32(frame))...)
-		must(io.ReadFull(c, frame[4:]))(t)
+		require.Value(io.ReadFull(c, frame[4:]))(t)
 		reply := new(remoting.Command)
 		require.NoError(t, remoting.Decode(frame, reply))
 		replies[reply.Opaque] = reply
@@ -132,7 +132,7 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 			t.Fatalf("pull at %d: code %d %s", offset, reply.Code, reply.Remark)
 		}
 		for body := reply.Body; len(body) > 0; offset++ {
-			v := must(message.ParseVerify(body))(t)
+			v := require.Value(message.ParseVerify(body))(t)
 			source, ok := message.PropertyGet(v.Properties, message.PropertySource)
 			require.False(t, ok, "message %d kept the source %q that a client set", offset, source)
 			got, gotBytes, body = got+1, gotBytes+int(v.Size), body[v.Size:]

@@ -176,7 +176,7 @@ func TestHTTP_BinaryAndCompressedBodies(t *testing.T) {
 	body := bytes.Repeat([]byte{0, 0xff, '+', '%', '\n'}, 20_000)
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	must(w.Write(body))(t)
+	require.Value(w.Write(body))(t)
 	require.NoError(t, w.Close())
 	c.send("", string(body))
 	c.with("Content-Encoding", "gzip").send("", packed.String())

@@ -44,14 +44,14 @@ func start(t *testing.T, dir string, set ...string) *node.Instance {
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
 	for _, assignment := range set {
-		must(cfg.Set(assignment))(t)
+		require.Value(cfg.Set(assignment))(t)
 	}
-	return must(node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()}))(t)
+	return require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()}))(t)
 }
 
 // dial returns a connection that ends with the test.
 func dial(t testing.TB, addr string) *client.Conn {
-	conn := must(client.Dial(t.Context(), addr))(t)
+	conn := require.Value(client.Dial(t.Context(), addr))(t)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -60,13 +60,13 @@ func call(t *testing.T, addr string, code int32, fields map[string]string, body 
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
-	c := must(client.Dial(ctx, addr))(t)
+	c := require.Value(client.Dial(ctx, addr))(t)
 	defer c.Close()
 	var ext remoting.ExtWriter
 	for key, value := range fields {
 		ext.String(key, value)
 	}
-	return must(c.Call(ctx, code, &ext, []byte(body)))(t)
+	return require.Value(c.Call(ctx, code, &ext, []byte(body)))(t)
 }
 
 func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
@@ -204,7 +204,7 @@ func ask(addr, path string) (status int, body string) {
 
 // TestStart_TellsThatItStarts: a server whose recovery takes long is alive and not ready.
 func TestStart_TellsThatItStarts(t *testing.T) {
-	port := must(freeport.Take(1))(t)
+	port := require.Value(freeport.Take(1))(t)
 	addr := freeport.Address(port)
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, "127.0.0.1", t.TempDir()
@@ -212,7 +212,7 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 	log, hook := logrus.New(), &probing{addr: addr}
 	log.SetOutput(io.Discard)
 	log.AddHook(hook)
-	i := must(node.Start(t.Context(), node.Config{Config: cfg, Log: log}))(t)
+	i := require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: log}))(t)
 	status, body := ask(addr, "/ready")
 	assert.Equal(t, status, http.StatusOK, "started, and yet not ready: %s", body)
 	require.NoError(t, i.Close(context.Background()))
@@ -224,7 +224,7 @@ func TestStart_TellsThatItStarts(t *testing.T) {
 }
 
 func TestExporter_ServesLabelledMetricsUntilTheStop(t *testing.T) {
-	port := must(freeport.Take(1))(t)
+	port := require.Value(freeport.Take(1))(t)
 	g := startGuarded(t, node.Config{}, "metricsExporterType=PROM", fmt.Sprint("metricsPromExporterPort=", port), "metricsLabel=site:north")
 	_, body := ask(freeport.Address(port), "/metrics")
 	assert.Contains(t, body, `site="north"`)
@@ -241,13 +241,4 @@ func TestOnDisk_TellsOfDamagedFilesAndIsNotRewound(t *testing.T) {
 	wantDegraded(t, g.Health().Parts["clock"], "unreadable")
 	assert.ErrorContains(t, g.Reset(t.Context()), "only with a store in memory")
 	assert.ErrorContains(t, g.Snapshot(t.Context(), "one"), "only with a store in memory")
-}
-
-// must returns the result of a call, or ends the test after its error: must(os.ReadFile(path))(t).
-func must[V any](result V, err error) func(require.T) V {
-	return func(t require.T) V {
-		t.Helper()
-		require.NoError(t, err)
-		return result
-	}
 }

@@ -329,7 +329,7 @@ func TestMovedKeys_AreFoundByCommitsAndRecalls(t *testing.T) {
 	a.put("old", series...)
 	due := a.named()["series"].Due
 	handle := fieldOf(a.put("paused", keyed("paused")...), "recallHandle")
-	must(a.Control().PauseNamed(t.Context(), "T", "paused"))(t)
+	require.Value(a.Control().PauseNamed(t.Context(), "T", "paused"))(t)
 	all := append(putKeys(3, "v1", a), "old", "paused")
 	halves := []*remoting.Command{
 		a.prepare("cancel", "WMQ_TIMER_KEY", "k0", "WMQ_TIMER_CANCEL", "true"),
@@ -362,11 +362,11 @@ func TestMovedKeys_AnUndoLeavesWhatWasCancelledAtTheNewHome(t *testing.T) {
 	b.put("-", "WMQ_TIMER_KEY", "k0", "WMQ_TIMER_CANCEL", "true")
 	b.put("paid", "WMQ_TIMER_KEY", "k1")
 	b.stop()
-	undo := must(a.Control().UndoJob(t.Context(), job.ID, ""))(t)
+	undo := require.Value(a.Control().UndoJob(t.Context(), job.ID, ""))(t)
 	assert.Contains(t, a.awaitJob(undo, func(j control.Job) bool { return j.State != bulk.Running }).Error, b.name)
 	b.start()
 	b.awaitListed("T", 6)
-	must(a.Control().ResumeJob(t.Context(), undo.ID, 0, ""))(t)
+	require.Value(a.Control().ResumeJob(t.Context(), undo.ID, 0, ""))(t)
 	assert.Equal(t, a.awaitJob(undo, isDone).Changed, 1)
 	l.awaitPending([]string{"v1-2"}, b)
 }
@@ -383,7 +383,7 @@ func TestMovedKeys_AnUndoIgnoresAnEarlierUseUnderAClockThatIsAhead(t *testing.T)
 	a.createTopic("T", 4)
 	want := putKeys(1, "v2", b)
 	job := b.awaitJob(b.startSlowJob(cancelT), isDone)
-	undo := must(b.Control().UndoJob(t.Context(), job.ID, ""))(t)
+	undo := require.Value(b.Control().UndoJob(t.Context(), job.ID, ""))(t)
 	require.Equal(t, b.awaitJob(undo, isDone).Changed, 1)
 	l.awaitPending(want, b)
 }

@@ -43,7 +43,7 @@ func (v visitor) secured(certificates []tls.Certificate, alpn ...string) visitor
 
 // send writes a request in two parts. A refusal shows in the answer, so write errors do not matter.
 func (v visitor) send(request string) io.Reader {
-	c := must(net.Dial("tcp", v.addr))(v.t)
+	c := require.Value(net.Dial("tcp", v.addr))(v.t)
 	v.t.Cleanup(func() { c.Close() })
 	_ = c.SetDeadline(time.Now().Add(await.Patience))
 	fmt.Fprint(c, v.header)
@@ -145,7 +145,7 @@ func TestSharedPorts_ProxyHeaderIsNeverLocal(t *testing.T) {
 func TestSharedPorts_KeepTLSRules(t *testing.T) {
 	ca := testcert.NewCA(t)
 	own, issued := ca.Issue(t, "localhost"), ca.Issue(t, "client")
-	certificate := must(tls.LoadX509KeyPair(issued.CertPath, issued.KeyPath))(t)
+	certificate := require.Value(tls.LoadX509KeyPair(issued.CertPath, issued.KeyPath))(t)
 	mutual := []string{
 		"tls.server.certPath=" + own.CertPath, "tls.server.keyPath=" + own.KeyPath,
 		"tls.server.need.client.auth=require", "tls.server.authClient=true", "tls.server.trustCertPath=" + ca.CertPath,

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -108,9 +109,9 @@ func TestRemotingPort_PassesLiteRequests(t *testing.T) {
 	proxy := g.startProxy(setting)
 	g.awaitRoute(addr, addr, 1)
 	proxy.awaitRPC("", "SendMessage", liteSend("chat"))
-	conn := must(client.Dial(t.Context(), addr))(t)
+	conn := require.Value(client.Dial(t.Context(), addr))(t)
 	defer conn.Close()
 	const set = `{"subscriptionSet":[{"action":"PARTIAL_ADD","clientId":"r","group":"G","topic":"P","liteTopicSet":["chat"]}]}`
-	must(conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set)))(t)
+	require.Value(conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set)))(t)
 	g.wantAt(addr, 0, "", remoting.PopLiteMessage, "clientId=r consumerGroup=G topic=P maxMsgNum=1 invisibleTime=60000 pollTime=20000")
 }

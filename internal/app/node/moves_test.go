@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,18 +21,18 @@ var cancelT = control.Change{Action: bulk.Cancel, Selection: bulk.Selection{Topi
 func (g *group) startSlowJob(c control.Change) control.Job {
 	g.t.Helper()
 	c.Rate = 1
-	return must(g.Control().StartJob(g.t.Context(), c, ""))(g.t)
+	return require.Value(g.Control().StartJob(g.t.Context(), c, ""))(g.t)
 }
 
 func (g *group) stopJob(j control.Job) control.Job {
 	g.t.Helper()
-	return must(g.Control().StopJob(g.t.Context(), j.ID, ""))(g.t)
+	return require.Value(g.Control().StopJob(g.t.Context(), j.ID, ""))(g.t)
 }
 
 func (g *group) finishJob(j control.Job) control.Job {
 	g.t.Helper()
 	if j = g.stopJob(j); j.State == bulk.Stopped {
-		must(g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, ""))(g.t)
+		require.Value(g.Control().ResumeJob(g.t.Context(), j.ID, 1_000_000, ""))(g.t)
 	}
 	return g.awaitJob(j, isDone)
 }
@@ -41,7 +42,7 @@ func isDone(j control.Job) bool { return j.State == bulk.Done }
 func (g *group) awaitJob(j control.Job, holds func(control.Job) bool) control.Job {
 	g.t.Helper()
 	await.Until(g.t, "the job", func() bool {
-		j = must(g.Control().Job(j.ID))(g.t)
+		j = require.Value(g.Control().Job(j.ID))(g.t)
 		return holds(j)
 	})
 	return j
@@ -83,7 +84,7 @@ func TestMoves_WaitBetweenAPreviewAndItsJob(t *testing.T) {
 	l, a, _ := startTwoGroups(t)
 	a.put("m", "TIMER_DELAY_SEC", "3600")
 	c := cancelT
-	p := must(a.Control().Preview(t.Context(), c))(t)
+	p := require.Value(a.Control().Preview(t.Context(), c))(t)
 	a.drain("{}")
 	a.awaitProblem("counted for a job")
 	c.Before = p.Before
@@ -115,7 +116,7 @@ func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
 	a.awaitDrained()
 	j = a.finishJob(j)
 	assert.Equal(t, j.Changed+j.Moved, 90, "by ID: %+v", j)
-	undo := must(a.Control().UndoJob(t.Context(), shift.ID, ""))(t)
+	undo := require.Value(a.Control().UndoJob(t.Context(), shift.ID, ""))(t)
 	if undo = a.finishJob(undo); undo.Moved != 1 || undo.Error == "" {
 		t.Errorf("the undo: %+v", undo)
 	}

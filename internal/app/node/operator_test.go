@@ -41,7 +41,7 @@ func operate(t *testing.T) operated {
 	})
 	require.NoError(o, o.Control().CreateTopic(t.Context(), "T", 1))
 	for range 10 {
-		must(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(o)
+		require.Value(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(o)
 	}
 	return o
 }
@@ -66,8 +66,8 @@ func (o operated) pop(group string, messages, invisibleMs int) {
 
 // lags returns a group's lag according to the command line, the test API, the metrics and the console.
 func (o operated) lags(group string) string {
-	asked := must(o.admin.Lag(o.Context(), group))(o)
-	tested := must(o.Control().Lag(group, ""))(o)
+	asked := require.Value(o.admin.Lag(o.Context(), group))(o)
+	tested := require.Value(o.Control().Lag(group, ""))(o)
 	scraped := 0.0
 	for name, value := range metrics(o.T, o.HTTPAddr()) {
 		if strings.HasPrefix(name, "rocketmq_consumer_lag_messages{") && strings.Contains(name, `consumer_group="`+group+`"`) {
@@ -155,9 +155,9 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 		},
 	} {
 		require.NoError(o, o.Control().CreateTopic(t.Context(), name, 16))
-		sender := must(o.admin.Sender(t.Context(), name))(o)
+		sender := require.Value(o.admin.Sender(t.Context(), name))(o)
 		for queueID := range int32(16) {
-			must(sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID}))(o)
+			require.Value(sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID}))(o)
 		}
 		call(t, o.BrokerAddr(), remoting.UpdateAndCreateTopic, map[string]string{
 			"topic": name, "defaultTopic": "TBW102", "readQueueNums": "16", "writeQueueNums": "12", "perm": "4", "order": "true",
@@ -167,7 +167,7 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			queues     int32
 			kind, want string
 		}{{0, "DELAY", "0 16 12 4 true DELAY"}, {10, "", "6 10 10 4 true DELAY"}, {8, "", "2 8 8 4 true DELAY"}} {
-			hidden := must(put(step.queues, step.kind))(o)
+			hidden := require.Value(put(step.queues, step.kind))(o)
 			c := b.TopicConfig(name)
 			got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"])
 			assert.Equal(t, got, step.want, "%s with %d queues", name, step.queues)
@@ -201,12 +201,12 @@ func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 	cfg.ListenPort, cfg.NamesrvListenPort = 0, 0
 	cfg.HTTPPort = 0
 	log.SetOutput(io.Discard)
-	i := must(node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}}))(t)
+	i := require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}}))(t)
 	defer i.Close(context.Background())
 	client := admin.New(admin.Options{NameServers: []string{i.NameServerAddr()}, Timeout: await.Patience})
 	defer client.Close()
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
-	view := must((&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), ""))(t)
+	view := require.Value((&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), ""))(t)
 	requests := func() (n int) {
 		for _, e := range i.Control().Exchanges() {
 			if e.Code == remoting.Operate {

@@ -223,7 +223,7 @@ func TestAdvanceUntil_StepsThroughALimitAndAPause(t *testing.T) {
 	g.fill(21)
 	p := g.newPoller("a").join("CLUSTERING")
 	ways["pull"](p)
-	must(g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour))(t)
+	require.Value(g.Control().AdvanceUntil(t.Context(), func() (bool, error) { return sum(p) == 21, nil }, time.Hour))(t)
 	const earliest, tick = 60_000 + 2000 - 80, 50
 	took := g.Control().Broker().NowMillis() - began
 	assert.True(t, took >= earliest && took < earliest+tick, "the messages took %d ms", took)
@@ -342,7 +342,7 @@ func startPaced(t *testing.T, queues int, set ...string) guarded {
 
 func (g guarded) setGroup(assignments ...string) {
 	g.t.Helper()
-	values := must(attribute.ParseValues(assignments...))(g.t)
+	values := require.Value(attribute.ParseValues(assignments...))(g.t)
 	require.NoError(g.t, g.Control().SetAttributes(g.t.Context(), control.Owner{Group: "G"}, values))
 }
 
@@ -350,13 +350,13 @@ func (g guarded) setGroup(assignments ...string) {
 func (g guarded) fill(n int) {
 	g.t.Helper()
 	for range n {
-		must(g.Control().Produce(g.t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(g.t)
+		require.Value(g.Control().Produce(g.t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(g.t)
 	}
 }
 
 func (g guarded) advance(d time.Duration) {
 	g.t.Helper()
-	must(g.Control().Advance(g.t.Context(), d))(g.t)
+	require.Value(g.Control().Advance(g.t.Context(), d))(g.t)
 }
 
 // groupMetric returns wheelmq_group_NAME of G, or 0.
@@ -388,7 +388,7 @@ type poller struct {
 
 func (g guarded) newPoller(id string) *poller {
 	g.t.Helper()
-	conn := must(client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
+	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return &poller{t: g.t, id: id, conn: conn}
 }

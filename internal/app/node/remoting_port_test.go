@@ -16,7 +16,7 @@ import (
 
 // remotingPort returns a free address and the setting that opens it.
 func remotingPort(t *testing.T) (addr, setting string) {
-	port := must(freeport.Take(1))(t)
+	port := require.Value(freeport.Take(1))(t)
 	return freeport.Address(port), fmt.Sprint("remotingListenPort=", port)
 }
 
@@ -63,13 +63,13 @@ func TestRemotingPort_PassesRequestsToTheirBrokers(t *testing.T) {
 	a.wantAt(addr, remoting.RequestCodeNotSupported, "", remoting.DeleteTopicInBroker, "topic=T bname=b")
 	assert.Equal(t, proxy.logged("does not name its broker"), 1, "the log does not mention the request without a broker")
 
-	conn := must(client.Dial(t.Context(), addr))(t)
+	conn := require.Value(client.Dial(t.Context(), addr))(t)
 	conn.Represent(remoting.LanguageJava, func(request *remoting.Command) {
 		if !request.IsOneway() {
 			_ = conn.Respond(t.Context(), request, &remoting.Command{Body: []byte("running")}) // the caller below times out
 		}
 	})
-	must(conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G"}]}`)))(t)
+	require.Value(conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"G"}]}`)))(t)
 	for _, g := range []guarded{a, b} {
 		got := g.want(0, "", remoting.GetConsumerRunningInfo, "consumerGroup=G clientId=c", "").Body
 		assert.Equal(t, string(got), "running", "the client's answer arrives as")

@@ -49,7 +49,7 @@ func TestChanges_UsersSurviveACrash(t *testing.T) {
 	slave.want(0, "last", remoting.SendMessageV2, sendFields("T"), "m")
 	list := string(slave.want(0, "root", remoting.AuthListUser, "", "").Body)
 	assert.False(t, strings.Contains(list, "gone"), "the deleted user is back")
-	log := must(os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000")))(t)
+	log := require.Value(os.ReadFile(filepath.Join(slave.dir, "commitlog", "00000000000000000000")))(t)
 	assert.True(t, bytes.Contains(log, []byte(`"name":"last"`)), "the log lacks the user, or shows its password")
 	assert.False(t, bytes.Contains(log, []byte(password)), "the log lacks the user, or shows its password")
 }
@@ -71,7 +71,7 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr()}, Timeout: await.Patience})
 	defer c.Close()
 	named := func() (keys []string) {
-		for _, p := range must(c.Topology(t.Context(), nil))(t).Problems {
+		for _, p := range require.Value(c.Topology(t.Context(), nil))(t).Problems {
 			if _, rest, ok := strings.Cut(p.What, "would change "); ok {
 				keys = append(keys, rest[:strings.Index(rest, ":")])
 			}
@@ -136,13 +136,13 @@ func TestChanges_UsersSurviveANewInnerSecret(t *testing.T) {
 	master.addUser("before")
 	master.want(0, "root", remoting.AuthUpdateUser, "username=inner", `{"password":"rotated"}`)
 	master.addUser("after")
-	piece := must(master.store().ReadLog(end, 1<<20))(t)
+	piece := require.Value(master.store().ReadLog(end, 1<<20))(t)
 	records := []byte(string(piece.Bytes))
 	piece.Release()
 	master.Crash()
 
 	slave.start()
-	must(slave.store().Append(end, records))(t)
+	require.Value(slave.store().Append(end, records))(t)
 	slave.Crash()
 	slave.start(innerWith("rotated"))
 	slave.wantBody(remoting.AuthListUser, `"before"`, `"rotated"`, `"after"`)

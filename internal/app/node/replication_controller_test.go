@@ -210,7 +210,7 @@ func TestAdmin_FollowsANewMaster(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
 	tail := &admin.Tail{Topic: "T", QueueID: -1, Last: 1}
-	ends := must(c.Last(ctx, tail, func(*admin.Message) error { return nil }))(t)
+	ends := require.Value(c.Last(ctx, tail, func(*admin.Message) error { return nil }))(t)
 
 	master.stop()
 	require.NoError(t, slave.promote(true))

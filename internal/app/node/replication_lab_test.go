@@ -54,7 +54,7 @@ func startFirstMember(t *testing.T, set ...string) *member {
 
 func startMemberWith(t *testing.T, wall func() time.Time, set ...string) *member {
 	t.Helper()
-	port := must(freeport.Take(4))(t)
+	port := require.Value(freeport.Take(4))(t)
 	m := &member{guarded: guarded{t: t}, dir: t.TempDir(), haAddr: freeport.Address(port + 3), wall: wall}
 	m.start(append([]string{
 		fmt.Sprint("namesrvListenPort=", port+1), fmt.Sprint("listenPort=", port+2), "storePathRootDir=" + m.dir,
@@ -236,7 +236,7 @@ type cable struct {
 }
 
 func newCable(t *testing.T, to string) *cable {
-	l := must(net.Listen("tcp", "127.0.0.1:0"))(t)
+	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	c := &cable{addr: l.Addr().String()}
 	t.Cleanup(func() { c.silent.Store(false); _ = l.Close() })
 	go func() {

@@ -94,7 +94,7 @@ func TestSeed_CarriesTimersThatAreOlderThanTheLog(t *testing.T) {
 	slave.stop()
 	require.NoError(t, os.RemoveAll(filepath.Join(slave.dir, "timer/delay/far")))
 	meta := filepath.Join(slave.dir, store.MetaFile) // with an epoch of its own, as after following RocketMQ
-	text := must(os.ReadFile(meta))(t)
+	text := require.Value(os.ReadFile(meta))(t)
 	require.NoError(t, os.WriteFile(meta, regexp.MustCompile(`"epoch":\d+`).ReplaceAll(text, []byte(`"epoch":7`)), 0o600))
 	slave.start()
 	slave.Crash()
@@ -140,7 +140,7 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 		master.sendFar("m")
 	}
 	shift := control.Change{Action: bulk.Reschedule, All: true, ShiftMs: 1000, Rate: 2}
-	job := must(master.Control().StartJob(t.Context(), shift, "test"))(t)
+	job := require.Value(master.Control().StartJob(t.Context(), shift, "test"))(t)
 	reaches := func(changed int64, state bulk.State) {
 		slave.await("the job", func(replica.Status) bool {
 			j, _ := slave.Control().Job(job.ID)
@@ -153,8 +153,8 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 	master.Crash()
 	require.NoError(t, slave.promote(true))
 	reaches(job.Changed+2, bulk.Running)
-	must(slave.Control().StopJob(t.Context(), job.ID, "test"))(t)
-	must(slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test"))(t)
+	require.Value(slave.Control().StopJob(t.Context(), job.ID, "test"))(t)
+	require.Value(slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test"))(t)
 	reaches(0, bulk.Done)
 	if list, err := slave.Control().Pending(t.Context()); job.Changed != messages || len(list) != messages {
 		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
@@ -204,12 +204,12 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 
 func TestSeed_CarriesWhatAnImportHasSettled(t *testing.T) {
 	t.Parallel()
-	recorded := must(zip.OpenReader("../storeimport/testdata/rocksdb.zip"))(t)
+	recorded := require.Value(zip.OpenReader("../storeimport/testdata/rocksdb.zip"))(t)
 	defer recorded.Close()
 	home, imported := t.TempDir(), t.TempDir()
 	require.NoError(t, os.CopyFS(home, recorded))
 	log := testlog.Quiet()
-	must(storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log}))(t)
+	require.Value(storeimport.Run(t.Context(), storeimport.Options{From: filepath.Join(home, "store"), To: imported, Log: log}))(t)
 	sizes := []string{"mappedFileSizeCommitLog=131072", "maxMessageSize=32768", "fileReservedTime=876000"}
 	master := startMember(t, append(sizes, "storePathRootDir="+imported)...)
 
@@ -229,7 +229,7 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	master := startFirstMember(t, "flushIntervalCommitLog=10", "flushCommitLogThoroughInterval=10")
 	master.send("purged")
 	require.NoError(t, master.Control().SetAttributes(t.Context(), control.Owner{Topic: "T"}, attribute.Values{"reserve.time": "90d"}))
-	must(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
+	require.Value(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
 	master.send("carried")
 	size := master.store().CommitLogFileSize()
 	for master.store().LogEnd() <= size {
@@ -245,7 +245,7 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	master.stop()
 	log, said := test.NewNullLogger()
 	exported := t.TempDir()
-	must(broker.Export(t.Context(), master.dir, exported, broker.Heir{}, log, nil))(t)
+	require.Value(broker.Export(t.Context(), master.dir, exported, broker.Heir{}, log, nil))(t)
 	if !slices.ContainsFunc(said.AllEntries(), func(e *logrus.Entry) bool { return e.Data["topic"] == "T" && e.Data["messages"] == int64(1) }) {
 		t.Error("the export does not say that it lacks a carried message")
 	}
@@ -258,6 +258,6 @@ func TestSeed_BringsCarriedAndPurgedTopics(t *testing.T) {
 	slave.await("the seed", func(replica.Status) bool { return slave.logged("installed the copy") > 0 })
 	slave.awaitFollowing(master)
 	slave.awaitBodies("carried", "young")
-	must(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
+	require.Value(master.Control().Purge(t.Context(), control.Purge{Topic: "T"}))(t)
 	slave.awaitBodies()
 }

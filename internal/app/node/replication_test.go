@@ -184,7 +184,7 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 		a.awaitRoute(next, old, c)
 	}
 	// The name server's connections have outlived two brokers, and reach the third.
-	must(names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil))(t)
+	require.Value(names.Call(t.Context(), remoting.GetBrokerRuntimeInfo, nil, nil))(t)
 	a.stop()
 	b.stop()
 	a.start()
@@ -197,7 +197,7 @@ func TestPromote_HandsOverWithoutLoss(t *testing.T) {
 
 func TestPromote_AfterACleanStop(t *testing.T) {
 	a, b := startPair(t, "messageDelayLevel=1s")
-	must(a.Control().Produce(t.Context(), control.Produce{Topic: "T", DelayLevel: 1, Body: []byte("delayed")}))(t)
+	require.Value(a.Control().Produce(t.Context(), control.Produce{Topic: "T", DelayLevel: 1, Body: []byte("delayed")}))(t)
 	a.stop()
 	require.NoError(t, b.promote(false))
 	b.awaitBodies("first", "delayed")

@@ -32,7 +32,7 @@ func sendTo(t *testing.T, i *node.Instance, body string) {
 func stored(t *testing.T, i *node.Instance) int {
 	t.Helper()
 	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-	return must(strconv.Atoi(fieldOf(reply, "offset")))(t)
+	return require.Value(strconv.Atoi(fieldOf(reply, "offset")))(t)
 }
 
 func TestInMemory_RestartsInSequence(t *testing.T) {
@@ -110,7 +110,7 @@ func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 		"": i.Reset,
 	} {
 		sendTo(t, i, "dropped")
-		must(i.Control().AddFault(fault.Rule{FsyncFails: true}))(t)
+		require.Value(i.Control().AddFault(fault.Rule{FsyncFails: true}))(t)
 		require.Error(t, i.Restart(ctx), "a server started on a disk that fails")
 		require.NoError(t, repair(ctx), "%q", name)
 		assert.Len(t, i.Control().Faults(), 0, "%q: rules in force", name)

@@ -55,7 +55,7 @@ func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {
 	g.wantStored(160)
 	g.want(0, "", remoting.SendMessageV2, sendFields("Other"), "x")
 
-	must(g.Control().Advance(t.Context(), 1500*time.Millisecond))(t)
+	require.Value(g.Control().Advance(t.Context(), 1500*time.Millisecond))(t)
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(1000))
 	_, scraped := ask(g.HTTPAddr(), "/metrics")
 	metrics := strings.Split(scraped, "\n")

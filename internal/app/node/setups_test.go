@@ -59,7 +59,7 @@ func TestACertificateForTheNameServersNameFitsItsBrokers(t *testing.T) {
 		trusted    *testcert.Pair
 		want       bool
 	}{{"localhost:1", ca, true}, {"other.example:1", ca, false}, {"127.0.0.1:1", ca, false}, {"localhost:1", testcert.NewCA(t), false}} {
-		keys := must(transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil))(t)
+		keys := require.Value(transport.OpenKeyStore(transport.Files{Trust: c.trusted.CertPath}, nil))(t)
 		dialer := client.Dialer{TLS: func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }}
 		queries := admin.New(admin.Options{NameServers: []string{c.nameServer}, Timeout: await.Patience, Dialer: dialer})
 		_, err := queries.Entries(t.Context(), admin.Broker{Addr: g.BrokerAddr()})
@@ -171,7 +171,7 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	dialer := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}
 	root := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
 	defer root.Close()
-	users := must(root.Users(t.Context(), "", nil))(t)
+	users := require.Value(root.Users(t.Context(), "", nil))(t)
 	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
 	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
 	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +

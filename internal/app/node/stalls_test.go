@@ -42,7 +42,7 @@ func TestLive_FailsWhileAnEventLoopStandsStill(t *testing.T) {
 		<-held
 		return health.Result{State: health.Up}
 	})
-	require.NoError(t, must(net.Dial("tcp", g.BrokerAddr()))(t).Close())
+	require.NoError(t, require.Value(net.Dial("tcp", g.BrokerAddr()))(t).Close())
 	await.Until(t, "/live to fail", func() bool { return g.Live().Parts["broker port"].Restart })
 	release()
 	await.Until(t, "/live to pass", func() bool { return g.Live().State == health.Up })
