@@ -55,7 +55,7 @@ CLIENTS := ./java ./compat ./cases ./golden/... ./wire
 OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
 HISTORIES := 330
-# Packages tested in parallel. They mostly wait, so this exceeds the number of CPUs.
+# Suites tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
 help: ## this list
@@ -76,20 +76,23 @@ lint: ## gofmt, go vet, staticcheck, actionlint, shellcheck
 	@test -z "$$(gofmt -l . | tee /dev/stderr)"
 	export $(LINTER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
+compile: # the binary's last packages compile one by one, so the tests' own packages fill the idle CPUs
+	go build $(COMPILE) ./... go/types net/http/httptest pgregory.net/rapid
+
 reports: # build the test runner, and drop the reports of the last run
 	@go build $(COMPILE) -modfile=tools/lint.mod -o $(GOTESTSUM) gotest.tools/gotestsum
 	@rm -rf $(REPORTS) && mkdir -p $(REPORTS)
 
 # The same histories in every run. make crash draws new ones.
 test test-short ci test-all: export RAPID_SEED ?= 1
-test: build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
+test: compile build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
 	$(MAKE) -j 2 units clients
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
 	@echo "Left to make ci: lint, the race detector, and in test/: $(OTHERS)"
 	@$(SLOWEST)
 
 units:
-	$(THRIFTY) $(TEST) -p $(AT_ONCE) -parallel 4 $(SLOW_UNITS) ./...
+	$(THRIFTY) $(TEST) -p 4 -parallel 4 $(SLOW_UNITS) ./...
 
 clients:
 	$(THRIFTY) $(SUITE) -p 2 $(CLIENTS)
@@ -182,4 +185,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

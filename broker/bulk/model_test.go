@@ -32,7 +32,11 @@ type model struct {
 
 func TestChangesAndHistogramsMatchAModel(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
+	seeds := uint64(4)
+	if testing.Short() {
+		seeds = 2
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
 			// A kill of a store in memory is a power cut.
