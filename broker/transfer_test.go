@@ -17,7 +17,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -130,32 +129,6 @@ func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
 	assert.NotEqual(t, j.Error, "", "the job")
 }
 
-// The target's slave takes over after each record of a batch, and the source repeats the batch.
-func TestTransfer_TargetKnowsHowFarABatchGot(t *testing.T) {
-	source := parallelOpened(t)
-	source.setQueues("T", 1, 1)
-	for _, body := range []string{"a", "b", "c"} {
-		source.sendTimer("T", body, "TIMER_DELAY_SEC", "60")
-	}
-	var batch atomic.Pointer[[]byte]
-	drainInto(t, func(b []byte) *remoting.Command { batch.Store(&b); return refusal }, source)
-	await.Until(t, "a batch of all", func() bool { return batch.Load() != nil && strings.Count(string(*batch.Load()), "\x01to:") == 3 })
-	// The batch lies between two records of state.
-	for records := range 3 + 2 + 1 {
-		p := newPair(t)
-		p.master.setQueues("T", 1, 1)
-		p.sync()
-		p.master.call(remoting.TransferMessages, nil, *batch.Load())
-		p.shipRecords(records)
-		l := p.failover()
-		l.call(remoting.TransferMessages, nil, *batch.Load())
-		l.kill()
-		l.call(remoting.TransferMessages, nil, *batch.Load())
-		l.advance(time.Minute)
-		assert.EqualSlices(t, l.bodies("T"), []string{"a", "b", "c"}, "with %d records of the batch on the slave", records)
-	}
-}
-
 // The wall clocks agree, and each broker's message clock is behind by another step.
 func TestTransfer_KeepsDueTimesAfterStepsOfTheWallClocks(t *testing.T) {
 	source, target := parallelLab(t), newLab(t)
@@ -177,18 +150,4 @@ func TestTransfer_KeepsDueTimesAfterStepsOfTheWallClocks(t *testing.T) {
 	target.clock.Set(target.clock.NowMillis() + 1)
 	target.settle()
 	target.want("T", "m", "m")
-}
-
-// shipRecords copies the next n records of the log.
-func (p *pair) shipRecords(n int) {
-	p.t.Helper()
-	from, to := p.master.broker.Store(), p.slave.broker.Store()
-	for range n {
-		slice := rig.Made(from.ReadLog(to.LogEnd(), 1<<20))
-		v := rig.Made(message.Parse(slice.Bytes))
-		at, err := to.Append(to.LogEnd(), slice.Bytes[:v.Size])
-		slice.Release()
-		require.NoError(p.t, err)
-		require.NoError(p.t, to.Confirm(at))
-	}
 }

@@ -5,7 +5,6 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -137,36 +136,13 @@ func TestDedup_KeysCountWhenAGroupComesOrIsDrained(t *testing.T) {
 
 func TestDedup_EachKeyIsStoredOnceWhileTheHomesChange(t *testing.T) {
 	l := startGroups(t, 3)
-	var sending sync.WaitGroup
-	done := make(chan struct{})
 	reached := make([]int, 4)
-	for w := range reached {
-		sending.Go(func() {
-			random := rand.New(rand.NewPCG(32, uint64(w)))
-			var via []*group
-			for _, g := range l.all {
-				via = append(via, &group{member: g.member, lab: l, name: g.name})
-			}
-			for ; ; reached[w]++ {
-				select {
-				case <-done:
-					return
-				default:
-				}
-				for _, n := range []int{reached[w], random.IntN(reached[w] + 1)} {
-					via[random.IntN(len(via))].put(fmt.Sprint("k", n), dedupKey, fmt.Sprint("k", n))
-				}
-			}
-		})
-	}
-	random := rand.New(rand.NewPCG(32, 9))
-	for range 15 {
-		goal := l.born.Load() + 60
-		await.Until(t, "sends", func() bool { return l.born.Load() >= goal })
-		l.all[random.IntN(3)].createTopic("T", 4+2*random.IntN(2))
-	}
-	close(done)
-	sending.Wait()
+	l.whileHomesChange(len(reached), func(sender, n int, via *group, random *rand.Rand) {
+		for _, key := range []string{fmt.Sprint("k", n), fmt.Sprint("k", random.IntN(n+1))} {
+			via.put(key, dedupKey, key)
+		}
+		reached[sender]++
+	})
 	var want []string
 	for n := range slices.Max(reached) {
 		want = append(want, fmt.Sprint("k", n))

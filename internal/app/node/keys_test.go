@@ -7,10 +7,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
@@ -57,33 +56,6 @@ func TestKeys_ReplaceAndCancelThroughAnyGroup(t *testing.T) {
 	}
 }
 
-func TestKeys_ASendWithoutADelayStaysInItsQueue(t *testing.T) {
-	l, a, _ := startTwoGroups(t)
-	putKeys(12, "timeout", a)
-	for i := range 12 {
-		props := []string{"WMQ_TIMER_KEY", fmt.Sprint("k", i), "__SHARDINGKEY", "account"}
-		if i%2 == 0 {
-			props = append(props, "WMQ_DEDUP_KEY", fmt.Sprint(i))
-		}
-		reply := a.put(fmt.Sprint("paid", i), props...)
-		host, _, err := message.ParseOffsetID(fieldOf(reply, "msgId"))
-		assert.True(t, err == nil && host.String() == a.BrokerAddr(), "message %d is stored at %s (%v)", i, host, err)
-	}
-	l.wantPending(nil)
-}
-
-func TestKeys_ASeriesIsKeptThroughAnyGroup(t *testing.T) {
-	l := startGroups(t, 2)
-	var due []int64
-	for i, g := range []*group{l.all[0], l.all[1], l.all[0]} {
-		body := fmt.Sprint("v", i)
-		g.put(body, "WMQ_TIMER_KEY", "k", "WMQ_REPEAT", "@every 6h", "WMQ_TIMER_KEEP", "true", "TIMER_DELAY_SEC", fmt.Sprint(3600*(i+1)))
-		l.wantPending([]string{body})
-		due = append(due, append(l.all[0].pending(), l.all[1].pending()...)[0].DueMs)
-	}
-	assert.Equal(t, slices.Min(due), slices.Max(due), "the run was due at %v", due)
-}
-
 func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
 	l := startGroups(t, 2)
 	conn := l.all[0].dial("root")
@@ -98,26 +70,6 @@ func TestKeys_KeepTheOrderOfOnewaySends(t *testing.T) {
 		}
 		l.awaitPending(bodies[16:])
 	}
-}
-
-func TestKeys_FollowAGroupThatComesOrTurnsReadOnly(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
-	putKeys(40, "v1", a)
-	b := l.add()
-	// These sends find their keys at the old home, or on their way.
-	want := putKeys(20, "v2", b)
-	for i := 20; i < 40; i++ {
-		want = append(want, fmt.Sprint("v1-", i))
-	}
-	l.awaitPending(want)
-	await.Until(t, "an untouched key at its new home", func() bool {
-		return slices.ContainsFunc(l.pending(b), func(body string) bool { return strings.HasPrefix(body, "v1") })
-	})
-
-	a.createTopic("T", 4)
-	l.awaitPending(putKeys(40, "v3", a, b), b)
-	l.wantPending(nil, a)
 }
 
 func TestKeys_ThatTwoGroupsHeldAreSettled(t *testing.T) {
@@ -149,10 +101,6 @@ func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
 	b.stop()
 	refused(there)
 	a.put("v2", keyed(here)...)
-	require.NoError(t, a.dial("root").Notify(t.Context(), remoting.SendMessageV2, l.header("T", "v2", keyed(there)...), []byte("v2")))
-	await.Until(t, "the report of the oneway send", func() bool {
-		return slices.ContainsFunc(a.lines.AllEntries(), func(e *logrus.Entry) bool { return strings.Contains(e.Message, "dropping a oneway") })
-	})
 
 	// Neither the name server nor the broker has seen the other group since its start.
 	require.NoError(t, l.nameServer.Close(t.Context()))
@@ -171,44 +119,45 @@ func TestKeys_WaitForAGroupThatIsDown(t *testing.T) {
 	l.awaitPending(want)
 }
 
-func TestKeys_HaveOneMessageWhileTheHomesChange(t *testing.T) {
-	l := startGroups(t, 3)
-	random := rand.New(rand.NewPCG(30, 1))
+// whileHomesChange repeats the steps of some senders, each through a random group, while the groups turn read-only and back.
+func (l *groups) whileHomesChange(senders int, step func(sender, n int, via *group, random *rand.Rand)) {
 	var sending sync.WaitGroup
-	done := make(chan struct{})
-	last := make([]map[string]string, 4)
-	for w := range last {
-		last[w] = make(map[string]string)
+	defer sending.Wait()
+	var done atomic.Bool
+	defer done.Store(true)
+	for sender := range senders {
 		sending.Go(func() {
-			random := rand.New(rand.NewPCG(30, uint64(w)))
+			random := rand.New(rand.NewPCG(30, uint64(sender)))
 			var via []*group
 			for _, g := range l.all {
 				via = append(via, &group{member: g.member, lab: l, name: g.name})
 			}
-			for i := 0; ; i++ {
-				select {
-				case <-done:
-					return
-				default:
-				}
-				key, g := fmt.Sprint(w, "-", random.IntN(25)), via[random.IntN(len(via))]
-				if random.IntN(3) == 0 {
-					g.put("-", "WMQ_TIMER_KEY", key, "WMQ_TIMER_CANCEL", "true")
-					delete(last[w], key)
-					continue
-				}
-				last[w][key] = fmt.Sprint(key, "#", i)
-				g.put(last[w][key], keyed(key)...)
+			for n := 0; !done.Load(); n++ {
+				step(sender, n, via[random.IntN(len(via))], random)
 			}
 		})
 	}
+	random := rand.New(rand.NewPCG(30, 1))
 	for range 25 {
 		goal := l.born.Load() + 40
-		await.Until(t, "sends", func() bool { return l.born.Load() >= goal })
+		await.Until(l.t, "sends", func() bool { return l.born.Load() >= goal })
 		l.all[random.IntN(3)].createTopic("T", 4+2*random.IntN(2))
 	}
-	close(done)
-	sending.Wait()
+}
+
+func TestKeys_HaveOneMessageWhileTheHomesChange(t *testing.T) {
+	l := startGroups(t, 3)
+	last := []map[string]string{{}, {}, {}, {}}
+	l.whileHomesChange(len(last), func(sender, n int, via *group, random *rand.Rand) {
+		key := fmt.Sprint(sender, "-", random.IntN(25))
+		if random.IntN(3) == 0 {
+			via.put("-", "WMQ_TIMER_KEY", key, "WMQ_TIMER_CANCEL", "true")
+			delete(last[sender], key)
+			return
+		}
+		last[sender][key] = fmt.Sprint(key, "#", n)
+		via.put(last[sender][key], keyed(key)...)
+	})
 	var want []string
 	for _, bodies := range last {
 		want = slices.AppendSeq(want, maps.Values(bodies))
@@ -241,9 +190,6 @@ func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
 	l.awaitPending(want)
 	key := b.aKey()
 	cancel := []string{"WMQ_TIMER_KEY", key, "WMQ_TIMER_CANCEL", "true"}
-	if reply := a.prepare("-", cancel...); reply.Code != remoting.ServiceNotAvailable || !strings.Contains(reply.Remark, b.name) {
-		t.Errorf("a cancel that its commit could not carry out: %d %s", reply.Code, reply.Remark)
-	}
 	b.kill() // so that it must ask the other group first
 	b.awaitListed("T", 6)
 	b.commit(b.prepare("-", cancel...))

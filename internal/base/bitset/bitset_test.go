@@ -34,4 +34,9 @@ func TestSetMatchesMap(t *testing.T) {
 			require.Equal(t, s.Has(o), model[o], "step %d: Has(%d)", step, o)
 		}
 	}
+	s.Add(1000)
+	clone := s.Clone()
+	s.Remove(0, 2000)
+	require.True(t, clone.Has(1000))
+	require.Len(t, s.Bits, 0)
 }

@@ -18,7 +18,7 @@ import (
 )
 
 func TestPool_ReplacesAConnectionByItsPolicy(t *testing.T) {
-	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return nil })
+	c, addr := rig.Check(t), rig.Listen(t, func(*remoting.Exchange) error { return rig.ErrFailed })
 	for _, test := range []struct {
 		policy   Policy
 		answered bool
@@ -31,8 +31,9 @@ func TestPool_ReplacesAConnectionByItsPolicy(t *testing.T) {
 		p := Pool{AtTimeout: test.policy}
 		first := rig.Made(p.Get(t.Context(), addr, client.Dial))
 		if test.answered {
-			rig.Made(first.Call(t.Context(), remoting.HeartBeat, nil, nil))
+			c.Says(rig.Err(first.Call(t.Context(), remoting.HeartBeat, nil, nil)), rig.Failed) // a refusal is an answer
 		}
+		c.Is(rig.Err(first.judge(nil, context.Canceled)), context.Canceled) // no timeout
 		for range test.timeouts {
 			c.Is(rig.Err(first.judge(nil, context.DeadlineExceeded)), context.DeadlineExceeded)
 		}
@@ -99,6 +100,9 @@ func TestPool_ALateCallerSendsNothing(t *testing.T) {
 		return client.Dial(ctx, addr)
 	}))
 	c.Is(rig.Err(p.Get(late, addr, client.Dial)), context.DeadlineExceeded)
+	conn := rig.Made(p.Get(t.Context(), addr, client.Dial))
+	rig.Made(conn.Exchange(t.Context(), remoting.HeartBeat, nil, nil))
+	c.Is(conn.answered.Load(), true)
 }
 
 func TestLink_KeepsTurnsAndOneConnection(t *testing.T) {
@@ -114,7 +118,8 @@ func TestLink_KeepsTurnsAndOneConnection(t *testing.T) {
 	c.Says(rig.Err(l.Connect(t.Context(), "no port")), "port")
 	c.Is(opened, 3)
 	synctest.Test(t, func(t *testing.T) {
-		_, end := l.Queue()
+		waitFirst, end := l.Queue()
+		assert.ErrorIs(t, waitFirst(rig.Ended()), context.Canceled)
 		wait, _ := l.Queue()
 		brief, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()

@@ -4,6 +4,8 @@ import (
 	"io/fs"
 	"math"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -19,6 +21,11 @@ func TestRetry_WaitsOnlyForDescriptors(t *testing.T) {
 		return 0, failures[calls-1]
 	})
 	assert.ErrorIs(t, err, unix.EIO, "after %d calls", calls)
+	synctest.Test(t, func(t *testing.T) {
+		began := time.Now()
+		waited, _ := Retry(func() (time.Duration, error) { return time.Since(began), unix.EMFILE })
+		assert.Equal(t, waited, 30*time.Second)
+	})
 }
 
 func TestAdmit_KeepsAReserve(t *testing.T) {

@@ -28,7 +28,7 @@ func TestCgroupLimit(t *testing.T) {
 		}, 0},
 		"version 1 in a container": {map[string]string{
 			mounts: "40 36 0:36 /docker/1f /sys/fs/cgroup/memory ro - cgroup cgroup rw,memory\n",
-			own:    "5:cpu:/other\n4:memory:/docker/1f\n", "sys/fs/cgroup/memory/memory.limit_in_bytes": "4000\n",
+			own:    "5:cpu:/other\n4:memory:/docker/1f/a\n", "sys/fs/cgroup/memory/a/memory.limit_in_bytes": "4000\n",
 		}, 4000},
 		"version 1 on a host": {map[string]string{
 			mounts: "40 36 0:36 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory\n" + version2,
@@ -42,6 +42,7 @@ func TestCgroupLimit(t *testing.T) {
 		}
 		assert.Equal(t, cgroupLimit(root), tc.want, name)
 	}
+	assert.Equal(t, parseLimit("9223372036854771712\n"), 0, "no limit in version 1")
 }
 
 func TestDetectFindsALimit(t *testing.T) {

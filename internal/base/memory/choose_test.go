@@ -18,4 +18,7 @@ func TestLimit_AResourceLimitCountsHalf(t *testing.T) {
 	assert.Equal(t, cgroup.lower(data), data, "the lower limit")
 	got := New(data, nil).Size()
 	assert.Equal(t, got, 100<<20, "the budget has %d MiB, want 100", got>>20)
+	assert.Equal(t, Limit{1000, "RLIMIT_AS"}.HeapBytes(), 300)
+	assert.Equal(t, New(Limit{}, nil).Size(), 64<<20, "the least budget")
+	assert.AtLeast(t, New(Limit{}, nil).traffic.heap.limit, 1<<60, "the heap under an unknown limit")
 }

@@ -46,27 +46,39 @@ func TestFullBudget_DropsTheLargestButNoEqual(t *testing.T) {
 	hold(t, b, Reading, mib)
 	assert.True(t, largest.Dropped() && !large.Dropped() && !largest.Add(1), "the largest holding was not the one that was dropped")
 	assert.True(t, largest.Set(0) && !largest.Dropped() && largest.Add(mib), "a holding that was emptied cannot be used again")
+	assert.False(t, b.Tight())
 }
 
 func TestFullBudget_DropsTheStalledFirst(t *testing.T) {
 	b, _ := newBudget()
 	stalled, moving := hold(t, b, Reading, 20*mib), hold(t, b, Reading, 40*mib)
 	stalled.changed = stalled.changed.Add(-2 * time.Hour)
+	for range 20 {
+		hold(t, b, Reading, step).changed = stalled.changed
+	}
 	hold(t, b, Reading, 22*mib)
 	assert.True(t, stalled.Dropped(), "the stalled holding was not the one that was dropped")
 	assert.False(t, moving.Dropped(), "the stalled holding was not the one that was dropped")
+	assert.Equal(t, valueOf(t, b.dropped.WithLabelValues("reading")), 1, "the largest of the stalled is enough")
 }
 
 func TestConnections_AreDroppedOnlyIfHuge(t *testing.T) {
 	b, _ := newBudget()
 	traffic := hold(t, b, Reading, 64*mib)
 	for range 10 {
-		hold(t, b, Connections, 4*mib)
+		hold(t, b, Connections, 4*mib).changed = time.Time{} // an idle connection is not stalled
 	}
 	assert.False(t, b.Holding(Connections, netip.AddrPort{}, nil).Add(step), "a new connection displaced an ordinary one")
 	hold(t, b, Operators, mib)
 	hold(t, b, Subscriptions, 40*mib)
 	assert.False(t, traffic.Dropped(), "the shares are apart")
+	b, _ = newBudget()
+	huge := hold(t, b, Connections, 6*mib)
+	b.Holding(Connections, netip.AddrPort{}, nil).Add(34 * mib) // cannot be dropped
+	hold(t, b, Connections, step)
+	assert.True(t, huge.Dropped())
+	turn := b.Turn(t.Context(), hold(t, b, Reading, 0), 64*mib)
+	assert.False(t, hold(t, b, Reading, 0).Add(mib) || turn.Dropped(), "a turn was dropped for its size")
 }
 
 func TestStrainedHeap_LeavesLargeHoldingsAQuarter(t *testing.T) {
@@ -75,6 +87,8 @@ func TestStrainedHeap_LeavesLargeHoldingsAQuarter(t *testing.T) {
 	first := hold(t, b, Reading, 16*mib)
 	assert.False(t, b.Holding(Reading, netip.AddrPort{}, nil).Add(2*mib), "a second large holding got room")
 	assert.False(t, first.Dropped(), "a second large holding got room")
+	assert.True(t, first.Set(32*mib), "a holding that is alone gets half")
+	assert.False(t, first.Add(mib), "more than half")
 	hold(t, b, Reading, smallBytes)
 }
 

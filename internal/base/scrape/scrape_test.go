@@ -67,17 +67,15 @@ func TestText_IsWhatTheLibraryWrites(t *testing.T) {
 		})
 		other := prometheus.NewGauge(prometheus.GaugeOpts{Name: "other", Help: "Other."})
 		snapshot := require.Value(source(rows, other).With(prometheus.Labels{"zone": "not this", "rack": "r"})())(t)
-		var got, want strings.Builder
-		require.NoError(t, snapshot.WriteText(&got))
+		var want strings.Builder
 
 		library := prometheus.NewPedanticRegistry()
 		prometheus.WrapRegistererWith(prometheus.Labels{"node": `a"b`, "zone": "z", "rack": "r"}, library).MustRegister(rows, other)
 		gathered := require.Value(library.Gather())(t)
 		for _, family := range gathered {
-			_, err := expfmt.MetricFamilyToText(&want, family)
-			require.NoError(t, err)
+			require.Value(expfmt.MetricFamilyToText(&want, family))(t)
 		}
-		assert.EqualSlices(t, families(got.String()), families(want.String()))
+		assert.EqualSlices(t, families(text(t, snapshot)), families(want.String()))
 	}
 }
 
@@ -107,8 +105,7 @@ func TestScrape_AllocatesNothingPerSeries(t *testing.T) {
 		registry := scrape.NewRegistry()
 		registry.MustRegister(manyRows(rows))
 		return testing.AllocsPerRun(1, func() {
-			snapshot, err := scrape.Take(scrape.Idle{}, registry)
-			require.NoError(t, err)
+			snapshot := require.Value(scrape.Take(scrape.Idle{}, registry))(t)
 			require.NoError(t, snapshot.WriteText(io.Discard))
 		})
 	}
@@ -132,6 +129,7 @@ func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
 		all := text(t, snapshot)
 		shown := slices.DeleteFunc([]string{"active", "sending", "stuck"}, func(name string) bool { return !strings.Contains(all, name) })
 		assert.Equal(t, strings.Join(shown, " "), want, "at %d ms", nowMs)
+		assert.Len(t, require.Value(snapshot.Gather())(t)[0].Metric, len(shown), "gathered at %d ms", nowMs)
 	}
 	expect(5000, "active sending stuck")
 	expect(5999, "active sending stuck")
@@ -142,15 +140,10 @@ func TestIdleRows_AreLeftOutUntilTheyChange(t *testing.T) {
 	expect(9000, "sending stuck")
 }
 
-func serve(t *testing.T, take scrape.Source) *httptest.Server {
-	server := httptest.NewServer(scrape.Handler(take, testlog.Quiet()))
-	t.Cleanup(server.Close)
-	return server
-}
-
 func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
 	t.Parallel()
-	server := serve(t, source(manyRows(3)))
+	server := httptest.NewServer(scrape.Handler(source(manyRows(3)), testlog.Quiet()))
+	defer server.Close()
 	protobuf := string(expfmt.NewFormat(expfmt.TypeProtoDelim))
 	for _, c := range []struct {
 		accept, encoding string // without an encoding, Go's client asks for gzip and unpacks it
@@ -175,6 +168,10 @@ func TestHandler_AnswersInAFormatThatTheScraperAccepts(t *testing.T) {
 			t.Errorf("%+v: %v, %q", c, response.Header, body)
 		}
 	}
+	weighted, response := httptest.NewRequest(http.MethodGet, "/", nil), httptest.NewRecorder()
+	weighted.Header.Set("Accept-Encoding", "br, gzip; q=0.5")
+	server.Config.Handler.ServeHTTP(response, weighted)
+	assert.Equal(t, response.Header().Get("Content-Encoding"), "gzip")
 }
 
 func TestHandler_ScrapersThatStopReadingGiveUpTheirTurns(t *testing.T) {

@@ -35,6 +35,11 @@ func TestAnswer_KeepsOrderAndRefusesBeyondItsLimitAndAfterClose(t *testing.T) {
 	c.Is(g.Idle() && !g.Waiting("key"), true)
 	c.Is(answer(5, 0), tasks.ErrStopping)
 	c.Is(g.Go(func(context.Context) {}), false)
+
+	g = tasks.New(g.Clock)
+	defer g.Stop()
+	c.Must(g.Answer(rig.Exchange(remoting.Command{}), "", func(ctx context.Context, _ *remoting.Reply) error { return g.Sleep(ctx, 1) }))
+	c.Is(g.Waiting(""), false) // requests without an order do not queue
 }
 
 func TestLock_LetsACallerGiveUp(t *testing.T) {

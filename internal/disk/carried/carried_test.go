@@ -19,7 +19,7 @@ func sample() (file []byte, records [][]byte) {
 	for i, topic := range []string{"a", "b", "a"} {
 		rec := message.Record{
 			Topic: topic, Body: []byte("body"), CommitLogOffset: int64(1000 * i), BornHost: host, StoreHost: host,
-			Properties: fmt.Appendf(nil, "KEYS\x01k k last\x02TAGS\x01tag\x02UNIQ_KEY\x01id%d\x02", i), StoreTimestamp: []int64{5, 9, 7}[i],
+			Properties: fmt.Appendf(nil, "KEYS\x01k k last\x02TAGS\x01tag\x02UNIQ_KEY\x01id%d\x02", i), StoreTimestamp: []int64{6, 9, 5}[i],
 		}
 		b := make([]byte, message.EncodedLen(&rec))
 		message.Encode(b, &rec)
@@ -36,13 +36,16 @@ func TestFile_FindsByOffsetAndKey(t *testing.T) {
 	for i, record := range records {
 		e, ok := l.Find(b, int64(1000*i))
 		assert.True(t, ok && bytes.Equal(b[e.From:e.To], record), "record %d: %+v, %v", i, e, ok)
+		assert.Equal(t, e.Topic, i%2)
 	}
 	size := int64(len(records[0]))
 	assert.EqualSlices(t, l.Topics(b), []carried.Topic{{Name: "a", Bytes: 2 * size, Last: 2000}, {Name: "b", Bytes: size, First: 1000, Last: 1000}})
 	assert.Equal(t, [2]int64{l.Earliest, l.Latest}, [2]int64{5, 9})
-	for v := range carried.Salvage(carried.Name{From: 1, To: 2000}, b) {
-		assert.Equal(t, v.CommitLogOffset, 1000, "a salvaged record lies in the file's range")
+	var salvaged []int64
+	for v := range carried.Salvage(carried.Name{From: 1, To: 2000}, slices.Concat(b, b)) {
+		salvaged = append(salvaged, v.CommitLogOffset)
 	}
+	assert.EqualSlices(t, salvaged, []int64{1000}, "each record of the file's range, once")
 	_, ok := l.Find(b, 1001)
 	assert.False(t, ok, "found a record inside another")
 	for key, want := range map[string][]int64{"k": {2000, 0}, "last": {2000, 0}, "tag": {2000, 0}, "id2": {2000}, "id1": nil} {

@@ -177,6 +177,13 @@ func TestRecord_AfterAStepBackMergesTheRepeatedTime(t *testing.T) {
 	l.wantLags(orders, "1 2")
 	h, _ := l.read("hour", orders)
 	assert.Equal(t, h.Points[1].In, 2, "the mean of 1 and 3 a second")
+	l.pass(0, nil) // no sample
+	l.pass(minuteMs, map[Key]Values{orders: {In: -1, Out: -1, Lag: 3, DiskBytes: math.MaxInt64}})
+	l.wantLags(orders, "1 2 3")
+	l.pass(SampleMs, lags(4, orders))
+	l.wantLags(orders, "1 2 3") // other brokers may have no sample of this step yet
+	l.pass(SampleMs, lags(4, orders))
+	l.wantLags(orders, "1 2 3 4") // a running step is not partial
 }
 
 func TestForget_ANewSeriesOfTheNameHasNoPast(t *testing.T) {
@@ -203,6 +210,7 @@ func TestRecord_BeyondTheLimit(t *testing.T) {
 	l := newLab(t, 2)
 	all := lags(3, orders, billing)
 	all[Key{Group, "idle"}] = Values{}
+	all[Key{Group, strings.Repeat("a", maxName+1)}] = Values{Lag: 1}
 	l.pass(minuteMs, all)
 	l.pass(minuteMs, all)
 	l.wantLags(billing, "3 3")
@@ -212,6 +220,7 @@ func TestRecord_BeyondTheLimit(t *testing.T) {
 	l.reopen(func() { l.opts.MaxSeries = 3 })
 	l.pass(minuteMs, all)
 	l.wantLags(orders, "- - 3")
+	assert.Equal(t, l.Refused(), 0)
 	l.reopen(func() {})
 	l.wantLags(orders, "- - 3")
 	l.reopen(func() { l.opts.MaxSeries = 2 })
@@ -287,7 +296,11 @@ func TestRecord_AFullDiskLeavesAGap(t *testing.T) {
 	l.pass(minuteMs, lags(4, orders, billing))
 	l.wantLags(orders, "1 - - 4")
 	l.wantLags(billing, "0 - - 4")
-	l.wantWarnings("cannot write")
+	assert.False(t, l.Failing())
+	full = true
+	l.pass(minuteMs, nil)
+	assert.True(t, l.Failing())
+	l.wantWarnings("cannot write", "cannot write")
 }
 
 func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
@@ -325,6 +338,7 @@ func TestRead_RefusesOtherSteps(t *testing.T) {
 		_, _, err := l.Read(q, l.nowMs)
 		assert.ErrorIs(t, err, ErrQuery, q)
 	}
+	assert.Equal(t, Day(orders, 1, dayMs+1), Query{orders, 0, dayMs, 10 * minuteMs})
 }
 
 func TestAdd_MarksTheStepsThatABrokerLacks(t *testing.T) {

@@ -54,6 +54,9 @@ func TestOutlook(t *testing.T) {
 		"hangs a bit less":  {func(w *watch) { w.pass(stillMs, 10, 0) }, FallsBack, 0},
 		"paced just now":    {func(w *watch) { w.pass(hourMs, 10, 0); w.Paced = true }, FallsBack, 0},
 		"takes years":       {func(w *watch) { w.Lag = 1e9; w.pass(hourMs, 0, 1) }, StaysBehind, 0},
+		"nearly done":       {func(w *watch) { w.Lag = 36_001; w.pass(hourMs, 0, 10) }, CatchesUp, 1000},
+		"done":              {func(w *watch) { w.Lag = 36_000; w.pass(hourMs, 0, 10) }, KeepsUp, 0},
+		"just gone":         {func(w *watch) { w.pass(hourMs, 10, 5); w.Connected = false; w.pass(SampleMs, 10, 5) }, NoConsumer, 0},
 		"moves after all":   {func(w *watch) { w.pass(hourMs, 10, 0); w.Done++ }, FallsBack, 0},
 		"idle before":       {func(w *watch) { w.pass(hourMs, 0, 0); w.pass(SampleMs, 10, 0) }, FallsBack, 0},
 		"paused":            {func(w *watch) { w.Paused = true; w.pass(hourMs, 10, 0) }, Paused, 0},
@@ -106,4 +109,5 @@ func TestWith_AGroupStandsStillUnlessItMovesSomewhere(t *testing.T) {
 	if sum := slow.With(stuck); sum.StandsStillMs() != 0 || *sum.Growth != 15 || sum.SinceMs != stuck.SinceMs {
 		t.Errorf("beside a slow broker: %+v", sum)
 	}
+	assert.Equal(t, Stillness{QuietMs: 179_999, OwingMs: hourMs}.StandsStillMs(), 2*minuteMs)
 }

@@ -24,7 +24,7 @@ import (
 type disk struct {
 	*region.Memory
 	written, asked, awaited, mapped atomic.Int64
-	cold, broken, brokenDir         atomic.Bool
+	cold, broken                    atomic.Bool
 }
 
 func newDisk() *disk { return &disk{Memory: region.NewMemory()} }
@@ -36,13 +36,6 @@ func (d *disk) Open(name string, size int) (region.Region, error) {
 	}
 	d.mapped.Add(1)
 	return diskRegion{r, d}, nil
-}
-
-func (d *disk) SyncDir(dir string) error {
-	if d.brokenDir.Load() {
-		return errors.New("the directory is broken")
-	}
-	return d.Memory.SyncDir(dir)
 }
 
 type diskRegion struct {
@@ -93,8 +86,7 @@ func settle(t testing.TB, table *Table) (state []byte) {
 
 func filesIn(t testing.TB, fs region.FS) (names []string) {
 	t.Helper()
-	entries := require.Value(fs.List("keys"))(t)
-	for _, e := range entries {
+	for _, e := range require.Value(fs.List("keys"))(t) {
 		names = append(names, e.Name)
 	}
 	return names
@@ -121,16 +113,14 @@ func TestTable_FindsEveryKeyOfALargeRunOnDisk(t *testing.T) {
 	require.NoError(t, Check(fs, "keys", state))
 
 	table = open(t, Options{FS: fs}, state)
-	var key, value []byte
+	var key []byte
 	for n := range keys + 1000 {
 		if n == keys/2 { // the other half passes the filters in memory
 			table.TryGet(key, nil)
 			table.keepFilters()
 		}
 		key = orderKey(key, n)
-		var found bool
-		var err error
-		value, found, err = table.Get(key, value[:0])
+		value, found, err := table.Get(key, nil)
 		if err != nil || found != (n < keys) || (found && binary.BigEndian.Uint64(value) != uint64(n)) {
 			t.Fatalf("key %d: %x, %t, %v", n, value, found, err)
 		}
@@ -140,6 +130,10 @@ func TestTable_FindsEveryKeyOfALargeRunOnDisk(t *testing.T) {
 	count := 0
 	require.NoError(t, s.Ascend([]byte("orders\x00order-9"), func(_, _ []byte) bool { count++; return true }))
 	assert.Equal(t, count, 11111, "keys begin with 9")
+	require.NoError(t, s.Ascend(nil, func(_, _ []byte) bool { count++; return false }))
+	assert.Equal(t, count, 11112, "the visit ends the scan")
+	s.Release()
+	assert.ErrorIs(t, s.Ascend(nil, nil), ErrClosed)
 }
 
 func TestTable_WritesInProportionToChanges(t *testing.T) {
@@ -459,12 +453,8 @@ func TestSync_FailsWithTheDiskAndAfterClose(t *testing.T) {
 	fill(table, 0, 10)
 	s := table.Snapshot()
 	defer s.Release()
-	d.brokenDir.Store(true)
-	_, err := s.Sync()
-	assert.ErrorContains(t, err, "directory")
 	d.broken.Store(true)
-	d.brokenDir.Store(false)
-	_, err = s.Sync()
+	_, err := s.Sync()
 	assert.Error(t, err)
 	assert.Len(t, filesIn(t, d), 0)
 	require.NoError(t, table.Close())
@@ -472,4 +462,20 @@ func TestSync_FailsWithTheDiskAndAfterClose(t *testing.T) {
 	assert.ErrorIs(t, err, ErrClosed)
 	assert.ErrorIs(t, table.Snapshot().Ascend(nil, nil), ErrClosed)
 	assert.False(t, table.Changed())
+}
+
+// A tightDisk reports little free space, and refuses no write.
+type tightDisk struct{ region.FS }
+
+func (tightDisk) Space() (region.Space, error) { return region.Space{Free: 15_000}, nil }
+
+func TestMerge_LeavesRoomForTheLogAndStillJoinsSmallRuns(t *testing.T) {
+	table := open(t, Options{FS: tightDisk{newDisk()}}, nil)
+	for _, keys := range []int{5000, 5000, 1, 1, 1, 1} {
+		fill(table, 0, keys)
+		save(t, table)
+	}
+	assert.ErrorIs(t, table.Compact(), region.ErrNoSpace)
+	assert.Equal(t, table.Stats().Files, 3)
+	assert.ErrorIs(t, table.checkRoom(10_001), region.ErrNoSpace)
 }

@@ -17,6 +17,7 @@ func TestAFaultReachesTheWatcherOfItsStore(t *testing.T) {
 	defer own.Close()
 	other := pagefault.Watch("other", func(err error) { t.Error(err) })
 	defer other.Close()
+	require.NoError(t, pagefault.Watch(root, func(err error) { t.Error(err) }).Close())
 	file, err := region.OS{Root: root}.Open("a/b", os.Getpagesize()+1)
 	require.NoError(t, err)
 	defer file.Close()
@@ -27,6 +28,8 @@ func TestAFaultReachesTheWatcherOfItsStore(t *testing.T) {
 		t.Errorf("%v; files %q, stopped %v", err, files, stopped)
 	}
 	pagefault.Contain(touch)
+	assert.Error(t, pagefault.Try(func() error { touch(); return nil })) // the goroutine stays stopped
+	assert.True(t, own.FaultedIn("a") && !other.FaultedIn("a"))
 	_, stopped := own.Faults()
 	assert.True(t, stopped && logged == 1, "stopped %v, logged %d times", stopped, logged)
 }

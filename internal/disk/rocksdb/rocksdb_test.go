@@ -94,7 +94,7 @@ func TestDamageIsAnError(t *testing.T) {
 		sound, _ := tree.ReadFile(name)
 		flipped := bytes.Clone(sound)
 		flipped[12] ^= 1
-		for _, content := range [][]byte{flipped, sound[:10], nil} {
+		for _, content := range [][]byte{flipped, sound[:10], {}, nil} {
 			if _ = tree.Remove(name); content != nil {
 				_ = tree.WriteFile(name, content)
 			}
@@ -104,6 +104,9 @@ func TestDamageIsAnError(t *testing.T) {
 		_ = tree.WriteFile(name, sound)
 		mustRead(t, tree)
 	}
+	assert.ErrorIs(t, Each(written, "db", "", func(_, _ []byte) error { return os.ErrClosed }), os.ErrClosed)
+	unfinished := encodeLog(make([]byte, logBlockSize))[:logBlockSize]
+	assert.ErrorIs(t, eachRecord(inMemory(unfinished), true, nil), errTruncated)
 }
 
 func FuzzFiles(f *testing.F) {
@@ -152,11 +155,31 @@ func TestRead_FollowsTheManifestAndTheLogs(t *testing.T) {
 		"an obsolete log":  {[]byte{tagLogNumber, 6}, put, "map[] <nil>"},
 		"a dropped family": {binary.AppendUvarint(nil, tagDropColumnFamily), put, "map[] <nil>"},
 		"an unknown tag":   {[]byte{99, 0}, put, "unsupported manifest tag"},
+		"an ignorable tag": {appendText(binary.AppendUvarint(nil, tagIgnorable+1), "text"), put, "map[k:v] <nil>"},
+		"a compact cursor": {appendText([]byte{tagCompactCursor, 1}, "key"), put, "map[k:v] <nil>"},
+		"another family":   {append(binary.AppendUvarint(nil, tagColumnFamily), 1, tagLogNumber, 6), put, "map[k:v] <nil>"},
+		"a damaged length": {nil, slices.Concat(put[:5], []byte{0xff}, put[6:]), "checksum mismatch"},
 	} {
 		tree, manifest := region.NewMemory(), slices.Concat(encodeLog(added), encodeLog(c.edit), encodeLog([]byte{tagDeletedFile, 0, 1}))
 		for file, data := range map[string][]byte{currentFile: []byte("MANIFEST-9"), "MANIFEST-9": manifest, "000001.sst": table, "000005.log": c.log} {
 			require.NoError(t, tree.WriteFile("db/"+file, data))
 		}
 		assert.Contains(t, fmt.Sprint(Read(tree, "db", "")), c.want, name)
+	}
+	m := manifest{tables: map[uint64]tableInfo{}}
+	require.NoError(t, m.add(append(added, tagDeletedFile, 0, 1)))
+	assert.Len(t, m.ordered(), 1, "a table that has moved to another level")
+}
+
+func TestTable_CutsItsRangesAndRefusesWhatItDoesNotKnow(t *testing.T) {
+	merge, deletion := encodeBlock([]entry{{kind: 2}}), encodeBlock([]entry{{key: []byte("a"), value: []byte("z")}})
+	data := assembleTable([][]byte{merge}, compressionNone, deletion)
+	opened := &table{file: inMemory(data)}
+	require.NoError(t, opened.readFooter(tableInfo{from: "c", to: "e"}))
+	assert.EqualSlices(t, opened.ranges, []deletedRange{{from: "c", to: "e"}})
+	assert.ErrorContains(t, new(merger).add(opened, nil), "entry of kind 2")
+	for format := range byte(7) {
+		data[len(data)-12] = format
+		assert.Equal(t, opened.readFooter(tableInfo{}) == nil, format == 4 || format == 5, format)
 	}
 }

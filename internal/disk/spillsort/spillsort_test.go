@@ -33,12 +33,11 @@ func TestSorter_SortsInMemoryAndInRuns(t *testing.T) {
 			return nil
 		})
 		assert.ErrorIs(t, s.Each(func([]byte) error { return fs.ErrClosed }), fs.ErrClosed)
+		assert.Len(t, require.Value(os.ReadDir(dir))(t), 0, "what a kill would leave")
 		require.NoError(t, errors.Join(err, s.Close()))
 		slices.Sort(want)
 		assert.EqualSlices(t, got, want, "with %d bytes, %d of %d records came, or in another order", memory, len(got), len(want))
 	}
-	left, err := os.ReadDir(dir)
-	assert.True(t, err == nil && len(left) == 0, "the directory has %v: %v", left, err)
 }
 
 func TestSorter_NeedsAFileOnlyBeyondItsMemory(t *testing.T) {
@@ -46,6 +45,6 @@ func TestSorter_NeedsAFileOnlyBeyondItsMemory(t *testing.T) {
 	s := spillsort.Sorter{Memory: 1000}
 	defer s.Close()
 	require.NoError(t, s.Add(spillsort.Key{}, make([]byte, 500)))
-	err := s.Add(spillsort.Key{}, make([]byte, 500))
+	err := s.Add(spillsort.Key{}, make([]byte, 1, 400))
 	assert.True(t, errors.Is(err, fs.ErrNotExist) && strings.Contains(err.Error(), "TMPDIR"), err)
 }

@@ -48,21 +48,20 @@ func repeated(ids ...int64) rule {
 	return func(g *Group, v View) error { return g.Alter(&req, remoting.SyncStateSet{Members: ids, Epoch: 7}, v) }
 }
 
+func elect(req remoting.ElectMasterRequest, unclean bool) rule {
+	return func(g *Group, v View) error { return g.Elect(&req, v, unclean) }
+}
+
 func vote(id int64, designate bool) rule {
-	return func(g *Group, v View) error {
-		return g.Elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, v, false)
-	}
+	return elect(remoting.ElectMasterRequest{BrokerID: id, DesignateElect: designate}, false)
 }
 
 func force(id int64) rule {
-	return func(g *Group, v View) error {
-		return g.Elect(&remoting.ElectMasterRequest{BrokerID: id, DesignateElect: true, Force: true}, v, false)
-	}
+	return elect(remoting.ElectMasterRequest{BrokerID: id, DesignateElect: true, Force: true}, false)
 }
 
 func unclean(id int64) rule {
-	req := remoting.ElectMasterRequest{BrokerID: id, DesignateElect: id != ByController}
-	return func(g *Group, v View) error { return g.Elect(&req, v, true) }
+	return elect(remoting.ElectMasterRequest{BrokerID: id, DesignateElect: id != ByController}, true)
 }
 
 // without applies a rule to a group that has no master in an epoch. It undoes that if the rule refuses.
@@ -104,6 +103,7 @@ func TestRules(t *testing.T) {
 		"a stranger starts":   {start(5, groupA.ClusterName), all, 2010, ""},
 		"another cluster":     {start(2, "other"), all, 2005, ""},
 		"the master restarts": {start(1, groupA.ClusterName), all, 0, "4 0/6 [1 2 3]/7"},
+		"a slave restarts":    {start(2, groupA.ClusterName), all, 0, "4 1/5 [1 2 3]/7"},
 
 		"a smaller set":        {propose(1, 5, 7, 2, 1, 2), all, 0, "4 1/5 [1 2]/8"},
 		"the same set":         {propose(2, 0, 0, 3, 2, 1), all, 2013, ""},
@@ -123,6 +123,10 @@ func TestRules(t *testing.T) {
 		"an outsider asks":     {vote(4, false), View{4: up}, 2012, ""},
 		"a member is expected": {vote(2, false), View{2: up, 3: {expected: true}}, 2012, ""},
 		"nobody is left":       {vote(-1, false), View{4: up}, 2004, "4 0/6 [1 2 3]/7"},
+		"still nobody":         {without(5, vote(-1, false)), nil, 2004, ""},
+		"a set of no master":   {without(5, propose(NoMaster, 5, 7, 2)), all, 2002, ""},
+		"a later master epoch": {propose(1, 6, 7, 1), all, 2000, ""},
+		"a later set epoch":    {propose(1, 5, 8, 1), all, 2001, ""},
 		"epoch before offset":  {vote(2, false), View{2: {alive: true, maxOffset: 9}, 3: {alive: true, epoch: 5}}, 0, "4 3/6 [3]/8"},
 		"offsets 3 GiB apart":  {vote(2, false), View{2: up, 3: {alive: true, maxOffset: 3 << 30, priority: 9}}, 0, "4 3/6 [3]/8"},
 		"an answer first":      {vote(2, false), View{2: more, 3: {alive: true, answered: true, maxOffset: 1}}, 0, "4 3/6 [3]/8"},
@@ -136,6 +140,9 @@ func TestRules(t *testing.T) {
 		"empty, the master had data":   {vote(2, false), View{1: {confirmed: true}, 2: up}, 2012, ""},
 		"empty, the master is unknown": {vote(2, false), View{1: {unheard: true}, 2: up}, 2012, ""},
 		"empty and designated":         {vote(2, true), View{1: data, 2: up}, 2012, ""},
+		"empty, an outsider is away":   {vote(2, false), View{2: up, 4: {confirmed: true, unheard: true}}, 0, "4 2/6 [2]/8"},
+		"first, an epoch but no log":   {without(0, vote(2, false)), View{2: data, 3: {alive: true, epoch: 1}}, 0, "4 2/2 [2]/8"},
+		"unclean, an empty outsider":   {unclean(ByController), View{1: {confirmed: true}, 4: up}, 2004, "4 0/6 [1 2 3]/7"},
 
 		"first, all empty":            {without(0, vote(2, false)), all, 0, "4 2/1 [2]/8"},
 		"first, the longest log":      {without(0, vote(2, false)), View{2: up, 3: data, 4: more}, 0, "4 4/1 [4]/8"},
@@ -250,6 +257,9 @@ func TestElection_PassesOverALogThatHasShrunk(t *testing.T) {
 	who := remoting.BrokerIdentity{BrokerName: g.Name, BrokerID: 2}
 	l.Beat(remoting.ControllerHeartbeatRequest{BrokerIdentity: who, Epoch: 6, MaxOffset: 100}, 2, now)
 	want("it has copied from a later master", false, 2)
+	l.ConnClosed(2, now)
+	report(2, 50)
+	want("it has lost only unconfirmed records", false, 2)
 }
 
 func TestGroup_RemembersItsMembers(t *testing.T) {
@@ -259,6 +269,7 @@ func TestGroup_RemembersItsMembers(t *testing.T) {
 	assert.Error(t, start(1, "other")(g, nil))
 	assert.NoError(t, start(1, groupA.ClusterName)(g, nil))
 	assert.NoError(t, forget("3", false)(g, nil))
+	assert.False(t, g.NeedsElection(View{1: {alive: true}}, true), "a broker asks for the first election")
 	assert.NoError(t, vote(1, false)(g, View{1: {alive: true, timeoutMs: 7}}))
 	assert.DeepEqual(t, g.Members, map[int64]Member{1: {"a", "old;1"}, 2: {"b", "b;1"}})
 	assert.Equal(t, g.LastID, 3)
@@ -266,6 +277,7 @@ func TestGroup_RemembersItsMembers(t *testing.T) {
 	for id := int64(3); id <= 65; id++ {
 		assert.Equal(t, claim(id, "x;1")(g, nil) == nil, id <= 64, id)
 	}
+	assert.False(t, g.keepsSet(sign{keepsSetFrom: 4}), "the members have three addresses")
 }
 
 func TestAdopt_TakesOnlyASoundDescription(t *testing.T) {
@@ -309,6 +321,12 @@ func TestLiveness_FollowsABrokersConnections(t *testing.T) {
 		alive: true, leased: true, answered: true, confirmed: true, epoch: 6, maxOffset: 9, timeoutMs: 500, priority: 2, keepsSetFrom: 3, topics: 4,
 	})
 	assert.False(t, l.View(g, now, now.Add(settleTime))[2].expected)
+	assert.False(t, l.View(g, now, now.Add(answerTime))[1].answered)
+	for ms, want := range map[int64]time.Duration{0: 10 * time.Second, 1 << 62: time.Hour} {
+		beat.TimeoutMillis = ms
+		assert.Equal(t, (&pulse{ControllerHeartbeatRequest: beat}).timeout(), want)
+	}
+	assert.False(t, l.View(g, now, now).LooksEmpty(1) || l.View(g, now, now).LooksEmpty(2), "one has a log, and one is dead")
 	l.Retain(func(string, int64) bool { return false }, now)
 	assert.Equal(t, len(l.groups), 0)
 }

@@ -73,6 +73,8 @@ func TestConfirm_CountsEachBrokerOnce(t *testing.T) {
 			s.Acknowledge([]int64{80, 90, 70, 99, 60}[i], 100, time.Time{})
 		}
 		assert.Equal(t, q.Confirm(100), want, "%d copies", copies)
+		assert.Equal(t, q.Secures(70), copies <= 2, "%d copies", copies)
+		assert.Equal(t, q.Awaits(q.slaves[0]), copies > 0, "%d copies", copies)
 	}
 }
 
@@ -103,4 +105,20 @@ func TestMeasure_ABusySlaveChasesOneGoalAfterAnother(t *testing.T) {
 		s.Acknowledge(step.acked, int64(200+i), time.Unix(int64(2+i), 0))
 		assert.Equal(t, s.CaughtUp.Unix(), step.caughtUp, step)
 	}
+}
+
+func TestSet_WithoutAllAck(t *testing.T) {
+	q, lost, newcomer, now := Quorum{Rules: Rules{Copies: 1, MaxLag: time.Hour}, confirmed: 150}, &Slave{ID: 2}, &Slave{ID: 3}, time.Unix(1, 0)
+	q.BeginTerm(1, Set{Members: []int64{1, 2}, Epoch: 1}, now)
+	q.Add(lost, 100, now)
+	q.Remove(lost)
+	q.Add(newcomer, 100, now)
+	newcomer.Acknowledge(100, 200, now)
+	assert.Equal(t, q.heldByAny(1), 0, "an outsider is no copy")
+	assert.EqualSlices(t, q.wanted(now.Add(joinLag+1)), []int64{1}, "one has left, and one lags too much to join")
+	proposal, _ := q.Propose(200, now.Add(joinLag))
+	assert.EqualSlices(t, proposal.Members, []int64{1, 3})
+	q.Answered(Set{}, Set{})
+	assert.Equal(t, q.InSync(), 3, "the answer to an older proposal leaves this one open")
+	assert.Equal(t, q.Confirm(120), 120)
 }

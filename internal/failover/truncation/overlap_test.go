@@ -24,6 +24,8 @@ func TestFind_WhatASlaveCompares(t *testing.T) {
 		"that gap with an epoch":   {first, Master{Begin: 301, End: 400, Epochs: first, Foreign: true}, Unknown, "has deleted"},
 		"no cut without an epoch":  {nil, Master{End: 200, Epochs: first}, Unknown, "part at offset 200"},
 		"a cut at the next epoch":  {first, Master{End: 400, Epochs: secondAt(200)}, Unknown, "[190, 200) <nil>"},
+		"an epoch beyond the log":  {secondAt(301), Master{End: 400, Epochs: first}, Unknown, "[290, 300) <nil>"},
+		"two shared epochs":        {secondAt(100), Master{End: 400, Epochs: secondAt(100)}, Unknown, "[290, 300) <nil>"},
 		"an epoch begun elsewhere": {secondAt(100), Master{End: 400, Epochs: secondAt(200)}, Unknown, "[90, 100) <nil>"},
 		"the file before":          {first, Master{End: 400, Epochs: first}, 200, "[100, 200) <nil>"},
 		"a cut to 0":               {first, Master{End: 400, Epochs: secondAt(0)}, Unknown, "[0, 0) <nil>"},
@@ -39,6 +41,14 @@ func TestFind_WhatASlaveCompares(t *testing.T) {
 		o, err := Find(slave, c.master, c.search)
 		assert.Contains(t, fmt.Sprintf("[%d, %d) %v", o.From, o.To, err), c.want, name)
 	}
+	late := Slave{Begin: 150, End: 300, FileSize: 100, Controlled: true, Epochs: Until(first, 300)}
+	_, err := Find(late, Master{End: 400, Epochs: secondAt(150)}, Unknown)
+	assert.ErrorIs(t, err, ErrDiverged, "a cut of all of a log that begins late")
+	o, _ := Find(late, Master{End: 400, Epochs: first}, 200)
+	assert.Equal(t, o.From, late.Begin)
+	late.Controlled = false
+	_, err = Find(late, Master{End: 200, Epochs: first}, 200)
+	assert.ErrorIs(t, err, ErrDiverged, "a cut without a controller")
 }
 
 func TestDiffers_CutsOnlyAfterAnEqualRecord(t *testing.T) {

@@ -47,11 +47,13 @@ func TestDigests_NeverChange(t *testing.T) {
 func TestProperties_ThatMakeAnotherMessage(t *testing.T) {
 	for _, name := range []string{
 		"TAGS", "KEYS", "CLUSTER", "ORIGIN_MESSAGE_ID", "DELAY", "TIMER_DELAY_SEC", "TIMER_DELAY_MS", "TIMER_DELIVER_MS", "__STARTDELIVERTIME",
-		"TIMER_DEL_UNIQKEY", "WMQ_TIMER_KEY", "__SHARDINGKEY", "REPLY_TO_CLIENT", "CORRELATION_ID", spread.Property, ttl.Property,
+		"TIMER_DEL_UNIQKEY", "WMQ_TIMER_KEY", "__SHARDINGKEY", "REPLY_TO_CLIENT", "CORRELATION_ID", "WMQ_REPEAT", spread.Property, ttl.Property,
 		message.PropertyDedupMark, message.PropertyLane, message.PropertyPriority, lightname.PropertyLite, lightname.PropertyNames,
 	} {
 		assert.True(t, tellsApart([]byte(name), nil), name)
 	}
+	assert.False(t, tellsApart([]byte("DELAY"), rig.Props("TIMER_DELIVER_MS=3")), "a level that a proxy has derived")
+	assert.True(t, tellsApart([]byte("DELAY"), rig.Props("TIMER_DELAY_SEC=3")))
 	assert.True(t, isCancel(rig.Props("TIMER_DEL_UNIQKEY=u")))
 	assert.True(t, Exempt(message.TopicTrace))
 	assert.EqualSlices(t, appendNamed(nil, rig.Props("WMQ_DEDUP_NAME=old A=b WMQ_DEDUP_KEY=k"), []byte("k")), rig.Props("A=b WMQ_DEDUP_NAME=k"))

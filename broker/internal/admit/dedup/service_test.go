@@ -6,11 +6,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/homes"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -23,9 +25,14 @@ type holder struct {
 	*Service
 }
 
-func (holder) Placing(string) homes.Placing { return homes.Placing{Homes: 1, Holders: []string{"b"}} }
+func (holder) Placing(string) homes.Placing {
+	return homes.Placing{Homes: 1, Holders: []string{"empty", "b", "empty"}}
+}
 
-func (h holder) Call(ctx context.Context, _ string, _ int32, q any, digests []byte, found any) (err error) {
+func (h holder) Call(ctx context.Context, group string, _ int32, q any, digests []byte, found any) (err error) {
+	if group == "empty" {
+		return nil
+	}
 	*found.(*findings), err = h.lookUp(ctx, q.(*inquiry), digests)
 	return err
 }
@@ -102,6 +109,8 @@ func TestSend_NeedsTheWordOfAGroupThatMayHoldItsKey(t *testing.T) {
 	r.Is(other.send("k"), errStandby)
 	r.Says(s.send("new"), "^code 14: .*is a slave")
 	other.standby.Store(false)
+	r.Must(s.send("k"))
+	s.DeleteTopic("T") // the last answer no longer counts
 	theirs.Store.Seal(rig.ErrFailed)
 	r.Says(s.send("k"), "^code 14: .*"+rig.Failed)
 	theirs.Store.Seal(nil)
@@ -175,6 +184,7 @@ func TestLostKeys_MatterOnlyWithinTheWindowOfATopicThatChecks(t *testing.T) {
 	r.Topic("%DLQ%G")
 	s := opened(r)
 	r.Must(s.send("without a home"))
+	r.Is(s.Remembers("T"), true)
 	r.Is(s.HoldsKeys("T", 1), false)
 	s.knownFromMs.Store(r.Clock.NowMillis())
 	r.Advance(59_999)
@@ -204,6 +214,8 @@ func TestClaim_OnlyAnotherAttemptJoinsAnOpenTransaction(t *testing.T) {
 	}
 	r.Must(errors.Join(begin("open", "id"), begin("open", "id"), half.load(rig.Ended())))
 	r.Is(begin("ending", "id"), ErrUndecided)
+	rec.Body = []byte("another body")
+	r.Is(begin("open", "id"), ErrUndecided)
 	r.Is(begin("open", "other"), ErrUndecided)
 	r.Is(half.load(rig.Ended()), errOpen)
 	r.Is(rig.Err(s.lookUp(t.Context(), &inquiry{"T"}, half.items[0].mark.Digest[:])), errOpen)
@@ -286,12 +298,18 @@ func TestBatch_EachKeyKeepsItsAnswerAfterALongReplayAndAtAnotherGroup(t *testing
 	}
 	first := s.sendBatch(r, "a", "a", "b", "b")
 	r.Is(len(r.Bodies(message.TopicDedup)), 2)
+	r.Is(s.Summary(r.Topics.GetString("T")).Dropped, 2)
+	r.Is(s.Summary(r.Topic("unused")), nil)
+	r.Says(s.Summary(r.Topic("unused", "+dedup.retries=true")), "Retries:true")
 	replayed, asking := opened(r), opened(other)
 	want := []Answer{first[1], first[3]}
 	r.Is(replayed.sendBatch(r, "a", "b"), want)
 	asking.opts.Groups = holder{Service: replayed}
 	want[0].Group, want[1].Group = []byte("b"), []byte("b")
 	r.Is(asking.sendBatch(other, "a", "b"), want)
+	s.sendBatch(r, slices.Repeat([]string{strings.Repeat("k", 300)}, 2*maxNotes)...)
+	r.Is(len(r.Bodies(message.TopicDedup)), 4+maxNotes)
+	r.Says(r.Bodies(message.TopicDedup)[4], `"k{255}"`)
 }
 
 func TestStop_SavesWhatEachTopicHoldsForOtherGroups(t *testing.T) {
@@ -306,4 +324,25 @@ func TestStop_SavesWhatEachTopicHoldsForOtherGroups(t *testing.T) {
 	r.Must(errors.Join(s.Stop(), s.Close()))
 	s = opened(r)
 	r.Is(s.HoldsKeys("U", 1) && s.HoldsKeys("V", 1), true)
+	s.topic("V").extend(span{1, now, now + 60_001})
+	r.Says(s.Needed(), "topic V for up to 2m0s")
+}
+
+func TestClaim_TakesNoKeyThatIsBeingReadOrHasNoRoom(t *testing.T) {
+	r := rig.New(t)
+	s := opened(r)
+	r.Must(s.send("first"))
+	request := s.NewRequest()
+	request.Begin(r.Topics.GetString("T"), false)
+	r.Must(request.Add(&Message{Record: new(message.Record), RetryID: []byte("id")}))
+	rig.Made(s.beginLoading(t.Context(), &request.items[0].mark.Digest))
+	r.Is(request.Claim(), ErrUndecided)
+	r.Is(request.load(rig.Ended()), errFull)
+
+	s.table = rig.Made(keytable.Open(keytable.Options{FS: r.Store.FS(), Dir: tableDir, MemoryBytes: 1}, nil))
+	r.Disk.Full.Store(true)
+	s.table.Put([]byte("unwritten"), nil)
+	r.Is(s.send("k"), errFull)
+	r.Says(s.table.Compact(), rig.Failed)
+	r.Says(s.Check(), "table of dedup keys fails")
 }

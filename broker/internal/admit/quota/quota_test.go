@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -84,4 +86,16 @@ func TestAdmit_TheStricterLimitSlowsAllButOnewaySends(t *testing.T) {
 	}
 	r.Is(r.Logged("refusing"), 2)
 	r.Is(oneway.Plan().Delay, "0s")
+	s.SetUsers(map[string]int64{"ann": 50})
+	r.Says(s.Admit(ex, nil, 1), "to 50 messages a second by userMaxSendTps") // the debt stays
+	r.Says(s.Admit(oneway, s.Of(r.Topic("T", "+max.send.tps=7")), 1), "to 7 messages")
+	r.Topic("T", "+max.send.tps=8")
+	s.sweep(t.Context())
+	r.Is(limit.perSecond.Load(), 8)
+	rig.Made(r.Topics.Delete("T"))
+	r.Is(s.sweep(t.Context()), tasks.Idle)
+	r.Topic("unused", "+max.send.tps=1")
+	series := make(chan prometheus.Metric, 99)
+	s.Table().Collect(series)
+	r.Is(len(series), 2*3) // of ann and of the unused topic
 }

@@ -29,8 +29,9 @@ func open(t *testing.T) *trial {
 		Cluster: "C", Pending: g.Pending, Topics: g.Topics, Transfer: g.Transfer, State: g.State, Peers: g.Peers, Members: g.Members,
 		Tasks: g.Tasks, Clock: g.Clock, Log: g.Log, Queues: func() []transfer.Queue { return nil }, MoveKeys: func() {},
 		KeysProblem: func(string) error { return errors.New("keys stay") },
-		Count:       func(s *remoting.DrainStatus) { s.Transactions = g.held.Transactions }, Announce: func() error { return nil },
-		Holds: func(string) error { return g.holds }, Needed: func() error { return g.needed }, Archives: func() error { return g.archives },
+		Count:       func(s *remoting.DrainStatus) { s.Pending, s.Transactions = g.held.Pending, g.held.Transactions },
+		Announce:    func() error { return nil },
+		Holds:       func(string) error { return g.holds }, Needed: func() error { return g.needed }, Archives: func() error { return g.archives },
 	})
 	return g
 }
@@ -94,6 +95,7 @@ func TestStep_IsNotDoneWhileAnythingIsLeft(t *testing.T) {
 		g.Is(g.Empty(), false) // it takes two passes
 		g.step(t.Context())
 		g.Says(g.status(), want)
+		g.Is(g.Logged("is held up") == 1, g.last.problem != nil)
 	}
 }
 
@@ -154,6 +156,10 @@ func TestDrained_EndsWithAnythingNewAndWithACancel(t *testing.T) {
 	g.step(t.Context())
 	g.Must(g.drain(false))
 	g.Says(g.status(), `State:drained.*Left:\[gone\]`)
+	g.held.Pending = 1 // a recalled message
+	g.step(t.Context())
+	g.Says(g.status(), "State:drained.*Pending:0")
+	g.Is(g.Logged("can be switched off"), 1)
 	g.held.Transactions = 1
 	g.Is(g.status().State, remoting.DrainDraining)
 	g.held.Transactions = 0
@@ -165,6 +171,7 @@ func TestDrained_EndsWithAnythingNewAndWithACancel(t *testing.T) {
 	g.Is(rig.Err(g.change(t.Context(), &remoting.DrainRequest{Cancel: true}, nil)), rig.Failed)
 	g.Is(g.Empty(), false)
 	rig.Made(g.Keep())()
+	g.Is(g.record(rig.Ended(), progress{}, true), false) // of a pass that the cancel has overtaken
 }
 
 func TestDrain_UsesEveryGroupAndEveryQueue(t *testing.T) {
@@ -192,4 +199,24 @@ func TestDrain_UsesEveryGroupAndEveryQueue(t *testing.T) {
 	g.Must(g.State.Put(logstate.Drain, "unreadable"))
 	g.Says(rig.Err(g.Keep()), "cannot unmarshal")
 	g.Says(g.Start(), "cannot unmarshal")
+}
+
+func TestCheck_CountsOnlyOnGroupsThatStay(t *testing.T) {
+	g, c := open(t), open(t)
+	ofT := g.Route
+	c.Route.BrokerDatas[0].BrokerName = "c"
+	g.Route.BrokerDatas = append(g.Route.BrokerDatas, c.Route.BrokerDatas[0])
+	g.Route.QueueDatas = append(g.Route.QueueDatas, remoting.QueueData{BrokerName: "c", Perm: 6})
+	g.Peers.BuiltIn = func(name string) remoting.TopicRouteData {
+		return map[string]remoting.TopicRouteData{"T": ofT, anyTopic: g.Route}[name]
+	}
+	g.Answer(remoting.TransferMessages, clusterrig.ErrDown)
+	g.Is(rig.Made(g.Target(t.Context(), anyTopic, "0")), "c")
+
+	// Both groups decide at once.
+	g.Peers.Self = "later"
+	g.Answer(remoting.GetDrainStatus, peers.Handler(g.Tasks, func(context.Context, *struct{}, []byte) (remoting.DrainStatus, error) {
+		return g.status(), nil
+	}))
+	g.Says(g.drain(false), `1 topic: T \(b is about to be drained`)
 }

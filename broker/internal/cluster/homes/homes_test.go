@@ -2,9 +2,9 @@ package homes
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -124,9 +124,13 @@ func TestSurvey_DoesWithoutGroupsThatHoldNoKeys(t *testing.T) {
 		g.Is(rig.Made(s.Of(t.Context(), "T"))("k"), "a")
 		g.Is(g.Members.Any(), false)
 		g.Is(s.Sole("T", func() {}), true)
+		g.Is(g.Logged("run RocketMQ") == 1, strings.Contains(fmt.Sprint(ofB), "unknown"))
 		g.Is(rig.Made(s.release(t.Context(), &release{"T", "k", []string{"a"}}, nil)).Done, false) // the key is at home
 		rig.Made(s.forget(t.Context(), &remoting.ForgetGroupRequest{BrokerName: "c"}, nil))
 		g.Is(s.Sole("T", func() {}), false)
+		rig.Made(s.Of(t.Context(), "T"))
+		rig.Made(s.forget(t.Context(), &remoting.ForgetGroupRequest{BrokerName: "c"}, nil))
+		g.Is(s.Sole("T", func() {}), true) // a drained group repeats its request
 	}
 }
 
@@ -144,6 +148,8 @@ func TestSurvey_HasTheLastHomesConfirmedTwice(t *testing.T) {
 	}))
 	g.Is(rig.Made(s.agreed(t.Context(), s.topic("T"))).homes, "[a b]")
 	g.Is(rounds.Load(), 6)
+	g.Is(s.AllHere("T", []string{"2", "7"}), true)
+	g.Is(s.AllHere("T", []string{"2", "0", "7"}), false)
 	g.Is(s.Placing("T").Homes, 367556721) // stores hold this number
 	g.Is(s.topic("T").claim([]string{"b"}, ReadOnly).agreed, false)
 }
@@ -260,12 +266,7 @@ func TestFollowUses_FindsLaterUsesInALogThatWasCut(t *testing.T) {
 		peer, service := open(t, nil)
 		peer.Advance(afterMs)
 		peer.Delay("m", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY="+key)
-		g.Answer(remoting.SurveyKeys, remoting.Handler(func(ex *remoting.Exchange) (err error) {
-			var q question
-			g.Must(json.Unmarshal(ex.Req.Body, &q))
-			ex.Reply.Body, err = json.Marshal(answer{Uses: service.findUses(&q)})
-			return err
-		}))
+		g.Answer(remoting.SurveyKeys, service.Routes()[0].Handler)
 	}
 	var used []string
 	note := func(key string) { used = append(used, key) }
@@ -319,4 +320,15 @@ func TestFollowUses_ReadsAllPagesAndThenOnlyWhatIsNew(t *testing.T) {
 	}
 	g.Is(slices.Sorted(slices.Values(used)), "[a b c]")
 	g.Is(len(theirs.findUses(&question{Topic: "U", UsesFrom: peer.Store.LogEnd() / 2}).Keys), 0)
+}
+
+func TestView_IsNeededForARememberedGroupAndShortLivedWithoutANameServer(t *testing.T) {
+	g, s := open(t, answer{Rank: Writable})
+	g.Route.QueueDatas = nil
+	g.Is(s.Here("T", "k", func() {}), true)
+	g.Must(g.Members.Update(t.Context(), "T", []string{"b"}, nil))
+	g.Is(s.Here("T", "k", func() {}), false)
+	g.Peers.NameServers = func() []string { return []string{g.Route.BrokerDatas[0].BrokerAddrs[0]} } // knows no routes
+	g.Is(s.look(t.Context(), s.topic("T")), true)
+	g.Is(new(round).homes(&question{From: "a", Rank: Absent}), "[]")
 }

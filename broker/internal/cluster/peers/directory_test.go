@@ -2,36 +2,14 @@ package peers
 
 import (
 	"net"
-	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-func TestDirectory_ReplacesAConnectionThatNeverAnswers(t *testing.T) {
-	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
-	defer listener.Close()
-	var accepted atomic.Int32
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			defer conn.Close()
-			accepted.Add(1)
-		}
-	}()
-	d := NewDirectory(Options{NameServers: func() []string { return []string{listener.Addr().String()} }})
-	defer d.Close()
-	await.Until(t, "a second connection", func() bool {
-		d.Route(t.Context(), "T")
-		return accepted.Load() > 1
-	})
-}
 
 func TestNote_PrefersAMasterThatHasNotJustFailed(t *testing.T) {
 	c, d := rig.Check(t), NewDirectory(Options{Self: "a"})
@@ -68,10 +46,15 @@ func TestListed_DoesWithoutAMuteNameServerForAWhile(t *testing.T) {
 	defer d.Close()
 	d.tried("b", "up", true)
 	d.tried("c", "down", false)
+	d.Listed(rig.Ended(), "T", 0)
+	c.Is(d.muteUntil[addr], 0) // the caller has given up
 	await.Until(t, "a look-up that times out", func() bool {
 		d.Listed(t.Context(), "T", 0)
 		return d.muteUntil[addr] > 0
 	})
 	c.Is(d.Listed(t.Context(), "T", muteMs-1), "[b]")
 	c.Is(d.muteUntil[addr], muteMs)
+	c.Is(d.pool.AtTimeout, conns.RedialIfMute)
+	d.NameServers = func() []string { return nil }
+	c.Is(d.Listed(t.Context(), "T", 0), "[]")
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"testing"
 
@@ -37,6 +38,14 @@ func TestCall_NamesTheGroupAndTheCause(t *testing.T) {
 	promoted.Answer(1, 0)
 	g.Route.BrokerDatas[0].BrokerAddrs[1] = promoted.Route.BrokerDatas[0].BrokerAddrs[0]
 	g.Must(call("b"))
+
+	ctx, giveUp := context.WithCancel(t.Context())
+	promoted.Answer(1, remoting.Handler(func(*remoting.Exchange) error {
+		giveUp()
+		<-t.Context().Done()
+		return nil
+	}))
+	g.Is(errors.Is(g.Peers.Call(ctx, "b", 1, 7, nil, nil), peers.ErrNoMaster), false) // the request may have been served
 }
 
 func TestRoute_TellsAFailingNameServerFromAnEmptyOne(t *testing.T) {
@@ -112,4 +121,26 @@ func TestRoute_HearsEveryNameServer(t *testing.T) {
 		g.Is(g.Peers.Seen(), "map[b:true c:true]")
 		slices.Reverse(addrs)
 	}
+}
+
+type promptSlave struct{}
+
+func (promptSlave) Grown() bool             { return false }
+func (promptSlave) Admit() error            { return nil }
+func (promptSlave) Confirm(end int64) int64 { return end }
+func (promptSlave) Slowest() int64          { return math.MaxInt64 }
+
+func TestMembers_TakeAnUnconfirmedChangeBackWithTheNext(t *testing.T) {
+	g := clusterrig.New(rig.New(t))
+	ctx, giveUp := context.WithCancel(t.Context())
+	g.LoseSlave()
+	g.Store.SetFence(func() error {
+		giveUp()
+		return nil
+	})
+	g.Says(g.Members.Update(ctx, "T", []string{"b"}, nil), "not confirmed")
+	g.Store.Replicate(promptSlave{}, 0)
+	g.Must(g.Members.Update(t.Context(), "U", []string{"c"}, nil))
+	g.Must(g.Members.Peek())
+	g.Is(g.Members.All(), "map[c:true]")
 }

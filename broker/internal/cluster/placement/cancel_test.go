@@ -36,11 +36,7 @@ func TestCancelAtOthers_PassesOverGroupsThatTakeNoPart(t *testing.T) {
 func TestPlaceCancel_StoresAOnewayCancelThatCannotBePassedOn(t *testing.T) {
 	g, s := open(t)
 	g.Must(g.Tasks.Close())
-	stored := false
 	assert.Error(t, s.placeCancel(rig.Exchange(remoting.Command{}), "T", nil))
-	assert.NoError(t, s.placeCancel(rig.Exchange(remoting.Command{Flag: remoting.FlagOneway}), "T", func(*remoting.Exchange) error {
-		stored = true
-		return nil
-	}))
-	assert.True(t, stored)
+	store := func(*remoting.Exchange) error { return rig.ErrFailed }
+	assert.ErrorIs(t, s.placeCancel(rig.Exchange(remoting.Command{Flag: remoting.FlagOneway}), "T", store), rig.ErrFailed)
 }

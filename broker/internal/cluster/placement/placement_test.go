@@ -115,11 +115,14 @@ func TestServe_RefusesWhatDoesNotBelongHere(t *testing.T) {
 	g.Must(cancelInTransaction(rig.Exchange(oneway)))
 	await.Until(t, "the end of the sends", g.Tasks.Idle)
 	g.Is(s.dropped.Load(), 1)
+	g.Is(g.Logged("dropping a oneway"), 1)
 	g.Answer(remoting.SurveyKeys, clusterrig.ErrDown)
 	g.Says(outcome(s.sendHome(t.Context(), send(g, "U", ""), "U", "k")), "code 14: .*may hold the key")
 	placeBatch := func(ex *remoting.Exchange) error { return s.placeBatch(ex, "U", &batch{keys: []string{"k"}}, nil) }
 	g.Says(g.Ask(placeBatch, remoting.Command{}), "code 14: .*may hold a key")
 	g.Is(s.mayHold(rig.Exchange(oneway)), false)
+	s.opts.Waits = func() bool { return true }
+	g.Is(s.mayHold(rig.Exchange(remoting.Command{})), false)
 }
 
 func TestJoin_ABatchIsNoBetterThanItsWorstPart(t *testing.T) {
@@ -127,7 +130,7 @@ func TestJoin_ABatchIsNoBetterThanItsWorstPart(t *testing.T) {
 		rig.Failed: {err: rig.ErrFailed}, "code 13: illegal": {answer: &remoting.Command{Code: 13, Remark: "illegal"}},
 		"code 12": {answer: reply(remoting.FlushSlaveTimeout, "msgId=2")},
 	} {
-		rig.Check(t).Says(outcome(join([]*part{{answer: reply(0, "msgId=1")}, second}, 2)), want)
+		rig.Check(t).Says(outcome(join([]*part{{answer: reply(0, "msgId=1")}, second, {answer: reply(0, "msgId=3")}}, 3)), want)
 	}
 }
 
@@ -139,10 +142,15 @@ func TestKeyOf_PrefersTheTimersAndLeavesOrderedSendsInPlace(t *testing.T) {
 	g.Topic("static")
 	g.Must(g.Topics.ApplyMappings(map[string]*topic.Mapping{"static": {}}))
 	g.Is(s.dedupKey("static", rig.Props("WMQ_DEDUP_KEY=d")), "")
+	retried := &remoting.SendMessageRequest{Topic: []byte("R"), Properties: rig.Props("UNIQ_KEY=whole")}
+	g.Is(s.batchOf(&sendBatch(g, "UNIQ_KEY=1", "WMQ_DEDUP_KEY=d", "UNIQ_KEY=3").command, retried).keys, "[1 d 1]")
+	g.Is(s.firstKey(&sendBatch(g, "").command, retried), "whole")
+	g.Is(isBatch(&remoting.SendMessageRequest{Batch: true}, remoting.SendMessage), true)
 	for _, c := range []struct{ topic, props, want string }{
 		{"T", "WMQ_DEDUP_KEY=d WMQ_TIMER_KEY=k", "k"}, {"T", "WMQ_DEDUP_KEY=d __SHARDINGKEY=s", ""}, {"T", "UNIQ_KEY=u", ""},
 		{"R", "UNIQ_KEY=u", "u"}, {"R", "UNIQ_KEY=u WMQ_DEDUP_KEY=d", "d"}, {"%RETRY%G", "WMQ_TIMER_KEY=k", ""},
 		{"static", "WMQ_TIMER_KEY=k", ""}, {"fifo", "WMQ_DEDUP_KEY=d", ""}, {"R", "UNIQ_KEY=u WMQ_REPEAT=@daily WMQ_DEDUP_KEY=d", "d"},
+		{"T", "WMQ_DEDUP_KEY=d __LITE_TOPIC=l", ""}, {"T", "WMQ_DEDUP_KEY=d TIMER_DEL_UNIQKEY=u", ""},
 	} {
 		key, _ := s.keyOf(c.topic, &remoting.SendMessageRequest{Properties: rig.Props(c.props)}, remoting.SendMessage)
 		g.Is(key, c.want)
@@ -154,6 +162,8 @@ func TestKeyOf_PrefersTheTimersAndLeavesOrderedSendsInPlace(t *testing.T) {
 	props, _ := rig.Made(r.asCancel()).command.Ext.Get("properties")
 	g.Is(props, rig.Props("UNIQ_KEY=u-cancel WMQ_TIMER_CANCEL=true"))
 	g.Is(rig.Made(r.asCancel()).From, rig.Host)
+	props, _ = rig.Made(r.asSend(rig.Record("T", "", "KEYS=k UNIQ_KEY=u TRAN_MSG=true A=b"))).command.Ext.Get("i")
+	g.Is(props, rig.Props("A=b"))
 	g.Is(isHalf(&remoting.SendMessageRequest{SysFlag: message.SysFlagPrepared}), true)
 	b := batch{items: make([][]byte, 4), keys: []string{"", "x", "y", ""}}
 	g.Is(b.split(new(request), strings.ToUpper)[0].positions, "[0 1 3]")
@@ -191,7 +201,7 @@ func TestPlace_StoresEachKindOfSendWhereItBelongs(t *testing.T) {
 			*request
 			away, draining string
 		}{
-			{send(g, "T", named+half), "must be sent to the key's home", "begins no"},
+			{send(g, "T", named+half), "must be sent to the key's home, broker group b", "begins no"},
 			{send(g, "T", ""), "here", "there"},
 			{send(g, "%RETRY%G", named), "here", "here"},
 			{send(g, "T", named), "here", "there"},
@@ -199,6 +209,9 @@ func TestPlace_StoresEachKindOfSendWhereItBelongs(t *testing.T) {
 			{send(g, "T", named+"TIMER_DELAY_SEC=9"), "there", "there"},
 			{send(g, "T", named+half+"TIMER_DELAY_SEC=9"), "here", "begins no"},
 			{send(g, "T", keyed+half), "there", "there"},
+			{send(g, "T", half+"PGROUP=other "+message.PropertyTransactionID+"=inherited"), "here", "there"},
+			{send(g, "T", half+"TIMER_DEL_UNIQKEY=u TIMER_DELAY_SEC=9"), "here", "begins no"},
+			{send(g, "T", named+"WMQ_REPEAT=@daily WMQ_TIMER_KEEP=true"), "there", "there"},
 			{torn, "here", "there"},
 			{sendBatch(g, "", ""), "here", "there"},
 			{sendBatch(g, "", keyed), "there", "there"},
@@ -207,6 +220,14 @@ func TestPlace_StoresEachKindOfSendWhereItBelongs(t *testing.T) {
 			assert.Contains(t, g.Ask(place, c.command), " "+[]string{"here", "here", c.away, c.draining}[i], "%s, send %d", state, n)
 		}
 		g.Is(rig.Made(s.serveSend(t.Context(), send(g, "T", ""))) == nil, state == "draining")
+		await.Until(t, "the end of the sends", g.Tasks.Idle)
+		ex := rig.Exchange(send(g, "T", named+"TIMER_DELAY_SEC=9").command)
+		g.Must(place(ex))
+		g.Is(ex.Deferred(), state != "home")
+		await.Until(t, "the end of the send", g.Tasks.Idle)
+		cancel := send(g, "T", "TIMER_DEL_UNIQKEY=u")
+		g.Must(s.cancelAtOthers(t.Context(), cancel, "T"))
+		g.Says(outcome(s.serveSend(t.Context(), cancel)), ": here") // even during a drain
 		begin, begun := s.opts.Begin, 0
 		s.opts.Begin = func(c *remoting.Command, from netip.AddrPort) Answer {
 			begun++
@@ -275,10 +296,15 @@ func TestCancelByID_NeedsEachGroupThatMayHoldTheMessage(t *testing.T) {
 	g.Is(g.Logged("not passed on"), 1)
 	g.Must(g.Members.Update(t.Context(), "T", []string{"down"}, nil))
 	g.Says(cancel(), "code 14: .*group down")
+	g.Route.QueueDatas = nil // the name server has forgotten the members
 	refusedHere := func(ex *remoting.Exchange) error { return s.placeCancel(ex, "T", nil) }
 	g.Says(g.Ask(refusedHere, send(g, "T", "").command), ": here")
 	g, s = open(t)
 	g.Must(g.State.Put(logstate.Outbox, "unreadable"))
 	g.Says(cancel(), "cannot unmarshal")
 	g.Says(outcome(s.recall(t.Context(), new(request))), "cannot unmarshal")
+	g.Must(g.State.Put(logstate.Outbox, map[string]any{"until": map[string]int64{"receiver": clock.Never}}))
+	g.Says(cancel(), "code 14: .*group receiver")
+	g.Route.QueueDatas = nil
+	g.Says(g.Ask(refusedHere, send(g, "T", "").command), ": here")
 }

@@ -38,17 +38,25 @@ func giveTimer(g *clusterrig.Group, topic, body string, inMs int64) (v *message.
 }
 
 func TestFlush_MovesEachMessageOnceWhateverTheTargetRefuses(t *testing.T) {
-	rig.EachRefusal(t, func(r *rig.Rig) {
-		source, _ := pair(rig.New(r.T), r)
-		give(source, "orphan")
-		r.Must(source.Topics.Deletions().Replace(&map[string]int64{"T": source.Store.LogEnd()}))
-		give(source, "a")
-		give(source, "b")
-		r.Retry(func() error { return source.Transfer.Flush(t.Context(), "T") })
-		r.Is(r.Bodies(message.TopicTimer), "[a b]")
-		r.Is(r.Bodies(message.TopicParked), "[orphan]")
-		r.Is(source.Transfer.InTransit(), 0)
-	})
+	for _, restarts := range []bool{false, true} {
+		rig.EachRefusal(t, func(r *rig.Rig) {
+			source, _ := pair(rig.New(r.T), r)
+			give(source, "orphan")
+			r.Must(source.Topics.Deletions().Replace(&map[string]int64{"T": source.Store.LogEnd()}))
+			give(source, "a")
+			give(source, "b")
+			r.Put("T", "earlier", "")
+			r.Retry(func() error {
+				if restarts {
+					source, _ = pair(source.Rig, r)
+				}
+				return source.Transfer.Flush(t.Context(), "T")
+			})
+			r.Is(r.Bodies(message.TopicTimer), "[a b]")
+			r.Is(r.Bodies(message.TopicParked), "[orphan]")
+			r.Is(source.Transfer.InTransit(), 0)
+		})
+	}
 }
 
 func TestFlush_NeedsBothDisks(t *testing.T) {
@@ -119,7 +127,7 @@ func TestSendQueue_KeepsItsTargetAndMarksOnlyWhatHasArrived(t *testing.T) {
 			Each: func(_ int64, visit func(*message.View) error) error { return visit(v) },
 		}, func() (string, error) { return group, nil })
 	}
-	letter := source.Put("%DLQ%G", "m", "")
+	letter := source.Put("%DLQ%G", "m", "FULL="+strings.Repeat("x", message.MaxPropertiesLength-20)) // no room for the tag
 	for _, g := range []*clusterrig.Group{source, target} {
 		g.Store.Seal(rig.ErrFailed)
 		g.Says(send(letter, "b", nil), rig.Failed)
@@ -147,7 +155,7 @@ func TestInbox_TakesNewRecordsFromASourceThatHasLostItsLog(t *testing.T) {
 		source, _ := pair(rig.New(t), target)
 		source.Advance(life)
 		give(source, fmt.Sprint(life))
-		source.Must(source.Transfer.Flush(t.Context(), ""))
+		source.Transfer.Settle(t.Context(), "T")
 	}
 	target.Is(target.Bodies(message.TopicTimer), "[0 1]")
 }
@@ -200,6 +208,9 @@ func TestReceivers_AreRememberedUntilTheirLatestMessageIsDue(t *testing.T) {
 		g.Is(fmt.Sprint(rig.Made(g.Transfer.Receivers(t.Context())), g.Transfer.Moved()), want)
 		g.Advance(1)
 	}
+	visited = nil
+	g.Transfer.EachLeft(0, visit)
+	g.Is(visited, "[latest last]")
 	g.Is(target.Topics.GetString("%RETRY%G").Perm, 6)
 	g.Is(target.Topics.GetString("missing"), nil)
 }
@@ -258,7 +269,6 @@ func TestRows_CostTheSameAmongManyAndGoWithTheirTopic(t *testing.T) {
 		drain(letter, fmt.Sprintf("%s@%d", topic, n))
 		costs = append(costs, logged()-before)
 	}
-	t.Log(costs[many/10], costs[many-1])
 	source.Is(costs[many-1] <= 2*costs[many/10], true)
 
 	source, target = pair(source.Rig, target.Rig) // a kill

@@ -58,6 +58,10 @@ func TestAppend_ATableThatShrinksIsLoggedUntilTheNextSnapshot(t *testing.T) {
 	s.Is(s.Append(smallTable, edit), false)
 	s.Must(s.Save())
 	s.Is(s.Append(smallTable, edit), true)
+	s.Share(edit)
+	s.Must(s.Close())
+	s.Is(s.Append(smallTable+1, edit), true)
+	s.Is(s.Version(), 1)
 	s.Is(s.queue().Max(), 2)
 }
 
@@ -120,6 +124,14 @@ func TestRecover_DistrustsOffsetsBeyondACutLog(t *testing.T) {
 	r.Must(r.Config.Save(doneFileName, doneFile{1000}))
 	started(r, "master").Share(change.Made{Kind: change.Mode, Name: "a", Row: 1})
 	r.Is(started(r, "master").applied, "[a]")
+	s := New(started(r, "master").opts)
+	s.Recover(1e6, true)
+	r.Is(s.covered.Load(), r.Store.LogEnd())
+	r.Is(s.edits, 1) // the snapshots must name the new offset
+	for rows, delayMs := range map[int]int{0: 1000, 5000: 5000, 1e6: 120_000} {
+		s.opts.Size = func() int { return rows }
+		r.Is(s.delayMs(), delayMs)
+	}
 }
 
 func TestSeals_BindARowToItsName(t *testing.T) {
@@ -127,6 +139,7 @@ func TestSeals_BindARowToItsName(t *testing.T) {
 	sealed := rig.Made(seals.Close("secret", "ann", []byte("row")))
 	c.Is(string(rig.Made(seals.Open([]string{"newer", "secret"}, "ann", sealed))), "row")
 	c.Says(rig.Err(seals.Open([]string{"secret"}, "bob", sealed)), "no super user")
+	c.Says(rig.Err((&Seals{Group: "other"}).Open([]string{"secret"}, "ann", sealed)), "no super user")
 }
 
 // hear stores the record of a master's change.
@@ -160,6 +173,13 @@ func TestCopy_StandsInForEarlierRecordsUntilTheMasterChanges(t *testing.T) {
 	s.hear(change.Mode, "b")
 	s.Must(s.ImportKind(change.Mode, []byte(`{"c":1}`)))
 	s.Is(s.applied, "[a b c]")
+	s.Says(s.Import([]byte(`{"logOffset":9999,"kinds":{"mode":{"x":"text"}}}`)), "cannot unmarshal")
+	s.Says(rig.Err(s.Replace(9999, []string{change.Mode}, func() error { return rig.ErrFailed })), rig.Failed)
+	s.hear(change.Mode, "d") // a failed copy covers nothing
+	s.hear(change.Topic, "e")
+	s.CatchUp()
+	s.Must(s.Import([]byte(`{"kinds":{"mode":{"e":1}}}`))) // the later record is of another kind
+	s.Is(s.applied, "[a b c d e]")
 }
 
 func TestSave_CoversNoRequestThatIsStillRunning(t *testing.T) {

@@ -30,13 +30,18 @@ func TestInventory_OutlastsDamageAndAFullDisk(t *testing.T) {
 	}
 	r.Must(v.Close())
 	v = Read(tree, r.Log)
-	v.Begin(tree, nil)
+	v.Begin(tree, []string{Topics})
+	r.Is(r.Logged("since the loss of "+Topics+", "+Settings), 1)
 	v.SetLost("config/other", true)
 	r.Is(v.lost, "map[config/topics.json:true pop:true]")
 	r.Is(v.InDoubt(), true)
+	v.SetLost(Topics, false)
+	r.Is(v.Lost(Topics), false)
 	v.EndDoubt()
 	v.Renew()
 	r.Is(Read(tree, r.Log).Reasons(), "[]")
+	v.Add(Settings)
+	r.Is(Read(tree, r.Log).Lost(Settings), true)
 }
 
 func TestRead_NoticesEachFileThatNoStartRebuilds(t *testing.T) {

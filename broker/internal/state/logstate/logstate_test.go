@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	logtest "github.com/sirupsen/logrus/hooks/test"
-
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -31,6 +29,10 @@ func TestPeek_ADamagedValueYieldsUnlessItMayReturn(t *testing.T) {
 	r.Is(got, 1)
 	r.Put(message.TopicCluster, "{", "")
 	r.Says(l.Peek(Members, &got), "JSON")
+	r.Damage(r.Put(message.TopicCluster, "4", ""), true)
+	r.Damage(r.Put(message.TopicCluster, "5", ""), true)
+	_, missed := l.values[Members].wholes.Follow(2, func(*message.View) error { return nil })
+	r.Is(missed.At, 3) // the first
 }
 
 func TestSync_NeedsTheDiskAndTheSlaves(t *testing.T) {
@@ -57,6 +59,8 @@ func TestRenew_MovesThePinOnlyWithAWrite(t *testing.T) {
 	r, l := open(t)
 	fillFile(r)
 	second := r.Store.LogEnd()
+	r.Is(l.values[Members].wholes.NeedsRenewal(0, second/10), true)
+	r.Is(l.values[Members].wholes.NeedsRenewal(0, second/8), false) // too large for this growth of the log
 	r.Must(l.Put(Drain, 2))
 	r.Store.Seal(rig.ErrFailed)
 	l.renew(t.Context())
@@ -132,8 +136,15 @@ func TestPatch_WritesOnlyItsRowsUnlessAnOlderReleaseReads(t *testing.T) {
 	last := r.Store.LogEnd()
 	r.Must(set(Rows{"c": 3}))
 	want("map[b:2 c:3]", 4)
-	r.Damage(r.At(last), true)
+	damage := r.Damage(r.At(last), true)
 	r.Says(l.Peek(Members, new(Rows)), "being repaired")
+	r.Store.GiveUp(damage)
+	whole := r.Store.LogEnd()
+	r.Must(l.Fold())
+	r.Must(set(Rows{"d": 4}))
+	r.Damage(r.At(whole), false)
+	want("map[b:2 d:4]", 5) // the patch of a lost whole record still counts
+	r.Is(Members.In(patches.ID), true)
 }
 
 func TestRenew_ReplacesADamagedValueAndKeepsASpareOfAnOldOne(t *testing.T) {
@@ -148,12 +159,11 @@ func TestRenew_ReplacesADamagedValueAndKeepsASpareOfAnOldOne(t *testing.T) {
 
 func TestPeek_ReportsEachLostRecordOnce(t *testing.T) {
 	r, l := open(t)
-	log, lines := logtest.NewNullLogger()
-	l.ReportDamage(log)
+	l.ReportDamage(r.Log)
 	r.Store.GiveUp(r.Damage(r.Put(message.TopicCluster, "2", ""), true))
 	r.Must(rig.Err(l.values[Members].patches.Put([]byte("{"))))
 	for range 2 {
 		r.Must(l.Peek(Members, new(int)))
-		r.Is(len(lines.AllEntries()), 2)
+		r.Is(r.Logged("its change is lost"), 2)
 	}
 }
