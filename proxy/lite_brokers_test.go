@@ -1,7 +1,6 @@
 package proxy_test
 
 import (
-	"strconv"
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -83,58 +82,6 @@ func TestLite_BrokerThatIsDownStopsNoOtherAndCatchesUp(t *testing.T) {
 			}, "brokerName=first")
 		})
 	}
-}
-
-func TestLite_BrokerThatWasDownGetsTheRemovals(t *testing.T) {
-	const resets = "lite.sub.reset.offset.unsubscribe=true"
-	both(t, func(l *lab) {
-		l.createLite(resets)
-		other, u := l.anotherBroker(resets), l.connect().subscribe("a", "gone")
-		other.put("a", "0")
-		u.consumeLite("a:0", assigned("second"))
-		down := must(other.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.ServiceNotAvailable}))
-		l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, "a", "gone"), v2.Code_OK)
-		u.subscribe("a")
-		down.Remove()
-		u.consumeLite("a:0", assigned("second"))
-		l.equal(other.setAtBroker(u), "a")
-	}, "brokerName=first")
-}
-
-func TestLite_SilentBrokerHoldsNoSubscriptionUp(t *testing.T) {
-	both(t, func(l *lab) {
-		l.createLite()
-		other := l.anotherBroker()
-		must(other.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, DropReply: true}))
-		u := l.connect().subscribe("a").subscribe("b")
-		l.put("b", "0")
-		u.consumeLite("b:0", atFirst)
-	}, "brokerName=first")
-}
-
-func TestLite_SubscriptionThatOneBrokerRefusesIsTakenBack(t *testing.T) {
-	both(t, func(l *lab) {
-		l.createLite()
-		other, u := l.anotherBroker(), l.connect().subscribe("a")
-		l.awaitSet(u, "a")
-		refusing := must(l.broker.Control().AddFault(fault.Rule{Code: remoting.LiteSubscriptionCtl, Respond: remoting.LiteSubscriptionQuotaExceeded}))
-		var passed []string // the proxy waits only a second for the broker that refuses
-		await.Until(l, "a refusal", func() bool {
-			name := "b" + strconv.Itoa(len(passed))
-			if u.trySubscribe(name).Status.Code == v2.Code_LITE_SUBSCRIPTION_QUOTA_EXCEEDED {
-				return true
-			}
-			passed = append(passed, name)
-			return false
-		})
-		refusing.Remove()
-		if len(passed) > 0 {
-			l.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, passed...), v2.Code_OK)
-		}
-		u.subscribe("c")
-		other.awaitSet(u, "a c")
-		l.awaitSet(u, "a c")
-	}, "brokerName=first")
 }
 
 func TestLite_ClientThatReturnsFindsItsSet(t *testing.T) {

@@ -1,10 +1,12 @@
 package liteset
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -12,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -64,6 +67,7 @@ func TestNewConnection_GetsTheSetUnlessThatIsEmpty(t *testing.T) {
 	l.sends("PARTIAL_ADD[a b]")
 	l.sends("")
 	l.set.Evict("b")
+	l.set.noteAnswered([]string{"b"}) // late
 	l.link = new(client.Conn)
 	l.sends("COMPLETE_ADD[a] repeated")
 	l.sends("")
@@ -110,6 +114,12 @@ func TestMissedRemovals_AreBounded(t *testing.T) {
 		l.change(remoting.LitePartialRemove, fmt.Sprint(i))
 	}
 	require.AtMost(t, l.at.removed.size, maxRemovalsSize, "bytes wait")
+	l.change(remoting.LitePartialRemove, "latest")
+	entries, _ := l.set.lacking(l.at, l.link)
+	assert.True(t, slices.Contains(entries[0].LiteTopicSet, "latest"))
+	l.change(remoting.LitePartialRemove, "0")
+	l.at.removed.answered(l.set.version - 1)
+	assert.EqualSlices(t, l.at.removed.with(nil), []string{"0"})
 	l.at.removed.answered(l.set.version)
 	require.Equal(t, l.at.removed.size, 0, "bytes are left")
 }
@@ -208,4 +218,55 @@ func TestNext_AvoidsOnlyABrokerThatHasFailed(t *testing.T) {
 		next, _ := l.set.pick([]backend.Broker{l.at.broker})
 		assert.Equal(t, next == nil, failing, code)
 	}
+}
+
+// scripted is a broker that answers after a delay, and counts its requests.
+type scripted struct {
+	backend.Local
+	delay    time.Duration
+	code     int32
+	requests int
+}
+
+func (b *scripted) Serve(_ context.Context, r *backend.Request) error {
+	b.requests++
+	time.Sleep(b.delay) // in a synctest bubble
+	r.Response = &remoting.Command{Code: b.code}
+	return nil
+}
+
+func TestApply_NeedsOneBrokerThatTakesItAndNoneThatRefusesInTime(t *testing.T) {
+	const ok, down, refusal = remoting.Success, remoting.ServiceNotAvailable, remoting.NoPermission
+	for _, c := range []struct {
+		first, second      int32
+		delay              time.Duration // of the second
+		taken              bool
+		warnings, requests int // the requests are those to the first
+	}{
+		{ok, down, 1, true, 1, 1}, {down, ok, time.Minute, true, 1, 1}, {down, down, 1, false, 2, 2},
+		{ok, refusal, stragglerTimeout - 1, false, 0, 2}, {ok, refusal, stragglerTimeout + 1, true, 0, 1},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, log := newLab(t, false).set, rig.Check(t)
+			cluster := backend.New(backend.Options{Local: new(backend.Local)})
+			defer cluster.Close()
+			s.opts = Options{Cluster: cluster, Client: cluster.NewClient("c", remoting.LanguageJava, nil), Log: log.Log}
+			first, second := &scripted{code: c.first}, &scripted{code: c.second, delay: c.delay}
+			err := s.Apply(t.Context(), []backend.Broker{first, second}, Change{Action: remoting.LitePartialAdd, Names: []string{"a"}, Limit: 1})
+			synctest.Wait()
+			assert.Equal(t, err == nil, c.taken, c)
+			assert.Equal(t, first.requests, c.requests, c)
+			assert.Equal(t, s.Prepare(t.Context(), second, false) != nil, c.second == down, c)
+			assert.Equal(t, s.copies[second].failing, c.second == down, c)
+			assert.Equal(t, log.Logged("has missed"), c.warnings, c)
+			assert.Equal(t, s.names["a"].IsZero(), !c.taken, c)
+			assert.Equal(t, s.Pause(), c.taken, c)
+		})
+	}
+}
+
+func TestNext_TakesTurns(t *testing.T) {
+	s, brokers := newLab(t, false).set, []backend.Broker{new(scripted), new(scripted)}
+	first := s.Next(t.Context(), brokers)
+	assert.True(t, s.Next(t.Context(), brokers) != first)
 }

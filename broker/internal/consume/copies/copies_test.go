@@ -31,7 +31,7 @@ func TestInto_ChoosesTheProducersQueue(t *testing.T) {
 	r := rig.New(t)
 	r.Must(r.Store.Start()) // for the index
 	for id, queueID := range map[string]int32{"low": 1, "high": 9} {
-		original := rig.Record("T", "m", "UNIQ_KEY="+id)
+		original := rig.Record("T", "m", "KEYS=gone UNIQ_KEY="+id)
 		original.QueueID = queueID
 		r.Store.Put(original, nil)
 	}
@@ -49,11 +49,16 @@ func TestInto_ChoosesTheProducersQueue(t *testing.T) {
 		{property.Resend, "%DLQ%G", "T", "UNIQ_KEY=low __SHARDINGKEY=a _SYS_MSG_PRIORITY_=3", 1},
 		{property.Resend, "%DLQ%G", "%RETRY%G", "__SHARDINGKEY=a", 0},
 		{property.Resend, "T", "T", "K=v", 2},
+		{property.Resend, "T", "T", "_SYS_MSG_PRIORITY_=0", 0},
 		{property.HandOver, "T", "T", "K=v", 9},
 	} {
 		v := &message.View{Topic: []byte(c.from), QueueID: 9, QueueOffset: 12, Properties: rig.Props(c.props)}
 		target := &topic.Config{TopicName: c.to, ReadQueueNums: 10, WriteQueueNums: 7}
 		assert.Equal(t, copies.Into(r.Store, target, v, c.kind, nil).QueueID, c.want, c)
+		v.SysFlag = message.SysFlagTransactionMask | 1
+		assert.Equal(t, copies.Into(r.Store, target, v, c.kind, nil).SysFlag, 1)
+		target.ReadQueueNums = 3
+		assert.AtMost(t, copies.Into(r.Store, target, v, c.kind, nil).QueueID, 2, c)
 	}
 }
 

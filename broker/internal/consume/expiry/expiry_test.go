@@ -49,6 +49,10 @@ func TestDecide_WaitsUntilTheDeadLetterIsStored(t *testing.T) {
 	r.Is(Check(rig.Record("T", "m", string(record.Properties)+"WMQ_TTL=1s"), appender.FromClient), errNoRoom)
 	r.Advance(1000)
 	r.Is(s.Decide(record), decide.LeaveOut)
+	r.Is(r.Logged("the group waits"), 1)
+	r.Is(*s.ledger.counts["G"]["T"], 2)
+	s.DeleteTopic("T")
+	r.Is(len(s.ledger.counts), 0)
 	r.Is(len(r.Bodies(message.TopicParked)), 1)
 	r.Disk.Broken.Store(true)
 	for range 2 {
@@ -141,9 +145,14 @@ func TestDeadLetter_NamesItsOriginAndIsMadeOncePerMessage(t *testing.T) {
 		s.DeleteTopic("other")
 		s.Decide(record)
 		r.Is(s.ledger.newerRuns, 1)
+		s.ledger.older, s.ledger.newer = s.ledger.newer, make(map[place]*account)
+		r.Says(s.Describe("G", r.Queue("T"), 0), "LeftOut:true")
+		r.Is(len(s.Ledger()), 1)
 	}
 	r.Is(r.Bodies("%DLQ%G"), "[m m]")
 	r.Is(s.ledger.knownFrom, s.now()-1000)
+	s.DeleteGroup("G")
+	r.Is(len(s.Ledger()), 0)
 	s.ledger.newer[place{"G", "T", 0}] = &account{ForgotBelow: 1}
 	r.Says(s.Describe("G", r.Queue("T"), 0), "Forgotten:true")
 }
@@ -162,6 +171,13 @@ func TestMarks_OutliveANewOneIfTheirTopicExists(t *testing.T) {
 	r.Must(s.Admit(retry, appender.FromClient))
 	r.Says(string(retry.Properties), "WMQ_TTL_FROM.1900000000000")
 	r.Is(open(r).marks.current.Load().Topics, "map[%RETRY%G:true T:true stored:true]")
+	for n := range maxMarks - 2 { // beside T and stored
+		name := fmt.Sprint("T", n)
+		r.Topics.AddRetry(name, 1, topic.PermRead)
+		s.marks.current.Load().Topics[name] = true
+	}
+	r.Must(s.marks.add("one too many"))
+	r.Is(open(r).MayExpire("any"), true)
 }
 
 func TestBacklog_CountsOnlyItsRangeAndFollowsTheTopic(t *testing.T) {
@@ -173,10 +189,21 @@ func TestBacklog_CountsOnlyItsRangeAndFollowsTheTopic(t *testing.T) {
 	}
 	backlog := func(from, to int64) string { return fmt.Sprint(s.Backlog(r.Queue("T"), from, to)) }
 	r.Is(backlog(0, 4), "2 1")
+	r.Is(backlog(1, 2), "0 1")
+	r.Is(s.Describe("G", r.Queue("T"), 1), &remoting.Expiry{AtMs: s.now() + 1000})
 	r.Topic("T", "+message.ttl=1s")
 	r.Is(backlog(0, 4), "4 4")
 	r.Advance(1000)
 	r.Is(backlog(1, 3), "2 3")
+	r.Topic("T", "-message.ttl")
+	r.Put("T", "immortal", "")
+	r.Is(backlog(0, 5), "3 3")
+	r.Is(s.Describe("G", r.Queue("T"), 4), nil)
+	r.Put("T", "m", "WMQ_TTL_FROM=1 WMQ_TTL=1s")
+	r.Is(backlog(0, 6), "4 3")
+	r.Must(r.Store.DeleteTopic("T"))
+	r.Put("T", "anew", "")
+	r.Is(backlog(0, 1), "0 0")
 	s.DeleteTopic("T")
 	r.Is(len(s.index.queues), 0)
 }

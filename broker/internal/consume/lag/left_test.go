@@ -4,9 +4,11 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -40,6 +42,8 @@ func TestLeft_CountsWhatItCannotReadOrConsumersCannotSee(t *testing.T) {
 	}
 	r.Store.Put(&message.Record{Topic: "T", QueueID: 1, Body: []byte("beyond a shrink")}, nil)
 	r.Says(c.rest(pair{"G", "T"}), "Messages:101 Hidden:0")
+	r.Offsets.RecordStart([]byte("late"), []byte("T"), 0, 100)
+	r.Is(c.rest(pair{"late", "T"}).Messages, 1)
 	r.Offsets.Commit([]byte("G"), []byte("T"), 1, 0)
 	r.Says(c.rest(pair{"G", "T"}), "Messages:102 Hidden:1")
 	r.Must(r.Store.Hide(map[string]int64{"T": r.Store.LogEnd()}))
@@ -66,6 +70,8 @@ func TestLeft_ForgetsAnUnwantedRunAfterAResetOrANewSetting(t *testing.T) {
 	assert.AtLeast(t, left(0), 1)
 	r.Group("G", "+expired.to.dlq=true")
 	r.Is(left(1), longRun)
+	r.Offsets.Pulled([]byte("G"), []byte("T"), 0, 3) // has made two dead letters
+	r.Is(left(1), longRun-2)
 	r.Group("G", "-expired.to.dlq")
 	r.Topic("T", "-message.ttl")
 	r.Is(left(1), longRun)
@@ -90,4 +96,25 @@ func TestLeft_CountsTheDeadLettersThatALiteGroupOwes(t *testing.T) {
 		r.Is(c.rest(pair{"L", "P"}).Messages, want)
 	}
 	r.Says(c.Meter.Queues("L", "P"), "Committed:0 Pulled:0 Oldest:0 Expired:1")
+}
+
+func TestLeft_FollowsTheLastFilterAndCountsEachPoppedMessageOnce(t *testing.T) {
+	for _, order := range []bool{false, true} {
+		r := rig.New(t)
+		c, pops := newCount(r), r.Pops()
+		c.Meter.Pops = pops
+		r.Put("T", "popped", "K=a")
+		for range longRun {
+			r.Put("T", "m", "K=b")
+		}
+		w, _, err := pops.Acquire(pop.Key{Group: "G", Topic: "T"}, func() int64 { return 0 })
+		r.Must(err)
+		rig.Made(w.Handed(&pop.Pop{Offsets: []int64{0}, Next: 1, PopTime: r.Clock.NowMillis(), InvisibleMs: 1, Order: order}, func(error) {}))
+		r.Says(c.Meter.Queues("G", "T"), "Messages:1025 InFlight:1 Lite")
+		r.Offsets.SetFilter([]byte("G"), []byte("T"), 0, rig.Made(filter.Compile("SQL92", "K = 'a'")))
+		assert.AtMost(t, c.rest(pair{"G", "T"}).Messages, 2)
+		c.runs = c.nextRuns
+		r.Offsets.SetFilter([]byte("G"), []byte("T"), 0, filter.All)
+		r.Is(c.rest(pair{"G", "T"}).Messages, longRun+1)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -183,6 +184,11 @@ func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
 	r.Is(s.Withheld("L", "%LMQ%q")(&held.View), true)
 	r.Is(s.Withheld("L", "T")(&before.View), true)
 	r.Is(s.HandsOver("L") || s.HandsOver("G"), false)
+	r.Is(s.DeciderFor("G", "T", decide.PopLite), nil)
+	r.Is(s.Decider("G", "%RETRY%G"), nil)
+	r.Is(s.StartOf("L", r.Queue(message.TopicLanes)), offset.None)
+	r.Is(s.committed("L", r.Queue("T")), 1)
+	r.Must(s.Holds("%RETRY%L"))
 	r.Offsets.Commit([]byte("L"), []byte("T"), 0, 2)
 
 	s.edit(r, "L", "-lane.of", "-lane.name")
@@ -195,6 +201,8 @@ func TestLane_FromItsOpeningUntilItsRowIsGone(t *testing.T) {
 	r.Is(s.List(lane.Query{Count: true}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closing, Former: true, Waiting: 2}})
 	r.Is(s.HandsOver("L"), true)
 	r.Says(s.Holds("%RETRY%L"), "former lane L")
+	r.Must(s.Holds("L"))
+	r.Is(s.OpenTopics("L"), "[]")
 
 	r.Advance(renewMs)
 	r.Must(s.work())
@@ -247,6 +255,7 @@ func TestRows_FollowTheAttributesAtANewMasterAndPinTheOldest(t *testing.T) {
 		r.Must(s.Promote())
 		r.Must(s.work())
 		r.Says(s.List(lane.Query{}), "Name:a State:"+state+".*Name:b.*Name:x")
+		r.Is(len(s.List(lane.Query{Group: "M"}).Lanes), 1)
 		for range 50 { // the rows have no order
 			r.Is(fmt.Sprint(s.Pinned()), "0 true")
 		}
@@ -267,6 +276,8 @@ func TestHandOver_DropsWhereARetryHasWaitedAndRaisesOnlyPastCopies(t *testing.T)
 	r.Is(s.Raise([]byte("L"), []byte(stored), 0, 0), 0)
 	r.Must(s.work())
 	r.Is(s.committed("L", r.Queue(stored)), 1)
+	r.Is(s.Raise([]byte("L"), []byte(stored), 0, 5), 5)
+	r.Is(s.Idle("L", stored), false)
 	u, _ := r.Queue("T").Unit(0)
 	r.Says(string(r.At(u.CommitLogOffset).Properties), `^__WMQ_FOR.G.__WMQ_LEFT.L \S+ 0 \d+.K.v.WMQ_TTL_FROM.1900000000000.?$`)
 }
@@ -276,10 +287,13 @@ func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
 	s := open(r)
 	beat := &client.Beat{ClientID: "c", Consumers: []client.Consumer{{Group: "L", MessageModel: client.Broadcasting}}}
 	s.opts.Clients.Heartbeat(rig.Exchange(remoting.Command{}).Conn, beat)
-	s.Decider("L", "T").Decide(marked(r, "T", "m"))
+	s.edit(r, "L", "+lane.idle=1s")
+	r.Advance(1000)
+	r.Must(s.work()) // a lane with a member is not idle
+	r.Is(s.Decider("L", "T").Decide(marked(r, "T", "m")), decide.Take)
 	s.closeLane(r)
 	r.Must(s.work())
-	r.Is(s.List(lane.Query{}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closed, Members: 1}})
+	r.Is(s.List(lane.Query{}).Lanes, []lane.Status{{Group: "L", Base: "G", Name: "x", State: lane.Closed, Members: 1, IdleMs: 1000}})
 }
 
 func TestRecovery_CountsACopyForItsOwnLaneAndSpan(t *testing.T) {
@@ -339,6 +353,7 @@ func TestRows_AreAwaitedWhileTheyAreRepaired(t *testing.T) {
 	r.Says(s.work(), "being repaired")
 	r.Is(s.Decider("L", "T").Decide(m), decide.Stop)
 	r.Is(s.Decider("G", "T").Decide(m), decide.Stop)
+	r.Is(s.Decider("G", "T").Decide(&decide.Record{Stored: "T"}), decide.Take) // names no lane
 	r.Store.GiveUp(damage)
 	r.Says(s.work(), "check the lanes")
 	r.Is(s.Decider("L", "T").Decide(m), decide.Take)
@@ -371,6 +386,7 @@ func TestLane_ThatWasNeverOpenHereHandsOverItsRetries(t *testing.T) {
 	s.edit(r, "M", "+lane.of=G", "+lane.name=x", "+lane.state=closed")
 	marked(r, "%RETRY%M", "pulled")
 	marked(r, "%RETRY%M+T", "popped")
+	r.Put("%RETRY%M_T", "of another group", "RETRY_TOPIC=T ORIGIN_GROUP=M_T")
 	r.Must(s.work())
 	r.Is(r.Bodies("T"), "[pulled popped]")
 }
@@ -384,6 +400,15 @@ func TestRelease_FreesTheTopicsWhileRetriesStillWait(t *testing.T) {
 	s.edit(r, "L", "-lane.of", "-lane.name")
 	r.Must(s.work())
 	r.Is(s.Decider("L", "%RETRY%L").Decide(retry), decide.LeaveOut)
+	stranger := netip.MustParseAddrPort("127.0.0.1:1")
+	for props, want := range map[string]decide.Decision{
+		"WMQ_LANE=x ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, rig.Host, 0)): decide.LeaveOut,
+		"WMQ_LANE=y ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, rig.Host, 0)): decide.Take,
+		"WMQ_LANE=x ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, stranger, 0)): decide.Take,
+	} {
+		retry.View = *r.Put("%RETRY%L", "later", props)
+		assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(retry), want, props)
+	}
 	assert.Equal(t, s.StartOf("L", r.Queue("U")), offset.None)
 	assert.True(t, s.Decider("L", "U") == nil)
 
@@ -435,4 +460,54 @@ func TestHandOver_GoesOnAfterAFullPassAndRenewsOldRows(t *testing.T) {
 	}
 	pin, _ := s.Pinned()
 	assert.AtLeast(t, pin, end)
+}
+
+func TestTopics_AreAwaitedAndClaimedUntilTheyAreListed(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	r.Is(s.Decider("L", "V").Decide(marked(r, "V", "m")), decide.Stop)
+	r.Is(s.Awaited(), "map[L:[V]]")
+	r.Offsets.Commit([]byte("G"), []byte("U"), 0, 0)
+	r.Offsets.Commit([]byte("L"), []byte("W"), 0, 0)
+	r.Is(s.claimsOn(marked(r, "U", "m")), []lane.Claim{{Group: "L", Base: "G"}})
+	r.Must(s.work())
+	r.Is(slices.Sorted(slices.Values(s.OpenTopics("L"))), "[T U V W]")
+	s.Decider("L", "X").Decide(marked(r, "X", "m"))
+	s.edit(r, "L", "+lane.state=closed")
+	r.Is(s.Awaited(), "map[]")
+}
+
+func TestLane_PassesToAnotherGroupWhichANewMasterReleasesAfterAWait(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.closeLane(r)
+	s.edit(r, "A", "+lane.of=G", "+lane.name=x")
+	assert.AtMost(t, s.rowOf("L").last().To, s.rowOf("A").last().From)
+	r.Group("A", "-lane.of", "-lane.name")
+	r.Must(s.Promote())
+	for _, want := range []string{"former lane A", rig.OK} {
+		r.Must(s.work())
+		r.Says(s.Holds("%RETRY%A"), want)
+		r.Advance(graceMs)
+	}
+}
+
+func TestHandOver_KeepsTheOrderOfTwoOpeningsAndSparesATopicMadeAnew(t *testing.T) {
+	r := rig.New(t)
+	s := open(r)
+	s.Decider("L", "T").Decide(marked(r, "T", "a"))
+	s.edit(r, "L", "+lane.state=closed")
+	s.edit(r, "L", "+lane.state=open")
+	marked(r, "T", "b")
+	s.closeLane(r)
+	for _, want := range []string{"[a b]", "[a b a b]"} {
+		r.Must(s.work())
+		r.Is(r.Bodies("T"), want)
+		r.Advance(absentMs)
+	}
+	marked(r, "%RETRY%L", "orphan")
+	rig.Made(r.Topics.Delete("T"))
+	r.Topic("T")
+	r.Must(s.work())
+	r.Is(r.Bodies(message.TopicParked), "[orphan]")
 }

@@ -86,6 +86,11 @@ func TestTable_ImportsEachVersionOnceAndListsWhatHolds(t *testing.T) {
 	r.Must(r.Store.DeleteTopic(string(queue)))
 	r.Is(table.Groups(string(queue)), "[]")
 	table.Each(func(group, _ string, _ int64) { r.Is(group, "other") })
+	optionsOn(r) // makes the queue anew
+	table.Set([]byte("AG"), queue, 5)
+	r.Is(table.Get([]byte("AG"), queue), 5)
+	table.Set([]byte("AG"), queue, -3)
+	r.Is(table.Get([]byte("AG"), queue), 0)
 }
 
 func TestLoops_SaveAfterARefusalFollowAndGoOnAfterAPromotion(t *testing.T) {
@@ -99,11 +104,13 @@ func TestLoops_SaveAfterARefusalFollowAndGoOnAfterAPromotion(t *testing.T) {
 		r.Must(master.Promote())
 		r.Store.Seal(rig.ErrFailed)
 		master.Set(device(0), queue, 7)
-		for _, ms := range []int64{gatherMs, checkMs, checkMs, gatherMs} {
+		for step, ms := range []int64{gatherMs, checkMs, gatherMs, checkMs, checkMs, gatherMs} {
 			synctest.Wait()
 			r.Advance(ms)
 			synctest.Wait()
-			r.Store.Seal(nil)
+			if step == 2 { // after the second refusal
+				r.Store.Seal(nil)
+			}
 		}
 		slave.Arrived(store.Arrival{})
 		synctest.Wait()

@@ -44,7 +44,16 @@ func openWith(t *testing.T, offsets int) (*rig.Rig, *Service, *Client) {
 }
 
 func (s *Service) ask(action string, names ...string) error {
-	return s.Subscribe(&remoting.LiteSubscription{Action: action, ClientID: "c", Group: "L", Topic: "P", LiteTopicSet: names}, nil)
+	return s.askAs("c", action, nil, names...)
+}
+
+func (s *Service) askAs(id, action string, option *remoting.LiteOffsetOption, names ...string) error {
+	return s.Subscribe(&remoting.LiteSubscription{Action: action, ClientID: id, Group: "L", Topic: "P", LiteTopicSet: names, OffsetOption: option}, nil)
+}
+
+// addAt subscribes to lite topics with an offset option.
+func (s *Service) addAt(kind string, value int64, names ...string) error {
+	return s.askAs("c", remoting.LitePartialAdd, &remoting.LiteOffsetOption{Type: kind, Value: value}, names...)
 }
 
 // deliver hands out the first message of the next lite topic, at the pop time 1.
@@ -121,15 +130,26 @@ func TestSubscribe_AnOptionStaysWithinTheLiteTopic(t *testing.T) {
 	for _, c := range []struct {
 		kind        string
 		value, want int64
-	}{{remoting.LiteOffsetTail, 1, 1}, {remoting.LiteOffsetTail, -1, 1}, {remoting.LiteOffsetAt, 9, 2}, {remoting.LiteOffsetTail, 9, 0}} {
-		request := &remoting.LiteSubscription{Action: remoting.LitePartialAdd, ClientID: "c", Group: "L", Topic: "P", LiteTopicSet: []string{"a"}}
-		request.OffsetOption = &remoting.LiteOffsetOption{Type: c.kind, Value: c.value}
-		r.Must(s.Subscribe(request, nil))
-		r.Is(s.committed("L", lightname.OfLite("P", "a")), c.want)
+	}{
+		{"TAIL_N", 1, 1}, {"TAIL_N", -1, 1}, {"POLICY", remoting.LitePolicyLast, 1}, {"TAIL_N", 1, 0}, {"OFFSET", 9, 2}, {"TAIL_N", 9, 0},
+		{"POLICY", remoting.LitePolicyMax, 2}, {"TIMESTAMP", start, 0}, {"OFFSET", 1, 1}, {"POLICY", remoting.LitePolicyMin, 0}, {"OFFSET", -5, 0},
+	} {
+		r.Must(s.addAt(c.kind, c.value, "a"))
+		assert.Equal(t, s.committed("L", queueA), c.want, c)
 	}
+	for _, err := range []error{s.ask("ADD"), s.addAt("POLICY", 3), s.addAt("POLICY", -1), s.addAt("HEAD", 0)} {
+		r.Says(err, fmt.Sprint("code ", remoting.IllegalOperation, ".* is unknown"))
+	}
+	r.Says(s.askAs(strings.Repeat("c", maxNameLength+1), remoting.LitePartialAdd, nil), "limit is 255")
 	r.Must(s.ask(remoting.LiteCompleteAdd, "a", "a", " "))
 	r.Must(s.ask(remoting.LitePartialAdd, " "))
 	r.Is(s.Counts().Subscriptions, 1)
+	r.Must(s.addAt("TIMESTAMP", start, "unborn"))
+	r.Is(s.committed("L", lightname.OfLite("P", "unborn")), offset.None)
+	r.Group("L", "+lite.sub.wildcard=true")
+	r.Says(s.ask(remoting.LitePartialAdd, "a"), "not supported")
+	r.Must(s.ask(remoting.LiteCompleteAdd, "a"))
+	r.Is(s.Counts().Subscriptions, 0)
 	r.Must(r.Groups.Update(subscription.Config{GroupName: "L"}))
 	r.Says(s.ask(remoting.LitePartialAdd, "a"), "not allowed to consume")
 	r.Says(s.Subscribe(&remoting.LiteSubscription{Action: remoting.LitePartialAdd, Group: "unknown"}, nil), "not allowed to consume")
@@ -197,11 +217,13 @@ func TestBatch_EndsWithItsOffsetItsMessagesAndItsGroup(t *testing.T) {
 			s.dropGone(start)
 		},
 		"parent": func(_ *rig.Rig, s *Service) { s.DeleteTopic("P") },
+		"option": func(r *rig.Rig, s *Service) { r.Must(s.addAt("OFFSET", 0, "a")) },
 		"group":  func(_ *rig.Rig, s *Service) { s.DeleteGroup("L") },
 	} {
 		r, s, c := open(t)
 		r.Must(s.handBoth(c, s.claim(c)))
 		s.DeleteGroup("other")
+		s.Moved("L", queueA, false)             // to where it was
 		s.Arrived(store.Arrival{Topic: queueA}) // late, for the first message
 		r.Is(s.Lag("L"), Lag{End: 4, Messages: 4, InFlight: 2, OldestMs: start})
 		event(r, s)
@@ -297,6 +319,7 @@ func TestReports_DescribeTheLiteTopicsOfTheGroupsParent(t *testing.T) {
 	r.Is(rig.Made(s.Unbegun()), "[]")
 	r.Is(rig.Made(s.ResetAll(r.Group("M", "+lite.bind.topic=P"), 0)), 0)
 	r.Is(s.Lag("M"), Lag{})
+	r.Is(s.PairInfo(r.Groups.Get("M"), "a").TotalLagCount, 0)
 	s.opts.Offsets.Reset("L", queueA, 0, 0)
 	r.Is(rig.Made(s.ResetAll(group, start+2)), 3+2)
 	r.Is(s.Lag("L"), Lag{End: 7, Messages: 2, OldestMs: start + 2})
@@ -371,14 +394,97 @@ func TestSubscribe_ChecksAndMovesEveryLiteTopic(t *testing.T) {
 	r, s, _ := open(t)
 	r.Says(s.ask(remoting.LitePartialAdd, "a", "c"), "quota exceeded")
 	r.Says(s.ask(remoting.LiteCompleteAdd, "a", strings.Repeat("n", maxNameLength+1)), "limit is 255")
-	r.Must(s.Subscribe(&remoting.LiteSubscription{
-		Action: remoting.LitePartialAdd, ClientID: "c", Group: "L", Topic: "P", LiteTopicSet: []string{"a", "b"},
-		OffsetOption: &remoting.LiteOffsetOption{Type: remoting.LiteOffsetTimestamp, Value: start + 1},
-	}, nil))
+	r.Must(s.addAt("TIMESTAMP", start+1, "a", "b"))
 	r.Is(s.Lag("L"), Lag{End: 4})
+	r.Is(s.PairInfo(r.Groups.Get("L"), "a").EarliestUnconsumedTimestamp, -1)
 	r.Topic("Q", "+message.type=LITE", "+lite.topic.expiration=1")
 	r.Put("Q", "m", lightname.PropertyNames+"="+lightname.OfLite("Q", "a"))
 	r.Group("W", "+lite.bind.topic=P", "+lite.sub.wildcard=true")
 	s.expire(start+minuteMs, new(due.Plan))
 	r.Is(s.expiredUnread.Load(), 4+1) // by W, and without a group
+}
+
+func TestSubscribe_OnlyATakeoverOrTheOwnersLeavingResetsTheOffset(t *testing.T) {
+	const add, remove = remoting.LitePartialAdd, remoting.LitePartialRemove
+	for _, reset := range []string{"exclusive", "unsubscribe"} {
+		r, s, _ := open(t)
+		s.Set(Settings{MaxSubscriptions: 3})
+		r.Group("L", "+lite.sub.model=Exclusive", "+lite.sub.reset.offset."+reset+"=true")
+		for _, step := range []struct{ id, action, resetBy string }{
+			{"c", add, ""}, {"d", add, "exclusive"}, {"c", remove, ""}, {"c", remove, ""}, {"d", remove, "unsubscribe"}, {"c", add, ""},
+		} {
+			s.opts.Offsets.Commit([]byte("L"), []byte(queueA), 0, 1)
+			r.Must(s.askAs(step.id, step.action, nil, "a"))
+			assert.Equal(t, s.committed("L", queueA) == 0, step.resetBy == reset, "%s: %v", reset, step)
+		}
+	}
+}
+
+func TestBatch_LastsAsLongAsItsLastUnacknowledgedMessage(t *testing.T) {
+	r, s, c := open(t)
+	r.Must(s.handBoth(c, s.claim(c)))
+	r.Must(s.handBoth(c, s.claim(c)))
+	for _, stale := range []*Receipt{receipt(0), receipt(2)} {
+		stale.PopTime++
+		r.Is(rig.Made(s.Ack(stale)), false)
+	}
+	rig.Made(s.Hide(receipt(1), start+5, false))
+	r.Is(s.Progress("L", queueA, 1), Progress{Deliveries: 1, InFlight: true, PopTime: 1, EndsAt: start + minuteMs})
+	rig.Made(s.Hide(receipt(0), start+2*minuteMs, true)) // suspends both
+	r.Is(s.Progress("L", queueA, 1), Progress{InFlight: true, PopTime: 1, EndsAt: start + 2*minuteMs})
+	s.endBatches(start+minuteMs, new(due.Plan))
+	r.Is(s.claim(c).Name, lightname.OfLite("P", "b"))
+	rig.Made(s.Hide(receipt(0), start, false))
+	r.Is(s.Progress("L", queueA, 1).EndsAt, start+2*minuteMs)
+	rig.Made(s.Ack(receipt(1)))
+	r.Must(s.deliver(c, func() {}))
+	r.Is(s.Progress("L", queueA, 0).Deliveries, 1)
+}
+
+func TestRepeat_EndsOnlyTheBatchesOfTheLastAttempt(t *testing.T) {
+	r, s, c := open(t)
+	for _, attempt := range []string{"earlier", "last"} {
+		rig.Made(s.Hand(s.claim(c), &Delivery{Client: c, Attempt: attempt, Offsets: []int64{0}, Next: 1, InvisibleMs: 1}, nil))
+	}
+	s.Repeat(c, "earlier")
+	s.Repeat(c, "last")
+	r.Is(s.Lag("L").InFlight, 1)
+	r.Must(s.ask(remoting.LiteCompleteRemove))
+	r.Says(s.Progress("L", queueA, 0), "Deliveries:1 Acked:false InFlight:false")
+}
+
+func TestPurge_LeavesTheRestOfABatchOut(t *testing.T) {
+	r, s, c := open(t)
+	r.Must(s.handBoth(c, s.claim(c)))
+	r.Must(r.Store.Hide(map[string]int64{"P": int64(r.At(0).Size)}))
+	s.dropGone(start)
+	r.Is(s.Lag("L"), Lag{End: 4, Messages: 3, InFlight: 1, OldestMs: start})
+}
+
+func TestTimes_APopKeepsItsClientAndAStartDelaysExpiry(t *testing.T) {
+	r, s, _ := open(t)
+	r.Advance(minuteMs)
+	_, _, err := s.Join(r.Groups.Get("L"), []byte("c"))
+	r.Must(err)
+	s.dropSilent(new(due.Plan))
+	r.Is(s.Counts().Clients, 1)
+	s.opts.MinIdleMs = 5
+	s = rig.Made(New(s.opts))
+	for late, want := range []int{0, 1} {
+		s.expire(start+minuteMs+4+int64(late), new(due.Plan))
+		r.Is(r.Logged("expired with unread"), want)
+	}
+}
+
+func TestLag_ALargeMeasurementIsReusedUnlessItsZeroIsDoubted(t *testing.T) {
+	r, s, _ := open(t)
+	for _, c := range []struct{ resetTo, reused, doubted int64 }{{-1, 4, 4}, {0, 0, 4}} {
+		s.Lag("L")
+		s.lags.until = r.Clock.NowMillis() + 1
+		rig.Made(s.ResetAll(r.Groups.Get("L"), c.resetTo))
+		r.Is(s.Lag("L").Messages, c.reused)
+		s.DoubtNoLag()
+		r.Is(s.Lag("L").Messages, c.doubted)
+		r.Advance(1)
+	}
 }

@@ -200,6 +200,11 @@ func TestLine_KeepsThePlaceOfAPollThatTimedOut(t *testing.T) {
 	again := &Turn{poll: turns[1].poll}
 	l.join(again, 20_000)
 	assert.EqualSlices(t, l.waiting, []*Turn{turns[0], again, turns[2]}, "the poll has lost its place")
+	l.sweepAt = 0
+	for _, poll := range []Poll{{ConnID: 1}, {ConnID: 2}, {ConnID: 1, ClientID: "ann"}, {ConnID: 2, ClientID: "ann"}} {
+		l.join(&Turn{poll: poll}, 20_000+rankMs)
+	}
+	assert.Equal(t, len(l.ranks), 4, "the renewed place, two connections and ann")
 }
 
 func TestLearn_ForgetsAGroupOnlyWhileTheNameServersHearThisOne(t *testing.T) {
@@ -260,12 +265,17 @@ func TestGate_PausesAGroupAndItsMembersUntilTheirTimes(t *testing.T) {
 	r.Is(rig.Made(s.Settle(t.Context())), clock.Never)
 	r.Is(g.values(), "[0 0 1 0 0 1]")
 	r.Is(g.regroup, true)
+	g.regroup = false
+	r.Group("G", fmt.Sprint("+paused.member.ann=", end+1))
+	r.Is(g.regroup, false) // the same members are paused
 	for id, paused := range map[string]bool{"ann": true, "bob": false, "": false} {
 		r.Is(s.Withholds("G", id), paused)
 		r.Is(g.Pauses(&Poll{ClientID: id}), paused)
 		r.Is(s.Sharing("G", []string{id}), []string{id})
 	}
-	r.Group("G", "-paused", "-paused.member.ann")
+	r.Advance(1)
+	r.Is(s.Status("G"), nil)
+	r.Group("G", "-paused.member.ann")
 	r.Is(s.Gate("G") == nil && g.removed, true)
 }
 
@@ -283,6 +293,9 @@ func TestGate_PassesUnusedTokensToTheFirstInLine(t *testing.T) {
 	r.Is(g.Admit(&Poll{Most: 1}, nil).Messages, 0) // nobody overtakes
 	ann.Resume(longpoll.TimedOut)
 	r.Is(ann.Last(), true)
+	g.settings.Until = clock.Never
+	r.Is(g.Admit(&bob.poll, bob).Messages, 0) // a pause beats granted tokens
+	g.settings.Until = 0
 	pass = g.Admit(&bob.poll, bob)
 	r.Is(pass.Messages, 6)
 	pass.Done(6)
@@ -299,3 +312,42 @@ func TestGate_PassesUnusedTokensToTheFirstInLine(t *testing.T) {
 type idlePoll struct{}
 
 func (idlePoll) Resume(longpoll.Reason) {}
+
+func TestGate_FollowsARateUpAndDown(t *testing.T) {
+	r, s, g := gated(t, "+max.receive.tps=100")
+	for _, c := range []struct{ rate, burst int }{{1000, 81}, {50, 5}, {100, 9}} {
+		r.Group("G", fmt.Sprint("+max.receive.tps=", c.rate))
+		r.Advance(1000)
+		r.Is(g.Admit(&Poll{Most: 999}, nil).Messages, c.burst)
+		r.Is(s.Status("G").MaxReceiveTPS, c.rate)
+	}
+}
+
+func TestSettle_OnlyAHeldGroupThatIsNotPausedSavesForItsBacklog(t *testing.T) {
+	r, s, g := gated(t, "+max.receive.tps=100")
+	savesFor := func(backlog int64) int64 {
+		s.opts.Backlog = func(string) int64 { return backlog }
+		g.settle()
+		return g.bucket.backlog
+	}
+	g.behind = true
+	r.Is([]int64{savesFor(50), savesFor(0), savesFor(50)}, "[50 0 0]")
+	g.behind = true
+	r.Group("G", "+paused=true")
+	r.Is(savesFor(50), 0)
+}
+
+func TestBucket_CollectsATurnAndGivesCreditUpToAWait(t *testing.T) {
+	r, _, g := gated(t, "+max.receive.tps=1000")
+	b := g.bucket
+	b.Take(72) // leaves 9
+	r.Is(fmt.Sprint(b.Take(32)), fmt.Sprint(0, r.Clock.NowMillis()+tickMs))
+	r.Is(fmt.Sprint(b.Take(9)), fmt.Sprint(9, r.Clock.NowMillis()))
+	b.parts = 2
+	r.Is(fmt.Sprint(b.Reserve(500, 0)), "0 true")
+	r.Is(fmt.Sprint(b.Reserve(1, 499)), "500 false")
+	r.Is(fmt.Sprint(b.Reserve(1, 500)), "500 true")
+	r.Is(b.lend(1), 0)
+	r.Advance(1000)
+	r.Is(fmt.Sprint(b.lacks()), fmt.Sprint(82*token, 1000, true))
+}

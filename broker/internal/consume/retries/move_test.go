@@ -58,6 +58,7 @@ func TestRetries_FollowOnlyAGroupThatHasChangedItsType(t *testing.T) {
 	for facts, want := range map[string]string{
 		"": nowhere, "pulls": toPull, "%RETRY%G T": toPull, "%RETRY%G pulls": nowhere, "pulls popMode": nowhere, "pulls slave": nowhere,
 		"pops": toPop, "holdsT": toPop, "pops %RETRY%G": nowhere, "pops pulls popMode": nowhere, "pops directly": nowhere,
+		"pulls advances": nowhere,
 	} {
 		r := rig.New(t)
 		s, _ := open(r)
@@ -78,6 +79,9 @@ func TestRetries_FollowOnlyAGroupThatHasChangedItsType(t *testing.T) {
 			if has(fact) {
 				ask("G")
 			}
+		}
+		if has("advances") {
+			r.Offsets.Commit([]byte("G"), []byte("%RETRY%G_T"), 0, 1)
 		}
 		s.pass(lookEveryMs, new(due.Plan))
 		assert.Equal(t, fmt.Sprint(r.Bodies("%RETRY%G"), s.hasRead("G", "%RETRY%G+T")), want, facts)
@@ -121,6 +125,13 @@ func TestDeleteGroup_LeavesOthersTheirRetriesAndASuccessorNone(t *testing.T) {
 	r.Put("%RETRY%G_gone", "m", "")
 	r.Offsets.Commit([]byte("G"), []byte("%RETRY%G_gone"), 0, 0)
 	r.Is(s.Shared("G_gone", "%RETRY%G_gone"), true)
+	r.Is(s.Shared("G_unread", "%RETRY%G_unread"), false)
+	r.Topic("U")
+	r.Is(s.PopTopic("G", "U"), "%RETRY%G_U")
+	r.Must(s.rescueAndRemove("%RETRY%G_U", func(string) error {
+		r.Is(s.PopTopic("G", "U"), "%RETRY%G+U")
+		return nil
+	}))
 }
 
 func TestIsForeign_OnlyIfTheRecordShowsAnotherGroup(t *testing.T) {
@@ -150,4 +161,18 @@ func TestRetries_OfEveryQueueAreMovedRescuedOrLeft(t *testing.T) {
 		r.Is(r.Logged("skipping it"), 0)
 	}
 	rig.Check(t).Is(slices.Collect(readings("%RETRY%a_b_c_")), "[{a_b_c_ } {a b_c_} {a_b c_}]")
+}
+
+func TestReadAs_PrefersADeadLettersNoteThenTheTopicThenALightQueue(t *testing.T) {
+	r := rig.New(t)
+	s, _ := open(r)
+	const queues = "INNER_MULTI_DISPATCH=%LMQ%a,%LMQ%b"
+	r.Put("T", "m", queues)
+	for _, c := range []struct{ begins, stored, noted, want string }{
+		{"U", "%DLQ%G", "%LMQ%stranger", "T"}, {"%LMQ%b", "%DLQ%H", "%LMQ%a", "%LMQ%b"}, {"T", "%DLQ%G", "%LMQ%a", "%LMQ%a"}, {"T", "T", "%LMQ%a", "T"},
+	} {
+		r.Offsets.Commit([]byte("G"), []byte(c.begins), 0, 0)
+		v := &message.View{Topic: []byte(c.stored), Properties: rig.Props(queues + " WMQ_READ_FROM=" + c.noted)}
+		assert.Equal(t, s.ReadAs("G", "T", v), c.want, c)
+	}
 }

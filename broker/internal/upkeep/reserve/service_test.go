@@ -47,6 +47,7 @@ func TestEdited_HidesWhatEitherTimeHasLetExpire(t *testing.T) {
 		r.Must(edit(c.after))
 		r.Is(r.Bodies("T"), "[new]")
 		r.Is(s.Archives() != nil, c.after == long)
+		r.Is(r.Logged("deleted its first"), 1)
 	}
 }
 
@@ -68,16 +69,21 @@ func TestAlign_AnOutdatedTableDeletesNoArchive(t *testing.T) {
 		r, s, edit := open(t)
 		r.Must(edit(long))
 		r.Topic("T", c.table)
-		s.staleTopics = c.stale
+		if c.stale {
+			s.DistrustTopics()
+		}
 		rig.Made(s.Settle(t.Context()))
 		r.Is(topic.ReserveTime(r.Topics.GetString("T")), c.want)
 		r.Is(time.Duration(r.Store.TopicRules()["T"].ReserveMs)*time.Millisecond, c.want)
+		r.Is(s.staleTopics, false)
 	}
 }
 
 func TestCheck_NoLiteTopicOutlivesTheLog(t *testing.T) {
 	r, s, _ := open(t)
 	r.Topic("T", long)
+	r.Topic("P", "+message.type=LITE")
+	r.Says(s.Check(&topic.Config{TopicName: "P", Attributes: rig.Edits(long)}), "cannot outlive")
 	for edit, want := range map[string]string{"": "cannot outlive", "+reserve.time=61m": "cannot outlive", "+reserve.time=1h": rig.OK, removed: rig.OK} {
 		r.Says(s.Check(&topic.Config{TopicName: "T", Attributes: rig.Edits("+message.type=LITE", edit)}), want)
 	}
@@ -97,6 +103,14 @@ func TestRebuildRules_LeavesShortTimesDormantAndFindsTheArchives(t *testing.T) {
 	r.Says(s.Archives(), "keeps in longer$")
 	r.Is(s.Summary(r.Topics.GetString("shorter")), &remoting.TopicRetention{Dormant: true})
 	r.Is(s.Summary(r.Topics.GetString("T")), nil)
+	r.Topic("T", short)
+	s.Expire()
+	r.Is(r.Logged("of T, shorter has no effect"), 1)
+	r.Must(s.Edited(&topic.Config{TopicName: "T", Attributes: rig.Edits(short)}))
+	r.Says(s.Warnings(), "of shorter has no effect")
+	rig.Made(s.Purge("longer", clock.Never, false))
+	r.Must(s.Archives())
+	r.Says(some(strings.Split("abcdefghijk", "")), "j and 1 more$")
 }
 
 func TestRows_GiveASlaveTheTimesAndPurgesOfItsMaster(t *testing.T) {
@@ -153,11 +167,14 @@ func TestHealth_TellsForADayWhatAFullDiskHasTaken(t *testing.T) {
 
 func TestHidden_FindsOnlyWhatThisBrokerHasPurged(t *testing.T) {
 	r, s, _ := open(t)
-	id := string(message.AppendOffsetID(nil, rig.Host, r.Put("T", "m", "").CommitLogOffset))
+	r.Must(r.Store.Start()) // for the index
+	id := string(message.AppendOffsetID(nil, rig.Host, r.Put("T", "m", "UNIQ_KEY=key").CommitLogOffset))
 	r.Says(fmt.Sprint(s.Hidden(id)), "false")
 	rig.Made(s.Purge("T", clock.Never, false))
 	r.Is(fmt.Sprint(s.Hidden(strings.ToLower(id))), fmt.Sprint("T", r.Clock.NowMillis(), true))
-	r.Says(fmt.Sprint(s.Hidden("0"+id[1:])), "false")
+	for asked, want := range map[string]string{"0" + id[1:]: "false", "key": "true", "key T": "true", "key U": "false"} {
+		r.Says(fmt.Sprint(s.Hidden(asked)), want)
+	}
 }
 
 // shared collects what a master tells its slaves of hidden messages.
@@ -191,4 +208,19 @@ func TestPromote_BeginsToHideAndTellsTheSlavesOfEachTopic(t *testing.T) {
 	}
 	r.Is(rig.Made(s.Purge("T", clock.Never, false)), 2)
 	r.Is(moved, 2)
+}
+
+func TestShorterTime_LogsItsFirstDeletionButNoPurge(t *testing.T) {
+	r, s, edit := open(t)
+	for range 2 { // before and after the change
+		r.Put("T", "m", "")
+		rig.Made(s.Purge("T", clock.Never, false))
+		r.Must(edit(short))
+	}
+	for _, want := range []int{0, 1, 1} {
+		s.Expire()
+		r.Is(r.Logged("deleted its first"), want)
+		r.Put("T", "m", "")
+		r.Advance(60_000)
+	}
 }

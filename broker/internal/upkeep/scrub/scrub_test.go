@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 
@@ -51,6 +52,7 @@ func TestRepair_LetsReadersPassUntilAReplicaHasTheRecord(t *testing.T) {
 	s.opts.Group = replica{record: intact}
 	s.repair(t.Context(), s.Status().Damaged[0], []string{"slave"}, true)
 	r.Is(s.check().State, health.Up)
+	r.Says(s.Status(), "Found:1 Repaired:1")
 }
 
 func TestPass_ReportsWhatItCannotReadAndKeepsItsSchedule(t *testing.T) {
@@ -85,10 +87,16 @@ func TestNext_WithoutARateOnlyARequestBeginsAPass(t *testing.T) {
 	s.opts.Timers = func(context.Context, func(int64) error) (int64, error) { return 0, errReplaced }
 	(&pass{Service: s, ctx: t.Context()}).run(0)
 	r.Is(s.Status().Passes, 1) // an interrupted one does not count
+	r.Is(s.at, 0)
 	s.at, s.again = 7, true
 	s.opts.BytesPerSecond = func() int64 { return 0 }
 	r.Is(fmt.Sprint(s.next()), "0 true")
 	r.Is(fmt.Sprint(s.next()), "0 false")
+	s.opts.RequestedBytesPerSecond = 50
+	r.Is((&pass{Service: s}).step(), 6)
+	s.opts.OnlyOnRequest = true
+	s.save()
+	r.Is(open(r).at, 0)
 }
 
 // elapse lets the loops of a synctest bubble work before and after a step of the clock.
@@ -155,6 +163,42 @@ func TestStart_RemembersAndGivesUpEachDamagedRecord(t *testing.T) {
 		elapse(r, patienceMs)
 		for _, d := range known.Damaged {
 			r.Is(store.MayReturn(rig.Err(r.Store.Record(d.Offset, int32(d.Size)))), false)
+		}
+		r.Must(s.Close())
+	})
+}
+
+// useless is connected, lacks every record, and counts the rounds of repairs.
+type useless struct {
+	replica
+	rounds atomic.Int64
+}
+
+func (u *useless) Copies(context.Context) []string {
+	u.rounds.Add(1)
+	return []string{"slave"}
+}
+
+func TestRepair_BacksOffAndBeginsAnewWithNewDamage(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := rig.New(t)
+		s, slave := open(r), new(useless)
+		s.opts.Group = slave
+		s.Start()
+		for range 2 {
+			v := r.Put("T", "m", "")
+			v.Body[0] ^= 1
+			r.Is(rig.Err(r.Store.Record(v.CommitLogOffset, v.Size)) != nil, true)
+			synctest.Wait()
+			logged := r.Logged("cannot repair")
+			for _, pause := range []int64{500, 1000, 2000, 4000, 8000, 16_000, 30_000, 30_000} {
+				before := slave.rounds.Load()
+				elapse(r, pause-1)
+				r.Is(slave.rounds.Load(), before)
+				elapse(r, 1)
+				r.Is(slave.rounds.Load(), before+1)
+			}
+			r.Is(r.Logged("cannot repair"), logged)
 		}
 		r.Must(s.Close())
 	})
