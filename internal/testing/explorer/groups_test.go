@@ -141,6 +141,7 @@ func closeLane(w *world) {
 		need(len(w.debtsOf(lane, dead)) == 0) // an ordinary group keeps its dead letters
 		w.tell("unset lane.of and lane.name for %s", lane.name)
 		w.must(w.admin.SetGroupAttributes(w.ctx, lane.name, map[string]string{"lane.of": "", "lane.name": ""}))
+		lane.released = true
 		w.strangers = true
 	}
 	lane.open, lane.closed = false, true
@@ -148,6 +149,7 @@ func closeLane(w *world) {
 
 func resendLetters(w *world) {
 	g := pick(w, where(w.groups, func(g *group) bool { return len(w.debtsOf(g, dead)) > 0 })...)
+	need(!g.released)
 	letters := w.debtsOf(g, dead)
 	toTopic := pick(w, false, true)
 	for _, letter := range letters {
