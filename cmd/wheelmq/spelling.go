@@ -54,14 +54,17 @@ func (s spelling) Set(value string) error {
 func (s spelling) String() string { return "" }
 func (s spelling) Type() string   { return "string" }
 
-// laterVerbs are the subcommands whose names were those of topics and groups first.
-var laterVerbs = []string{"wheelmq topics purge", "wheelmq groups pause", "wheelmq groups resume"}
+// isLaterVerb reports whether a subcommand's name could name a topic or a consumer group in an earlier release.
+func isLaterVerb(verb *cobra.Command) bool {
+	parent := strings.TrimSuffix(verb.CommandPath(), verb.Name())
+	return (parent == "wheelmq topics " || parent == "wheelmq groups ") && verb.Name() != "create" && verb.Name() != "delete"
+}
 
-// readVerbAsName removes one of laterVerbs that a command line gives no argument, so that the word names a topic or a
+// readVerbAsName removes a later verb that a command line gives no argument, so that the word names a topic or a
 // group. It returns the usage of the removed command, or "".
 func readVerbAsName(root *cobra.Command, args []string) (usage string) {
 	verb, rest, err := root.Find(args)
-	if err != nil || !slices.Contains(laterVerbs, verb.CommandPath()) {
+	if err != nil || !isLaterVerb(verb) {
 		return ""
 	}
 	trial, _, err := command().Find([]string{verb.Parent().Name()}) // parsing sets flags, so it takes another tree
