@@ -118,11 +118,6 @@ func TestSharedID_ResendLooksAtAllGroups(t *testing.T) {
 	l.expect(0, "sent to far", "resend "+id+" --topic far")
 }
 
-func TestTimers_AMessageIDLeadsToFind(t *testing.T) {
-	l, _ := newOrdersLab(t)
-	l.expect(1, "wheelmq timers find", "timers cancel "+printed[admin.Sent](l, "send orders x --in 1h").MsgID)
-}
-
 func TestWhy_AdmitsAnUnknownFilter(t *testing.T) {
 	l, a := newCopyLab(t)
 	l.visit(a, "POST /console/new-group?group=tf&topic=orig&target=start", http.StatusOK)

@@ -1,11 +1,14 @@
 package httpapi
 
 import (
+	"context"
 	"net/http"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
 
@@ -30,4 +33,25 @@ func TestOperations_HaveAGuardOfTheirOwn(t *testing.T) {
 	wantProblem(t, ask(guarded, "GET", OperationsPrefix, "", nil), http.StatusUnauthorized, "unauthorized", "token")
 	w := ask(guarded, "GET", OperationsPrefix, "", header("Authorization", "Bearer let-me-in"))
 	assert.Equal(t, w.Code, http.StatusOK, w.Body)
+}
+
+// An obedient Control gives up when its context has ended.
+type obedient struct{ Control }
+
+func (obedient) Kill(ctx context.Context) error               { return ctx.Err() }
+func (obedient) Snapshot(ctx context.Context, _ string) error { return ctx.Err() }
+func (obedient) Restore(ctx context.Context, _ string) error  { return ctx.Err() }
+
+func TestAHangUp_EndsAWaitButNoChange(t *testing.T) {
+	c, hangUp := rig.Check(t), func(r *http.Request) { *r = *r.WithContext(rig.Ended()) }
+	a := New(Options{Control: obedient{}, Log: c.Log})
+	for path, method := range map[string]string{"kill": "POST", "snapshots/a": "PUT", "snapshots/a/restore": "POST", "": "GET"} {
+		assert.AtMost(t, ask(a, method, Prefix+path, "", hangUp).Code, http.StatusNoContent, path)
+	}
+	assert.Equal(t, c.Logged("the test API"), 3, "only changes are logged")
+	busy := Operations(Options{Log: c.Log}, &operations.Cluster{Lists: make(operations.Turns)})
+	for _, list := range []string{"pending", "parked", "dead-letters/G"} {
+		wantProblem(t, ask(busy, "GET", OperationsPrefix+list, "", hangUp), 503, "stopping", "wait for other lists")
+	}
+	c.Is(c.Logged("failed"), 0)
 }

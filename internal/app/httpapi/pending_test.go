@@ -16,6 +16,8 @@ func TestPending_IsFoundAndCounted(t *testing.T) {
 	s.lists("pending?property=TAGS=paid", "level")
 	s.lists("pending?from=1800007200000&to=+30h", "level", "2h", "3h")
 	s.lists("pending?limit=0")
+	s.lists("pending?from=3600&to=2027/01/15+17:30+GMT+8", "1h")
+	s.lists("pending?to=3600")
 	next := s.lists("pending?limit=2", "1h", "level").all("next")[0]
 	s.lists("pending?after="+next, "2h", "3h", "30h", "50h")
 	s.want("GET pending?after=x", "400")
@@ -38,6 +40,7 @@ func TestPending_IsChanged(t *testing.T) {
 	s.want("POST pending/"+moved+"/reschedule?at=2027-01-15T21:00:00+08:00", "200")
 	s.want("GET pending?key=1h", "200 *dueMs:1800018000000")
 	s.want("POST pending/"+ids[2]+"/reschedule?in=100000h", "400 *ahead")
+	s.want("POST /admin/pending/"+ids[2]+`/reschedule?broker=broker-a {"in":"100000h"}`, "400 *ahead")
 	s.want("POST pending/"+ids[3]+"/fire", "204")
 	s.want("POST clock/advance?duration=6h", "200")
 	s.want("POST pending/"+ids[2]+"/fire", "409 *kind:too-late")
@@ -61,6 +64,7 @@ func TestNamed_IsListedAndChanged(t *testing.T) {
 	s.want("POST named/change"+name+"&until=", "200 *missed:skip,runs:0")
 	s.want("POST named/change"+name+"&repeat=often", "400 *cron line")
 	s.want("DELETE named"+name, "204")
+	s.want("DELETE /api/v1/topics/T/messages/car", "404")
 	s.want("POST named/pause"+name, "404")
 	s.want("POST /api/v1/topics/T/messages/cart/move?at=-1h", "200 *dueMs:1800000000000,due:2027-01-15T08:00:00Z")
 }
@@ -70,6 +74,7 @@ func TestJobs_SelectByTimeAndAreUndone(t *testing.T) {
 	s.delay("T", "1h", "2h", "3h")
 	const change = `{"action":"reschedule","fromMs":"+2h","toMs":1800010800000,"atMs":"+4h"}`
 	s.want("POST jobs/preview "+change, "200 {messages:1,")
+	s.want(`POST jobs/preview {"action":"cancel","fromMs":1800007200,"toMs":0,"atMs":null,"beforeByBroker":{"":1}}`, "200 {messages:2,")
 	s.want(`POST jobs/preview {"action":"cancel","ids":["x@y"]}`, "400")
 	s.want("POST jobs "+change, "202 {id:1,")
 	s.await("GET jobs/1", "state:done")
@@ -106,4 +111,19 @@ func TestOperations_RefuseWhatTheyCannotRead(t *testing.T) {
 		}
 	}
 	s.want(`POST jobs {"ids":[`+strings.Repeat("{},", 500_000)+"{}]}", "413 *lists too much")
+}
+
+func TestPending_IsReadByItsIDAndNotByAKey(t *testing.T) {
+	s := start(t)
+	const path, content = "/api/v1/topics/T/messages", "tags:paid,keys:a b\u3000c,messageGroup:m,properties:{colour:red=1},text:x"
+	id := s.want("POST "+path+"?delay=2h&tag=paid&key=a&key=b%E3%80%80c&property=colour=red=1&messageGroup=m x", "201").all("msgId")[0]
+	s.want("POST "+path+"?delay=1h&key="+id+" earlier", "201")
+	s.want("GET "+path+"/"+id, "200 {msgId:"+id+"*"+content)
+	s.want("GET "+path+"/b%E3%80%80c%20a", "404")
+	s.want("POST clock/advance?duration=2h", "200")
+	handle := s.want("POST /api/v1/topics/T/groups/G/receive?wait=1m&tag=paid", "200 *dueMs:1800007200000,*"+content).all("handle")[0]
+	s.want("POST /api/v1/topics/T/groups/G/retry?delay=1m&handle="+handle, "200 {retries:[{handle:"+handle+",delayMs:60000}")
+	s.want(`POST /api/v1/topics/T/groups/G/ack {"messages":[{"handle":"`+handle+`","text":"x"}]}`, "200 {acknowledged:1}")
+	s.want("POST /api/v1/topics/T/groups/G/ack?handle="+handle, "409 *settled:[],failed:[{handle:"+handle+",kind:too-late")
+	s.want(`POST /api/v1/topics/T/groups/G/ack {"messages":[],"leftOut":[]}`, "200 {acknowledged:0}")
 }

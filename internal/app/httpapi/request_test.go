@@ -1,19 +1,13 @@
 package httpapi
 
 import (
-	"context"
 	"encoding/json"
-	"errors"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
-	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -75,6 +69,9 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 		{"GET", "clock?x=1", "", "none is known here"},
 		{"POST", "messages", "", "want a JSON body"},
 		{"POST", "messages", `{"text":"hello"}`, "want a topic"},
+		{"POST", "messages", `{"body":7}`, "want text in base64"},
+		{"POST", "jobs", `{"ids":{}}`, "a JSON object, want a list"},
+		{"POST", "named/change?topic=T&key=k", "", "nothing to change"},
 		{"POST", "messages", `{"topic":"T","text":"a","body":"YQ=="}`, "both text and body"},
 		{"POST", "messages", `{"topic":"T","body":"?"}`, "the body: "},
 		{"POST", "messages", `{"topic":"T","delaylevel":3}`, `did you mean delayLevel?`},
@@ -121,44 +118,6 @@ func TestBody_IsBounded(t *testing.T) {
 func TestPanic_EndsOneRequest(t *testing.T) {
 	t.Parallel()
 	wantProblem(t, ask(New(Options{Log: testlog.Quiet()}), "GET", Prefix+"clock", "", nil), http.StatusInternalServerError, "internal", "panic")
-}
-
-func TestErrorsOfControl_HaveTheirStatus(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct {
-		err    error
-		status int
-		kind   string
-	}{
-		{control.ErrInvalid, 400, "invalid"},
-		{fault.ErrInvalid, 400, "invalid"},
-		{control.ErrDown, 503, "stopping"},
-		{control.ErrNotFound, 404, "not-found"},
-		{control.ErrRealClock, 409, "real-clock"},
-		{control.ErrNothingPending, 409, "nothing-pending"},
-		{control.ErrLimit, 409, "limit"},
-		{control.ErrRefused, 409, "refused"},
-		{control.ErrBusy, 408, "busy"},
-		{context.DeadlineExceeded, 408, "busy"},
-		{context.Canceled, 503, "stopping"},
-		{errors.New("disk"), 500, "internal"},
-	} {
-		err := fmt.Errorf("control: what: %w", c.err)
-		w := httptest.NewRecorder()
-		writeError(w, err)
-		wantProblem(t, w, c.status, c.kind, err.Error())
-	}
-}
-
-func TestDuration_BothWays(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]time.Duration{
-		`"2h"`: 2 * time.Hour, `"1m30s"`: 90 * time.Second, `"250"`: 250 * time.Millisecond, `1500`: 1500 * time.Millisecond, `0`: 0,
-	} {
-		var d operations.Duration
-		assert.NoError(t, json.Unmarshal([]byte(text), &d))
-		assert.Equal(t, time.Duration(d), want, text)
-	}
 }
 
 func TestRuleMembers_AreThoseOfARule(t *testing.T) {

@@ -23,8 +23,9 @@ import (
 // A server is a whole instance in memory. Its clock begins at 1800000000000, which is 2027-01-15T08:00:00Z.
 type server struct {
 	*node.Instance
-	t     *testing.T
-	token string
+	t      *testing.T
+	token  string
+	header http.Header // of the last answer
 }
 
 func start(t *testing.T, settings ...string) *server {
@@ -39,7 +40,7 @@ func start(t *testing.T, settings ...string) *server {
 	}
 	i := rig.Made(node.Start(t.Context(), c))
 	t.Cleanup(func() { assert.NoError(t, i.Close(context.Background())) })
-	return &server{i, t, c.AdminToken}
+	return &server{Instance: i, t: t, token: c.AdminToken}
 }
 
 // An answer is a status and a body without its quotes, as in "200 {total:1}".
@@ -62,9 +63,13 @@ func (s *server) ask(request string) answer {
 	}
 	r := rig.Made(http.NewRequestWithContext(s.t.Context(), method, "http://"+s.HTTPAddr()+path, io.MultiReader(strings.NewReader(body))))
 	r.Header.Set("Authorization", "Bearer "+s.token)
+	if strings.HasPrefix(body, "[") {
+		r.Header.Set("Content-Type", "application/vnd.wheelmq.list+json")
+	}
 	response, err := http.DefaultClient.Do(r)
 	require.NoError(s.t, err, request)
 	defer response.Body.Close()
+	s.header = response.Header
 	return answer(fmt.Sprint(response.StatusCode, " ", strings.ReplaceAll(string(rig.Made(io.ReadAll(response.Body))), `"`, "")))
 }
 
@@ -106,6 +111,7 @@ func TestAdvance_DeliversWhatIsDue(t *testing.T) {
 	s.want("POST clock/advance?ms=0", "200 *nowMs:1800007205000")
 	s.want(`POST clock/advance?timeout=60000 {"ms":7}`, "200 *nowMs:1800007205007")
 	s.want(`POST clock/advance {"duration":250}`, "200 *nowMs:1800007205257")
+	s.want(`POST clock/advance {"duration":"1s"}`, "200 *nowMs:1800007206257")
 }
 
 func TestAdvanceUntil_StopsAtItsConditionOrItsLimit(t *testing.T) {
@@ -198,14 +204,20 @@ func TestRestartKeeps_RestoreGoesBack_ResetForgets(t *testing.T) {
 	s.want("POST kill", "204")
 	s.lists("messages?topic=T", "kept", "later")
 	s.want("POST clock/advance?duration=1h", "200")
-	s.want("POST snapshots/one/restore", "204")
-	s.lists("messages?topic=T", "kept")
+	for range 2 {
+		s.want("POST snapshots/one/restore", "204")
+		s.lists("messages?topic=T", "kept")
+		s.want(`POST messages {"topic":"T","text":"x","keys":"dropped"}`, "201")
+	}
 	s.want("GET clock", "200 *nowMs:1800000")
 	s.want("GET snapshots/one", "200 {name:one}")
 	s.want("GET snapshots/two", "404")
 	s.want("POST snapshots/two/restore", "404")
+	s.delay("T", "1h")
 	s.want(`POST faults {"schedulerStalled":true}`, "201")
 	s.want("POST reset", "204")
+	assert.False(t, strings.Contains(string(s.want("GET exchanges", "200")), "SEND_MESSAGE"))
+	s.want("GET differences", "200 {differences:[]}")
 	s.want("GET messages?topic=T", "404")
 	s.want("GET faults/f1", "404")
 }
@@ -215,6 +227,10 @@ func TestServer_DescribesAndChecksItself(t *testing.T) {
 	s.want("GET history", "200 *stepMs:60000,")
 	s.want("GET history?range=day", "200 *stepMs:600000,")
 	s.want("GET history?range=week", "200 *stepMs:3600000,")
+	s.want("GET history?range=month", "400")
+	s.want("GET history?topic=", "404")
+	s.want("GET history?group=nobody", "404")
+	s.want("GET history?topic=TBW102", "200 *cause:system")
 	s.want("GET /api/v1/openapi.json", "200 {components:")
 	assert.False(t, strings.Contains(string(s.want("GET /admin/openapi.yaml", "200 */admin/jobs:")), "/admin/kill:"))
 	s.want("GET /admin/users", "409 *authenticationEnabled=true")
@@ -230,6 +246,10 @@ func TestSend_BoundsABodyOfUnknownLength(t *testing.T) {
 	s.want("PUT topics/T?queues=1", "200")
 	s.want("POST /api/v1/topics/T/messages "+strings.Repeat("x", 1000), "201")
 	s.want("POST /api/v1/topics/T/messages "+strings.Repeat("x", 1001), "413 *more than 1000")
+	s.want("POST /api/v1/nothing", "404")
+	for _, series := range []string{"send,status=201} 1", "send,status=413} 1", "unknown,status=404} 1"} {
+		s.await("GET /metrics", "wheelmq_http_requests_total{operation="+series)
+	}
 }
 
 func TestSend_SaysWhatTheBrokerAnswered(t *testing.T) {
@@ -241,8 +261,12 @@ func TestSend_SaysWhatTheBrokerAnswered(t *testing.T) {
 	} {
 		s.want(`POST faults {"code":310,"respond":"`+code+`"}`, "201")
 		s.want("POST /api/v1/topics/T/messages x", want)
+		s.want(`POST /api/v1/topics/T/messages [{"text":"x"}]`, want)
 		s.want("DELETE faults", "204")
 	}
+	s.want(`POST faults {"code":310,"respond":"FLUSH_DISK_TIMEOUT"}`, "201")
+	s.want("POST /api/v1/topics/T/messages?delay=1h x", "504 *dueMs:1800003600000")
+	s.want("POST /api/v1/topics/T/messages?at=+2h x", "504 *dueMs:1800007200000")
 }
 
 func TestUsers_AreChangedOnlyByASuperUser(t *testing.T) {
@@ -288,4 +312,22 @@ func TestAdvanceUntil_CountsAHandedOverMessageOnce(t *testing.T) {
 	s.want("POST clock/advance-until?topic=T&messages=1", "200")
 	s.want(`POST messages {"topic":"T","text":"beyond the limit","delayLevel":18}`, "201")
 	s.want("POST clock/advance-until?topic=T&messages=2&limit=1h", "409")
+}
+
+func TestHeaders_SayWhatTheBodyDoesNot(t *testing.T) {
+	s := start(t)
+	for _, c := range []struct{ request, name, want string }{
+		{"GET clock", "Cache-Control", "no-store"},
+		{"GET /api/v1/topics/T/messages/1", "Cache-Control", "no-store"},
+		{"GET /admin/scrub", "Wheelmq-Broker", "broker-a"},
+		{"GET pending?to=tomorrow+9am", "Wheelmq-Assumed-Zone", "UTC"},
+		{"GET pending?to=+1h", "Wheelmq-Assumed-Zone", ""},
+		{"POST /api/v1/topics/T/messages?at=tomorrow x", "Wheelmq-Assumed-Zone", "UTC"},
+	} {
+		s.ask(c.request)
+		assert.Equal(t, s.header.Get(c.name), c.want, c.request)
+	}
+	s.token = "wrong"
+	s.want("POST /api/v1/topics/T/messages x", "401")
+	assert.Equal(t, s.header.Get("WWW-Authenticate"), "Bearer")
 }

@@ -1,25 +1,37 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
+	"io"
+	"net/http/httptest"
+	"net/url"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/proxy"
+	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	t.Parallel()
 	log := testlog.Quiet()
-	admin := Operations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
-	m := NewMessages(MessagesOptions{Operations: admin})
+	operators := Operations(Options{Log: log, Backup: func() (*backup.Snapshot, error) { return nil, nil }}, new(operations.Cluster))
+	m := NewMessages(MessagesOptions{Operations: operators})
 	text := require.Value(m.description())(t)
 	var document object
 	require.NoError(t, json.Unmarshal(text, &document))
@@ -28,7 +40,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 		assert.True(t, resolve(match[1]) != nil, "%s is missing", match[1])
 	}
 	served := slices.Clone(m.routes)
-	for _, r := range admin.routes {
+	for _, r := range operators.routes {
 		served = append(served, messageRoute{method: r.Method(), path: r.path, params: r.params})
 	}
 	for _, r := range served {
@@ -58,8 +70,54 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 	}
 }
 
+const receipt = "0 1800000000000 60000 1 0 broker-a 2 0 4096"
+
+func TestSettle_AnswersWithTheWorstFailure(t *testing.T) {
+	outcomes := []error{invalid("first"), unavailable("worst"), nil, unavailable("as bad"), invalid("last")}
+	act := func(d proxy.Delivery) error { return outcomes[d.ReconsumeTimes] }
+	c := messageCall{request: request{Request: httptest.NewRequest("POST", "/", nil), query: url.Values{}}, topic: "T"}
+	c.SetPathValue("group", "G")
+	for i := range outcomes {
+		c.query.Add("handle", encodeHandle(proxy.Delivery{Topic: "T", Group: "G", Handle: receipt, ReconsumeTimes: int32(i)}))
+	}
+	p := c.detailsOf(rig.Err(c.settle(act)))
+	assert.Equal(t, fmt.Sprint(p.Status, " ", p.Detail), "503 4 of 5 handles failed: worst")
+	assert.EqualSlices(t, p.Settled, c.query["handle"][2:3])
+	assert.Equal(t, outcomes[1].Error(), "worst", "requests share errors")
+	c.Request = c.WithContext(rig.Ended())
+	p = c.detailsOf(rig.Err(c.settle(act)))
+	require.Len(t, p.Failed, 5, "after a hang-up")
+	assert.Equal(t, p.Failed[0].Detail, "first", "the first handle is tried all the same")
+}
+
+func TestFail_GivesEachErrorItsStatus(t *testing.T) {
+	for status, errs := range map[int][]error{
+		409: {convert.Errorf(v2.Code_FORBIDDEN, "x"), operationFailed(control.ErrTooLate)},
+		413: {convert.Errorf(v2.Code_MESSAGE_BODY_TOO_LARGE, "x")},
+		429: {unreadBody(memory.ErrNoRoom)},
+		503: {operationFailed(operations.ErrLeftOut), operationFailed(control.ErrBusy), operationFailed(&admin.UnreachableError{Err: io.EOF})},
+		504: {context.DeadlineExceeded},
+	} {
+		for _, err := range errs {
+			w := httptest.NewRecorder()
+			new(Messages).fail(&messageCall{request: request{responseHeader: w.Header()}, w: w}, err)
+			assert.Equal(t, w.Code, status, err)
+			assert.Equal(t, w.Header().Get("Retry-After") != "", status == 429 || status == 503, err)
+		}
+	}
+}
+
+func TestContent_IsNoTextWhileItIsCompressed(t *testing.T) {
+	want := content{Compressed: "ZLIB", Body: []byte("corrupt")}
+	assert.DeepEqual(t, contentOfPending(&control.Message{Compressed: "ZLIB", Body: want.Body}), want)
+	m := v2.Message{Body: want.Body, SystemProperties: &v2.SystemProperties{BodyEncoding: v2.Encoding_GZIP}}
+	assert.DeepEqual(t, contentOfReceived(&m, 1), want)
+	m.Body = []byte("\x78\x9c\x4b\x4c\x02\x00\x01\x26\x00\xc4")
+	assert.Equal(t, contentOfReceived(&m, 1).Text, "ab", "maxMessageSize bounds only the compressed body")
+}
+
 func FuzzParseHandle(f *testing.F) {
-	f.Add(encodeHandle(proxy.Delivery{Topic: "T", Group: "G", Handle: "0 1800000000000 60000 1 0 broker-a 2 0 4096", ReconsumeTimes: 3}))
+	f.Add(encodeHandle(proxy.Delivery{Topic: "T", Group: "G", Handle: receipt, ReconsumeTimes: 3}))
 	f.Fuzz(func(t *testing.T, text string) {
 		d, ok := parseHandle(text)
 		if !ok {

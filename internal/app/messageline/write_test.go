@@ -5,6 +5,7 @@ import (
 	"compress/zlib"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"strings"
 	"testing"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
@@ -56,4 +58,11 @@ func TestOfPending_StartsTheRestOfASeries(t *testing.T) {
 	c.Says(OfPending(p, timer), `map\[WMQ_TIMER_KEY:n\].*DueMs:1000}\]`)
 	timer.Paused = true
 	c.Says(OfPending(p, timer), `WMQ_REPEAT_TIMES:1 .*DueMs:1000}\]`)
+	c.Is(SeriesKey(p), "n")
+	p.Properties = map[string]string{"WMQ_TIMER_NAME": "n", "WMQ_SPREAD_BY": "300"}
+	c.Is(SeriesKey(p), "")
+	timer = &control.NamedTimer{Key: "n", Repeat: "@every 1h", Due: time.UnixMilli(1300), Planned: time.Unix(1, 0)}
+	c.Says(OfPending(p, timer), fmt.Sprintf(`MISSED: WMQ_SPREAD:%dms .*DueMs:1000}\]`, spread.SpanFor("n", 300)))
+	timer.Due = time.UnixMilli(1400)
+	c.Says(OfPending(p, timer), `DueMs:1400}.*DueMs:3601000}\]`)
 }

@@ -11,7 +11,7 @@ import (
 
 func TestAdvertise(t *testing.T) {
 	t.Parallel()
-	a := require.Value(parseAdvertise("172.17.0.0/16=broker:10911; 127.0.0.1=localhost:20911;mq.example.org:31011"))(t)
+	a := require.Value(parseAdvertise("172.17.0.0/16=broker:10911;172.17.3.4=later:1; 127.0.0.1=localhost:20911;mq.example.org:31011"))(t)
 	for client, want := range map[string]string{
 		"172.17.3.4": "broker:10911", "::ffff:172.17.3.4": "broker:10911", "127.0.0.1": "localhost:20911", "192.0.2.7": "mq.example.org:31011", "2001:db8::1": "mq.example.org:31011",
 	} {

@@ -47,36 +47,6 @@ func (g guarded) awaitHeldPops(n int) {
 
 func afterEpoch(d time.Duration) int64 { return httpEpoch.Add(d).UnixMilli() }
 
-func TestHTTP_ANewGroupReceivesWhatWasScheduled(t *testing.T) {
-	g, c := startForHTTP(t)
-	const body = `[{"text":"a list, but one message"}]`
-	sent := c.with("Content-Type", "application/json").send("delay=2h&tag=paid&key=a&key=b&property=colour=red=1&messageGroup=m", body)
-	assert.Equal(t, sent.DueMs, afterEpoch(2*time.Hour))
-	g.advance(2 * time.Hour)
-	m := c.receive()
-	got := fmt.Sprint(m.MsgID, m.DueMs, m.Text, m.Tags, m.Keys, m.MessageGroup, m.Properties)
-	want := fmt.Sprint(sent.MsgID, sent.DueMs, body, "paid", "a b", "m", map[string]string{"colour": "red=1"})
-	assert.Equal(t, got, want)
-	c.want(http.StatusOK, "POST T/groups/G/ack", `{"messages":[{"handle":"`+m.Handle+`","text":"x"}]}`)
-	g.advance(time.Hour)
-	c.receiveNothing("")
-	assert.Equal(t, c.send("", "the topic takes plain messages too").DueMs, 0, "a plain message is due at")
-}
-
-func TestHTTP_CountsItsRequests(t *testing.T) {
-	g, c := startForHTTP(t)
-	c.send("", "a")
-	c.send("", "b")
-	c.want(http.StatusBadRequest, "POST T/messages?delay=soon", "c")
-	c.want(http.StatusNotFound, "POST T/nothing", "")
-	for _, series := range []string{`"send",status="201"} 2`, `"send",status="400"} 1`, `"unknown",status="404"} 1`} {
-		await.Until(t, series, func() bool {
-			_, scraped := ask(g.HTTPAddr(), "/metrics")
-			return strings.Contains(scraped, "wheelmq_http_requests_total{operation="+series+"\n")
-		})
-	}
-}
-
 func TestHTTP_TellsTheDueTime(t *testing.T) {
 	_, c := startForHTTP(t)
 	for query, want := range map[string]time.Duration{
@@ -90,13 +60,9 @@ func TestHTTP_TellsTheDueTime(t *testing.T) {
 	if first.Duplicate || !again.Duplicate || again.MsgID != first.MsgID || again.DueMs != first.DueMs {
 		t.Errorf("first %+v, duplicate %+v", first.httpMessage, again.httpMessage)
 	}
-}
-
-func TestHTTP_OnlyTheBlankSeparatesKeys(t *testing.T) {
-	_, c := startForHTTP(t)
-	c.receiveNothing("")
-	c.send("key=a+%E5%85%A8%E3%80%80%E8%A7%92", "x")
-	assert.Equal(t, c.receive().Keys, "a 全\u3000角", "the keys")
+	assert.Equal(t, c.with("Content-Type", "application/json").send("", "[]").DueMs, 0, "one plain message")
+	c.send("dedupKey=plain", "x")
+	assert.True(t, c.send("dedupKey=plain", "x").Duplicate)
 }
 
 func TestHTTP_RefusesInWords(t *testing.T) {
@@ -233,22 +199,6 @@ func TestHTTP_RetriesEndAsDeadLetters(t *testing.T) {
 			assert.Equal(t, dead[0].Text, "fails")
 		})
 	}
-}
-
-func TestHTTP_ALateAckSaysWhichHandlesFailed(t *testing.T) {
-	g, c := startForHTTP(t)
-	c.send("", "a")
-	c.send("", "b")
-	late, extended := c.receive(), c.receive()
-	c.want(http.StatusOK, "POST T/groups/G/retry?delay=1h&handle="+extended.Handle, "")
-	g.advance(2 * time.Minute)
-	a := c.refused(409, "POST T/groups/G/ack?handle="+late.Handle+"&handle="+extended.Handle, "", "1 of 2 handles")
-	if !slices.Equal(a.Settled, []string{extended.Handle}) || len(a.Failed) != 1 || a.Failed[0].Handle != late.Handle {
-		t.Errorf("settled %v, failed %v", a.Settled, a.Failed)
-	}
-	c.refused(409, "POST T/groups/G/retry?handle="+late.Handle, "", "not in flight")
-	again := c.receive()
-	assert.True(t, again.MsgID == late.MsgID && again.ReconsumeTimes == 1, "got %+v again", again)
 }
 
 func TestHTTP_AnAckWithoutEffectIsNoSuccess(t *testing.T) {

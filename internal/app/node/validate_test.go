@@ -2,14 +2,18 @@ package node
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
+	"github.com/wheelmq/wheelmq/namesrv"
 )
 
 func configOf(settings string) *Config {
@@ -39,11 +43,17 @@ func TestValidate_NamesWhatCannotWork(t *testing.T) {
 		{controller + "controllerAddr=a:1;b:1", "controllerAddr lists several"},
 		{"enableControllerInNamesrv=true", "set controllerStorePath"},
 		{"haTrustedPeers=x/99", "haTrustedPeers"},
+		{controller + "controllerDLegerPeers=n0-a:1;n1-b:1;n2-c:1 controllerDLegerSelfId=n0 authenticationEnabled=true", "controllers need the same"},
 		{"grpcAdvertise=x useDelayLevel=true", "grpcAdvertise="},
 		{"advertise=x grpcPort=0", "advertise="},
 	} {
 		assert.Contains(t, fmt.Sprint(configOf(c.settings).Validate()), c.want, c.settings)
 	}
+	c := configOf("listenPort=9876 remotingListenPort=9876 advertise=x namesrvAddr=a:1")
+	c.WithoutBroker = true
+	assert.NoError(t, c.Validate(), "a name server ignores the keys of a broker")
+	c.Test.VirtualStart = time.UnixMilli(-1)
+	assert.ErrorContains(t, c.Validate(), "1970 or later")
 }
 
 func TestAddresses_FollowTheirKeys(t *testing.T) {
@@ -53,4 +63,16 @@ func TestAddresses_FollowTheirKeys(t *testing.T) {
 	}
 	assert.Equal(t, configOf("remotingListenPort=80 remotingAccessAddr=[::1]").remotingAddress(nil), "[::1]:80")
 	assert.Equal(t, configOf("brokerIP2=b haListenPort=7").haEndpoint().Beside("a:1"), "b:7")
+	c := configOf("advertise=a:1 namesrvAddr=127.0.0.1:1;localhost:1;localhost:2;remote:3")
+	c.WithoutBroker = true
+	_, port := rig.Made(c.grpcAdvertise())(netip.Addr{}, netip.Addr{})
+	assert.Equal(t, port, 1, "a proxy alone owns the port of advertise")
+	n := &node{cfg: c, ports: &ports{namesrv: 1}, advertised: advertised{general: "a:1"}}
+	assert.Equal(t, n.peerAddress(), "a:1")
+	assert.Equal(t, n.externalIdentity().BrokerAddr, "a:1")
+	told := httptest.NewRecorder()
+	(&Instance{cfg: *c, node: n}).tellNameServers(told, &http.Request{Host: "mq:80"})
+	assert.Equal(t, told.Body.String(), "mq:1;mq:2;remote:3\n")
+	n.namesrv = new(namesrv.Server)
+	assert.EqualSlices(t, n.externalNameServers(c.Config), []string{"localhost:2", "remote:3"})
 }

@@ -8,13 +8,16 @@ import (
 	"fmt"
 	"maps"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -105,6 +108,47 @@ func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
 	l.Says(shown(l.Preview(l.ctx, control.Change{Selection: onB})), "b is left out")
 	l.Says(shown(l.DeadLetters(l.ctx, "G", onB, "", 1)), "takes no IDs")
 	l.Says(shown(rig.Made(l.cluster.View(l.ctx, "a")).GroupOf("1@c")), "not of the chosen broker")
+	l.Says(shown(l.GroupOf("1@x")), "the cluster has a, b, c, but b is left out")
+	l.Says(shown(l.GroupOf(strings.Repeat("Af", 17))), "wheelmq timers find")
+	l.Is(shown(rig.Made(l.cluster.View(l.ctx, "c")).GroupOf("1")), "c")
+	l.Is(shown(l.resend(l.ctx, resendInput{ID: "1@a"})), "not-found")
+	l = newLab(t, nil, misrouted)
+	l.Says(shown(l.GroupOf("1")), "names no broker")
+	l.cluster.Own = &Local{Name: "a"}
+	rig.Made(l.Preview(l.ctx, control.Change{Selection: control.Selection{IDs: []string{"1"}}}))
+	l.Is(l.LeftOut, "[]")
+	l.Says(newLab(t, script{"state": `{"Name":"a","Refusal":"it waits","Inherits":true}`}).LeftOut, "Reason:it waits;")
+}
+
+func TestResend_StopsAtTheFirstMasterThatHasTheMessage(t *testing.T) {
+	slave := script{"state": `{"Name":"a","Refusal":"slave"}`, "resend": "!refused"}
+	l := newLab(t, slave, script{"resend": "!refused then !invalid", "resend-origins": "!down"}, nil)
+	l.Is(shown(l.resend(l.ctx, resendInput{ID: "me@home"})), "b: refused")
+	l.Is(l.input("b resend"), "{ID:me@home,Group:,User:ann}")
+	l.Is(shown(l.resend(l.ctx, resendInput{ID: "1"})), "invalid")
+	l.Is(l.input("c resend"), "")
+}
+
+func TestChanges_OutlastTheirCaller(t *testing.T) {
+	l := newLab(t, script{"reschedule": `"2"`}, script{"named-end": "!down"})
+	l.Must(rig.Err(l.purge(rig.Ended(), purgeInput{})))
+	l.Must(rig.Err(l.EndNamed(rig.Ended(), TimerName{})))
+	l.Is(string(rig.Made(ListNamed.Report(l.View, None{}))), `{"leftOut":[{"broker":"b","reason":"down"}]}`+"\n")
+	l.Says(string(rig.Made(Resend.Report(l.View, None{}))), `"down"}`)
+	l.Says(string(rig.Made(EndNamed.Report(l.View, None{}))), "remedy.*broker=b")
+	l.Is(shown(l.Reschedule(rig.Ended(), "1@a", time.Time{})), "{id:2@a}")
+	l.Is(l.LeftOut, "[]")
+	_, _ = l.changeAttributes(rig.Ended(), AttributeInput{Topic: "T"}) // only the list fails
+	l.Says(l.input("a attributes-set"), ":T")
+}
+
+func TestUndelivered_AreListedOldestFirst(t *testing.T) {
+	l := newLab(t, each("parked", `{"List":[{"id":"7","storeMs":2}],"Total":1}`, `{"List":[{"id":"8","storeMs":1}],"Total":1}`)...)
+	l.Says(shown(l.listParked(l.ctx, Paging{Length: Length{1}})), "total:2,.*id:8@b.*next:")
+	l = newLab(t, each("dead-letters", `{"Rows":[{"storeMs":2}],"Starts":["7"],"Count":3}`, `{"Rows":[{"storeMs":1}],"Starts":["8"]}`)...)
+	page := rig.Made(l.DeadLetters(l.ctx, "G", control.Selection{}, "", 1))
+	l.Says(page, "ID:@b.*Unread:3")
+	l.Says(shown(l.DeadLetters(l.ctx, "G", control.Selection{}, page.Next, 1)), "id:@a")
 }
 
 func TestSums_SkipWhatIsMissingAndNameWhatFails(t *testing.T) {
@@ -117,6 +161,8 @@ func TestSums_SkipWhatIsMissingAndNameWhatFails(t *testing.T) {
 	l.Is(rig.Made(l.DeadLetterGroups(l.ctx)), "[{ 4 6 9}]")
 	l = newLab(t, each("pending-counts", `[{"fromMs":2,"messages":1}]`, `[{"fromMs":1,"messages":2},{"fromMs":2,"messages":4}]`)...)
 	l.Is(rig.Made(l.CountPending(l.ctx, control.PendingFilter{}, 1)).Counts, "[{ 1 2} { 2 5}]")
+	l = newLab(t, script{"history": `{"points":[{}]}`, "state": `{"Name":"a","Refusal":"slave"}`})
+	assert.False(t, rig.Made(l.History(l.ctx, history.Query{})).Points[0].Partial, "a slave stands in for its group")
 }
 
 func TestBars_AreTheSameOnAllGroups(t *testing.T) {
@@ -153,6 +199,13 @@ func TestStartJob_RunsWhereThePreviewFoundMessages(t *testing.T) {
 	l.Says(l.input("b job-start"), "before:1}")
 	l.Says(l.LeftOut, "Broker:a Reason:the preview did not count")
 	l.Says(shown(l.StartJob(l.ctx, control.Change{BeforeByBroker: map[string]int64{}})), "a message that matches")
+	groups[0]["hold-moves"] = "!down"
+	l = newLab(t, groups...)
+	l.cluster.Own = &Local{Name: "b"}
+	l.Says(shown(l.Preview(l.ctx, control.Change{Before: 7})), "messages:2,.*before:20,beforeByBroker:{b:20,")
+	l.Says(l.input("b preview"), "before:7")
+	l.Is(rig.Made(l.StartJob(l.ctx, control.Change{Rate: 12})).Brokers, "[c d]")
+	l.Says(l.input("c job-start"), "rate:4}")
 }
 
 func TestJobCommands_ReachThePartsThatTheyFit(t *testing.T) {
@@ -170,12 +223,14 @@ func TestJobCommands_ReachThePartsThatTheyFit(t *testing.T) {
 	l = newLab(t, script{"job": `{"state":"done"}`}, script{"job": `{"state":"running"}`, "job-stop": `{"state":"stopped"}`})
 	l.Says(shown(l.undoJob(l.ctx, jobInput{firstSharedID})), "stop it first")
 	l.Is(rig.Made(l.stopJob(l.ctx, jobInput{firstSharedID})).State, "stopped")
+	l.Is(l.input("a job-stop"), "")
 }
 
 func TestJobs_JoinsOnlySharedNumbers(t *testing.T) {
 	const shared = `{"id":100000000,"user":"ann","undoes":7,"changed":2,"change":{"ids":["x"],"rate":3,"before":9}}`
 	l := newLab(t, each("jobs", `[{"id":1},`+shared+`]`, `[{"id":1,"startedMs":5},`+shared+`]`)...)
 	l.Says(shown(l.listJobs(l.ctx, None{})), `id:1,.*\[b\].*ids:\[x@a,x@b\],rate:6},user:ann,.*changed:4,.*undoes:7,.*id:1,.*\[a\]`)
+	l.Says(shown(newLab(t, script{"jobs": `[{"id":1},{"id":2}]`}).listJobs(l.ctx, None{})), "id:2,.*id:1,")
 }
 
 func TestNamedTimers_KeepsANameOnOnePage(t *testing.T) {
@@ -196,6 +251,9 @@ func TestListPending_MergesPagesAndFollowsMoves(t *testing.T) {
 		`id:x@b[^{]*next:5\..*@b`:      {found, found, found},
 		`id:x@a`:                       {found + " then {}", moved},
 		`id:x@b`:                       {moved, "{} then " + found},
+		`inTransit:1`:                  {`{"Page":{"inTransit":1}} then {}`, moved},
+		`pending:\[\]`:                 {`{"Moved":true,"Lasting":{"Topic":"U","Key":"k"}}`, "{} then {} then " + found},
+		`^a: down`:                     {moved + " then !down", found + " then !down"},
 		`id:x@c`:                       {`{"Moved":true,"Lasting":{"Topic":"T","Key":"k"}}`, "{}", "{} then {} then " + found},
 	} {
 		l := newLab(t, each("pending", answers...)...)
@@ -225,13 +283,21 @@ func TestEachPending_SortsAndTellsItsGaps(t *testing.T) {
 	l.Is(l.input("a pending-moves"), "{Topic:T,Since:7}")
 	l.Is(l.LeftOut, "[{d down }]")
 	l.Is(shown(l.EachPending(l.ctx, "T", func() {}, visit)), "a: down")
+	l = newLab(t, script{allPendingOperation: `{"unread":0}`, "pending-moves": `{"Moved":true} then {}`})
+	assert.True(t, rig.Made(l.EachPending(l.ctx, "T", nil, nil)).Moved, "a move was under way at the start")
+}
+
+// addOutsiders adds groups of other clusters, and a name server that refuses with a code.
+func (l *lab) addOutsiders(code int32) {
+	nameServer := rig.Listen(l.T, func(*remoting.Exchange) error { return remoting.Errorf(code, "no route") })
+	l.cluster.Own, l.cluster.NameServers = &Local{Cluster: "own"}, func() []string { return []string{nameServer} }
+	l.outsiders = []admin.BrokerGroup{{Name: "x", Cluster: "Own"}, {Name: "y", Cluster: "Own", Addrs: []string{"up"}}, {Name: "z"}}
 }
 
 func TestNameOutsiders_NamesThoseThatNoRouteRulesOut(t *testing.T) {
 	for code, want := range map[int32]int{remoting.TopicNotExist: 1, remoting.SystemError: 3} {
-		l, nameServer := newLab(t, nil), rig.Listen(t, func(*remoting.Exchange) error { return remoting.Errorf(code, "no route") })
-		l.cluster.Own, l.cluster.NameServers = &Local{Cluster: "own"}, func() []string { return []string{nameServer} }
-		l.outsiders = []admin.BrokerGroup{{Name: "x", Cluster: "Own"}, {Name: "y", Cluster: "Own", Addrs: []string{"up"}}, {Name: "z"}}
+		l := newLab(t, nil)
+		l.addOutsiders(code)
 		l.NameOutsiders("T")
 		assert.Len(t, l.LeftOut, want)
 		assert.True(t, l.Knows("z"))
@@ -266,7 +332,11 @@ func TestActions_EachReportsThatItsGroupsFail(t *testing.T) {
 		}
 		input.Values.Set("id", id)
 		input.Values.Del("storedBefore")
-		assert.ErrorIs(t, rig.Err(a.Do(t.Context(), newLab(t, down, down).View, input)), control.ErrDown, a.Route)
+		l := newLab(t, down, down)
+		l.addOutsiders(remoting.SystemError)
+		assert.ErrorIs(t, rig.Err(a.Do(t.Context(), l.View, input)), control.ErrDown, a.Route)
+		ownClusterOnly := regexp.MustCompile("{id}|attributes|GET jobs|history").MatchString(a.Route)
+		assert.Equal(t, l.isLeftOut("z"), !ownClusterOnly, a.Route)
 	}
 }
 

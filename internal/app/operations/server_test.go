@@ -1,10 +1,12 @@
 package operations
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"maps"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker"
@@ -14,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/backup"
 )
 
 type running struct{ control.Server }
@@ -22,13 +25,15 @@ func (running) Broker() *broker.Broker { return new(broker.Broker) }
 
 var (
 	failures = []error{control.ErrInvalid, control.ErrNotFound, control.ErrTooLate, control.ErrRefused, control.ErrDown, context.DeadlineExceeded}
-	fail     = Define("fail", func(_ context.Context, _ Target, i int) (None, error) { return None{}, failures[i] })
+	fail     = defineChange("fail", func(_ context.Context, _ Target, i int) (None, error) { return None{}, failures[i] })
 	hang     = Define("hang", func(ctx context.Context, _ Target, _ None) (None, error) { return <-ctx.Done(), nil })
+	author   = defineChange("author", func(ctx context.Context, t Target, user string) (string, error) { return t.author(user), ctx.Err() })
 )
 
 func serve(t *testing.T, wire clock.Clock) (rig.Checks, *Server, *Member) {
 	c := rig.Check(t)
-	s := NewServer(&Local{Control: control.New(control.Options{Server: running{}})}, "", wire, c.Log)
+	noBackup := func() (*backup.Snapshot, error) { return nil, control.ErrRefused }
+	s := NewServer(&Local{Backup: noBackup, Control: control.New(control.Options{Server: running{}})}, "", wire, c.Log)
 	t.Cleanup(s.Close)
 	return c, s, &Member{Addr: rig.Listen(t, s.Handle), cluster: &Cluster{Client: newClient(t)}}
 }
@@ -41,6 +46,10 @@ func TestServer_PassesErrorsOn(t *testing.T) {
 	c.Says(shown(fail.On(t.Context(), m, -1)), "fail panicked")
 	c.Says(shown(Operation[string, None]{name: "fail"}.On(t.Context(), m, "text")), "the input of fail")
 	c.Says(shown(Operation[None, None]{name: "future"}.On(t.Context(), m, None{})), "an older WheelMQ")
+	c.Is(shown(author.On(t.Context(), m, "ann")), "ann via "+rig.Host.String())
+	c.Is(c.Logged("operations request"), 1)
+	c.Must(rig.Err(author.run(rig.Ended(), Target{}, "")))
+	assert.ErrorIs(t, rig.Err(m.Backup(t.Context(), nil)), control.ErrRefused)
 	s.Close()
 	c.Says(shown(fail.On(t.Context(), m, 0)), "stopping")
 }
@@ -68,4 +77,23 @@ func TestServer_BoundsItsTasksAndEndsAbandonedOnes(t *testing.T) {
 		wire.Set(wire.NowMillis() + abandonMs)
 		return len(tasks()) == 0
 	})
+}
+
+func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
+	_, s, m := serve(t, clock.Real{})
+	ctx, leave := context.WithCancel(t.Context())
+	defer leave()
+	var requests, cancels atomic.Int64
+	m.Addr = rig.Listen(t, func(ex *remoting.Exchange) error {
+		if requests.Add(1) == 3 {
+			leave()
+		}
+		cancels.Add(int64(bytes.Count(ex.Req.Body, []byte(`"cancel":true`))))
+		return s.Handle(ex)
+	})
+	assert.ErrorIs(t, rig.Err(hang.On(ctx, m, None{})), context.Canceled)
+	assert.Equal(t, cancels.Load(), 1)
+	read := task{ctx: ctx, cancel: leave, asked: make(chan struct{}, 1)}
+	s.answer(rig.Exchange(remoting.Command{}).Defer(), "", &read)
+	assert.Equal(t, len(read.asked), 1, "a read puts the expiry off")
 }

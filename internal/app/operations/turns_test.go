@@ -23,6 +23,7 @@ func TestTurns_AFurtherRequestWaitsUntilOneEnds(t *testing.T) {
 	left, leave := context.WithCancel(t.Context())
 	leave()
 	assert.ErrorIs(t, rig.Err(turns.Take(left)), context.Canceled, "a third request")
+	assert.Equal(t, cap(NewTurns(1<<30)), 4)
 }
 
 func TestDefineList_RunsWithinItsTurn(t *testing.T) {
@@ -33,4 +34,8 @@ func TestDefineList_RunsWithinItsTurn(t *testing.T) {
 	require.NoError(t, procedures["turns"](t.Context(), at, []byte("{}"), &taken))
 	assert.Equal(t, taken.String(), "1\n")
 	assert.Equal(t, len(at.Lists), 0)
+	busy := Target{Local: &Local{Lists: make(Turns), Exports: make(Turns)}}
+	for _, name := range []string{"pending", "parked", "parked-after", "dead-letters", allPendingOperation} {
+		assert.ErrorContains(t, procedures[name](rig.Ended(), busy, []byte("null"), nil), "wait for other lists", name)
+	}
 }

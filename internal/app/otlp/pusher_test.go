@@ -20,14 +20,14 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
 func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
-	const series = 30_000 // 6 MB, where a server takes 4 MiB
+	const series = 6000 // 6 MB, where a server takes 4 MiB
 	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var points atomic.Int64
 	var rejects atomic.Bool
@@ -37,11 +37,14 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 			return err
 		}
 		assert.EqualSlices(t, metadata.ValueFromIncomingContext(stream.Context(), "tenant"), []string{"shop"})
-		if rejects.Load() {
-			return stream.SendMsg(wrapperspb.Bytes([]byte("\x08\x07\x12\x02no")))
+		_, limited := stream.Context().Deadline()
+		assert.True(t, limited, "a push has a timeout")
+		if rejects.Swap(false) {
+			return stream.SendMsg(wrapperspb.Bytes([]byte("\x08\x01\x12\x02no")))
 		}
 		for _, scope := range request.ResourceMetrics[0].ScopeMetrics {
 			points.Add(int64(len(scope.Metrics[0].GetGauge().DataPoints)))
+			assert.AtLeast(t, scope.Metrics[0].GetGauge().DataPoints[0].StartTimeUnixNano, 1e18)
 		}
 		return stream.SendMsg(wrapperspb.Bytes(nil))
 	}))
@@ -50,7 +53,7 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	registry, gauges := prometheus.NewRegistry(), prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "g"}, []string{"topic"})
 	registry.MustRegister(gauges)
 	for i := range series {
-		gauges.WithLabelValues(fmt.Sprintf("%0170d", i))
+		gauges.WithLabelValues(fmt.Sprintf("%0950d", i))
 	}
 	pushUntil := func(scheme, what string, holds func(logged string) bool) {
 		log, lines := logtest.NewNullLogger()
@@ -65,19 +68,22 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	pushUntil("http://", "all series", func(string) bool { return points.Load() == series })
 	pushUntil("", "the hint", func(logged string) bool { return strings.Contains(logged, "begins with http://") })
 	rejects.Store(true)
-	pushUntil("HTTP://", "the rejection", func(logged string) bool { return strings.Contains(logged, "rejected 7 data points") })
+	pushUntil("HTTP://", "the rejection", func(logged string) bool { return strings.Contains(logged, "rejected 1 data point") })
 }
 
-func TestPusher_TriesAtEachIntervalAndWarnsOnce(t *testing.T) {
-	var pushes atomic.Int64
-	log, lines := logtest.NewNullLogger()
-	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, fmt.Errorf("push %d", pushes.Add(1)) })
-	p := Pusher{opts: Options{Interval: time.Millisecond, Metrics: broken, WireClock: clock.Real{}, Log: log}}
-	running := tasks.New(clock.Real{})
-	defer running.Stop()
-	running.NewLoop(p.step).Start()
-	await.Until(t, "the third push", func() bool { return pushes.Load() >= 3 })
-	assert.Len(t, lines.AllEntries(), 1)
+func TestPusher_LogsEachOutageAndRecoveryOnce(t *testing.T) {
+	c := rig.Check(t)
+	broken := prometheus.GathererFunc(func() ([]*dto.MetricFamily, error) { return nil, rig.ErrFailed })
+	p := Pusher{opts: Options{Interval: time.Second, Metrics: broken, Log: c.Log}}
+	for outages := range 3 {
+		p.report(nil)
+		p.report(nil)
+		p.step(rig.Ended()) // a stop is no outage
+		c.Is(c.Logged("cannot push"), outages)
+		c.Is(c.Logged("takes the metrics again"), outages)
+		c.Is(p.step(t.Context()), 1000)
+		p.step(t.Context())
+	}
 }
 
 func TestParseTarget(t *testing.T) {
@@ -98,11 +104,11 @@ func TestConvert_KeepsEveryFigure(t *testing.T) {
 		`name:"rocketmq_storage_size" unit:"bytes" gauge{` + point + `as_double:3 attributes{key:"is_a" value{bool_value:true}}
 			attributes{key:"is_b" value{bool_value:false}} attributes{key:"c" value{string_value:"true"}}}}`,
 	}, {
-		`name:"rocketmq_rpc_milliseconds" type:HISTOGRAM metric{label{name:"a"} histogram{sample_count:15 sample_sum:50
+		`name:"rocketmq_rpc_milliseconds" type:HISTOGRAM metric{label{name:"is_a"} histogram{sample_count:15 sample_sum:50
 			bucket{upper_bound:1 cumulative_count:1} bucket{upper_bound:2 cumulative_count:3}
 			bucket{upper_bound:3 cumulative_count:7} bucket{upper_bound:inf cumulative_count:15}}}`, "wheelmq",
 		`name:"rocketmq_rpc" unit:"milliseconds" histogram{aggregation_temporality:2 ` + point + `count:15 sum:50
-			explicit_bounds:[1,2,3] bucket_counts:[1,2,4,8] attributes{key:"a" value{string_value:""}}}}`,
+			explicit_bounds:[1,2,3] bucket_counts:[1,2,4,8] attributes{key:"is_a" value{string_value:""}}}}`,
 	}, {
 		`name:"rocketmq_delay_message_latency_seconds" type:SUMMARY
 			metric{summary{sample_count:3 sample_sum:4 quantile{quantile:1 value:5}}}`, "wheelmq",

@@ -48,6 +48,16 @@ func TestChoose_PrefersTheOwnClusterAndItsMasters(t *testing.T) {
 		chosen, _ := p.choose(&remoting.Command{Code: code, Body: []byte(`{"brokerName":"a"}`)})
 		assert.Equal(t, fmt.Sprint(chosen), want, remoting.RequestCodeName(code))
 	}
+	c, head := rig.Check(t), remoting.Reply{Code: remoting.SendMessage}
+	head.Ext.String("brokerName", "x")
+	var named remoting.Command
+	c.Must(remoting.Decode(remoting.AppendReplyHead(nil, 1, &head), &named))
+	c.Says(c.Ask(p.forward, named), "knows no broker x")
+	named.Code = remoting.HeartBeat
+	p.opts.Cluster = "unknown"
+	chosen, _ := p.choose(&named)
+	assert.Len(t, chosen, 3, "a heartbeat reaches all, also without an own cluster")
+	c.Is(brokerName(&remoting.Command{Code: remoting.LockBatchMQ, Body: []byte(`{"mqSet":[{"brokerName":"b"}]}`)}), "b")
 }
 
 // answering returns the address of a server that gives every request the same answer.
@@ -104,6 +114,13 @@ func TestAskNameServers_RefusesOnlyIfNoneKnowsBetter(t *testing.T) {
 	assert.Equal(t, rig.Made(p.askNameServers(new(remoting.Command))).Code, remoting.TopicNotExist)
 	addrs = append(addrs, answering(t, remoting.Success, ""))
 	assert.Equal(t, rig.Made(p.askNameServers(new(remoting.Command))).Code, remoting.Success)
+	assert.Equal(t, p.answering.Load(), 0, "a name server that refuses stays the first")
+	addrs = []string{"no address", addrs[0], "no address"}
+	assert.Equal(t, rig.Made(p.askNameServers(new(remoting.Command))).Code, remoting.TopicNotExist)
+	addrs = []string{answering(t, 0, ""), answering(t, 0, `{"brokerDatas":[{"brokerName":"b","brokerAddrs":{0:"b0"}}]}`)}
+	p.brokers.byName = map[string]broker{"gone": {}}
+	p.followBrokers(t.Context())
+	assert.Equal(t, fmt.Sprint(p.brokers.all()), "[{b  b0}]", "the list of the name server that answered last")
 }
 
 func TestRedirect_BesideABrokerReplacesOnlyThatOne(t *testing.T) {
@@ -111,5 +128,6 @@ func TestRedirect_BesideABrokerReplacesOnlyThatOne(t *testing.T) {
 	for master, own := range map[bool]string{true: "a0", false: "a1"} {
 		p := Port{opts: Options{LocalBroker: "a", IsMaster: func() bool { return master }}}
 		assert.Equal(t, string(p.redirect([]byte(body), "port")), strings.Replace(body, own, "port", 1))
+		assert.Len(t, p.brokers.all(), 2, "a route teaches the brokers")
 	}
 }

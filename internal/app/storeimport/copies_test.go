@@ -104,6 +104,12 @@ func TestCopies_OnlyTheNewerOneSaysWhatIsDeleted(t *testing.T) {
 		assert.Equal(t, j.dropDeleted(c.filed, c.stored) != nil, c.refused, name)
 	}
 	assert.True(t, isSystemTopic(message.TopicSchedule) && isSystemTopic(message.TopicTransHalf), "they have no row")
+	var j job
+	j.chooseLight(&queueCopies{light: queues{a: {}}}, &queueCopies{ordinary: queues{a: {}}, light: queues{b: {end: 3}}})
+	assert.DeepEqual(t, j.light, map[string]store.LightBounds{"b": {Max: 3}}, "the files were given up")
+	assert.Len(t, j.report.Notes, 1)
+	j.chooseLight(&queueCopies{light: queues{b: {end: 1}}}, &queueCopies{light: queues{b: {end: 4, last: 1}}})
+	assert.Equal(t, j.light["b"].Max, 4, "the end in the newer copy")
 }
 
 func TestCopies_OffsetsOfSeveralQueuesAndFiles(t *testing.T) {

@@ -128,6 +128,7 @@ func TestRecordedStores(t *testing.T) {
 			files := contents(t, opts.To)
 			assert.Contains(t, strings.NewReplacer("\n", "", "\t", "", `"`, "").Replace(files[offsetsFile]+files[lightOffsetsFile]), "Shipping:{0:100}")
 			assert.Contains(t, fmt.Sprint(r.Notes), "builds the index")
+			assert.Equal(t, strings.Contains(fmt.Sprint(r.Notes), "enableDLegerCommitLog"), strings.HasPrefix(name, "dledger"))
 			assert.Equal(t, strings.Contains(fmt.Sprint(r.Notes), "was killed"), name == "rocksdb-single")
 			s := mustOpen(t, opts.To)
 			wantBounds(t, s, "Orders", 0, 140)
@@ -192,6 +193,8 @@ func TestOffsetPassesOnlyTheLastPop(t *testing.T) {
 	for committed, want := range map[int64]int64{0: 0, 68: 68, 69: 101, 100: 101, 120: 120} {
 		assert.Equal(t, p.pass(k, committed), want, "%d becomes", committed)
 	}
+	p.pass(k, 0)
+	assert.Equal(t, p.committed[k], 120, "the furthest offset of all files")
 }
 
 func TestDueTimesThatAKillHasLost(t *testing.T) {
@@ -268,6 +271,9 @@ func TestRefusals(t *testing.T) {
 	}{
 		{"no such file", "dledger", func(_ *testing.T, o *Options) { o.From += "x" }},
 		{"is a file", "dledger", func(_ *testing.T, o *Options) { o.From += "/checkpoint" }},
+		{"must name directories", "dledger", func(_ *testing.T, o *Options) { o.To = "" }},
+		{"kvStore is damaged", "rocksdb", removing("kvStore/CURRENT")},
+		{"rocksdbstore is damaged", "rocksdb", removing("rocksdbstore/CURRENT")},
 		{"timercheck is missing", "rocksdb", removing("config/timercheck")},
 		{"the file before it is damaged", "dledger", func(t *testing.T, o *Options) {
 			put(t, o.From+"/dledger-n0/data"+firstLogFile, string(make([]byte, 131072)))
@@ -335,11 +341,16 @@ func changeBody(t *testing.T, opts *Options) {
 func TestAcceptedDamageIsNoted(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
 	opts.AcceptDamage = true
+	old := time.Unix(1e9, 0)
+	require.NoError(t, os.Chtimes(opts.From+"/dledger-n0/data"+firstLogFile, old, old))
+	put(t, opts.From+"/dledger-n1/checkpoint", "") // no member without a log
+	put(t, opts.From+"/dledger-notes", "")
 	changeBody(t, &opts)
 	put(t, opts.From+"/dledger-n0/checkpoint", "committedIndex=321")
 	report := require.Value(Run(t.Context(), opts))(t)
 	assert.Contains(t, strings.Join(report.Notes, "\n"), "the original is damaged", "the notes are %q", report.Notes)
 	assert.Contains(t, report.Notes[0], "1 DLedger entry is not known to be committed")
+	assert.True(t, require.Value(os.Stat(opts.To+"/commitlog"+firstLogFile))(t).ModTime().Equal(old), "a converted file keeps its age")
 }
 
 func TestTopicMadeAnewIsNoDamage(t *testing.T) {
@@ -408,6 +419,7 @@ func TestHalfMessagesKeepTheirChecks(t *testing.T) {
 		return nil
 	}))
 	assert.EqualSlices(t, got, []string{"", "1", "2"})
+	assert.ErrorContains(t, j.appendHalf(&message.View{Body: make([]byte, j.logFileSize)}, 0), "the new store refuses")
 }
 
 func TestTheLogCompletesTheTransactionsOfRocksDB(t *testing.T) {
@@ -417,6 +429,7 @@ func TestTheLogCompletesTheTransactionsOfRocksDB(t *testing.T) {
 	open.follow(&message.View{Topic: []byte(rocksDBOpTopic), Properties: []byte("TRANS_OFFSET\x0110")}, 50, 30)
 	open.follow(&message.View{SysFlag: message.SysFlagCommit, PreparedTransactionOffset: 20}, 60, 30)
 	assert.DeepEqual(t, open, openHalves{30: 3, 40: 0})
+	assert.Equal(t, (&job{logFileSize: 100}).scanStart(250), 200)
 }
 
 func TestReportAndFiles(t *testing.T) {
@@ -510,4 +523,6 @@ func TestDispatch_RefusesGapsAndSkipsWhatIsNoQueue(t *testing.T) {
 	assert.NoError(t, j.dispatchFile(appendEntry(nil, 0, &message.Record{Topic: "T", SysFlag: message.SysFlagRollback})[store.DLedgerHeader:]))
 	assert.DeepEqual(t, j.ends, map[queue]int64{{"T", 0}: 6})
 	assert.ErrorContains(t, j.dispatch(&message.View{Topic: []byte("T"), QueueOffset: 7}), "has no unit 6")
+	assert.NoError(t, j.dispatch(&message.View{Topic: []byte("T"), Size: 1}))
+	assert.Equal(t, require.Value(surveyQueueFiles(j.to))(t).ordinary[queue{"T", 0}], reach{end: 1}, "a topic that was made anew")
 }

@@ -16,6 +16,10 @@ func TestGroup_HoldsAlthoughAConsumerCreatesTheGroupFirst(t *testing.T) {
 	assert.NoError(t, json.Unmarshal(body, &seen))
 	Merge(&model, seen.Config, new(remoting.DefaultSubscriptionGroupConfig("G")))
 	assert.Equal(t, model.RetryMaxTimes, 3)
+	current := remoting.SubscriptionGroupConfig{Attributes: map[string]string{"a": "1"}}
+	Merge(&model, new(model), &current)
+	assert.False(t, model.ConsumeEnable, "a change in between stays")
+	assert.Equal(t, len(model.Attributes), 0, "a request lists only the edits of attributes")
 }
 
 func TestTopic_HoldsAlthoughAProducerCreatesTheTopicFirst(t *testing.T) {

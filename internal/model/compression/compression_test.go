@@ -46,6 +46,10 @@ func TestDecompress(t *testing.T) {
 			}
 		}
 	}
+	budget := Budget{spent: maxListBytes - int64(len(content)) + 1}
+	_, format := budget.Decompress(sample(t, Zlib), Zlib)
+	assert.Equal(t, format, Zlib, "a body beyond the budget")
+	assert.AtLeast(t, budget.spent, maxListBytes, "a failure costs too")
 }
 
 func TestHeadAndContains(t *testing.T) {

@@ -24,6 +24,7 @@ func TestAttributes_BoundsAndSpellings(t *testing.T) {
 	assert.True(t, Opens(map[string]string{"-lane.state": ""}))
 	assert.False(t, Opens(map[string]string{"-lane.state": "", "-lane.of": ""}))
 	assert.False(t, Opens(map[string]string{"+lane.state": " CLOSED "}))
+	assert.False(t, Opens(map[string]string{"+lane.idle": "1h"}))
 }
 
 func TestStatus_AddsUpInEitherOrder(t *testing.T) {
@@ -35,5 +36,6 @@ func TestStatus_AddsUpInEitherOrder(t *testing.T) {
 			assert.Equal(t, sum, Status{State: state, More: true, Members: 2, AbsentMs: 5, Waiting: 11, Retries: 22, HandedOver: 33})
 		}
 		assert.Equal(t, a.Warning(), "", "only an open lane needs its base")
+		assert.Equal(t, a.Busy() == nil, lesser == Closed)
 	}
 }

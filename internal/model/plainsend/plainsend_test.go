@@ -16,4 +16,5 @@ func TestIs_RefusesAllLaterWork(t *testing.T) {
 	}
 	assert.False(t, Is(message.SysFlagPrepared, nil))
 	assert.True(t, Is(0, []byte("DELAY\x010\x02")))
+	assert.False(t, Is(0, []byte("TIMER_DEL_UNIQKEY\x010")))
 }

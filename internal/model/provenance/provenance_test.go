@@ -22,4 +22,7 @@ func TestOrigin_TrustsEachPropertyOnlyInItsTopics(t *testing.T) {
 	assert.Equal(t, string(RetryTopic(&parked)), message.TopicParked)
 	assert.True(t, Mixed("%LMQ%a"))
 	assert.False(t, Mixed("%LMQ%$chat$a"))
+	assert.Equal(t, HandedTo("%RETRY%G", map[string]string{message.PropertyFor: "G"}), "")
+	parked.Properties = []byte("PARK_TOPIC\x01%RETRY%G\x02RETRY_TOPIC\x01T")
+	assert.Equal(t, string(Origin(&parked)), "T", "a parked retry")
 }

@@ -14,6 +14,7 @@ var valid = map[string]string{
 	"1.5h": "90m", "1.5d": "36h", "2H": "2h", "5min": "5m", "１０s": "10s", "１．５ｈ": "90m", "1H30M": "90m", "1w": "168h",
 	"1 Day, 2 hours and 3 minutes": "26h3m", "PT15M": "15m", "P1DT2H": "26h", "-PT0.5S": "-500ms", "01:30:00": "90m",
 	"1小时30分钟": "90m", "2天": "48h", "\ufeff2\u00a0h\r\n": "2h", "−5m": "-5m", "010s": "10s", "250MS": "250ms", "0.1d": "2h24m",
+	"\u200b1。5h\u200e": "90m", "\u20135m": "-5m", "P1W": "168h", "0:00:01.5": "1.5s",
 }
 
 var invalid = map[string]string{
@@ -31,6 +32,10 @@ func TestParse(t *testing.T) {
 	for text, cause := range invalid {
 		_, err := Parse(text)
 		assert.ErrorContains(t, err, cause, text)
+	}
+	for text, want := range map[string]int64{"9ms": 9, "2h": 72e5, "1d": 864e5, "106752d": 0, "18446744073709551617s": 0} {
+		got, _ := Plain([]byte(text))
+		assert.Equal(t, got, want, text)
 	}
 }
 

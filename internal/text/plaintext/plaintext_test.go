@@ -1,7 +1,9 @@
 package plaintext
 
 import (
+	"io"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -17,10 +19,14 @@ func TestLine(t *testing.T) {
 	} {
 		assert.Equal(t, Line(text), want, "Line(%q)", text)
 	}
+	assert.NotEqual(t, Label("\n"), Label(`\n`))
+	var escaped strings.Builder
+	require.Value(io.WriteString(JSON(&escaped), "é\x7f\U000e0001\n"))(t)
+	assert.Equal(t, escaped.String(), `é\u007f\udb40\udc01`+"\n")
 }
 
 func TestShellWord(t *testing.T) {
-	for _, text := range []string{"", "orders", "a|true", "it's $(echo x) `echo y`", "a b\n*"} {
+	for _, text := range []string{"", "orders", "a|true", "it's $(echo x) `echo y`", "a b\n*", "~", "#a", "*", "$a", "a;"} {
 		got := require.Value(exec.Command("sh", "-c", "printf %s "+ShellWord(text)).Output())(t)
 		assert.Equal(t, string(got), text)
 	}

@@ -11,7 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
-var spellings = []string{"a:1;b:2", "a:1,b:2", " a:1 , b:2;", "a:1 b:2", "a：1，b：2", "a:1；\u3000b:2\r\n", "\ufeffa:1、b:2"}
+var spellings = []string{"a:1;b:2", "a:1,b:2", " a:1 , b:2;", "a:1 b:2", "a：1，b：2", "a:1；\u3000b:2\r\n", "\ufeffa:1、b:2\x1a"}
 
 func TestSplit_ServesEveryListOfServers(t *testing.T) {
 	for _, list := range spellings {
