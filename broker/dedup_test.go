@@ -84,6 +84,17 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 	}
 }
 
+func TestDedup_IsCounted(t *testing.T) {
+	l := parallelOpened(t)
+	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
+	for i := range 40 {
+		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
+	}
+	l.holds("first")
+	d := l.broker.TopicDedup(l.broker.TopicConfig("T"))
+	assert.True(t, d != nil && d.Dropped == 40, "the topic reports %+v", d)
+}
+
 func TestDedup_LeavesNoTraceUnlessUsed(t *testing.T) {
 	l := openLab(t)
 	l.wantNew(l.offer("T", "m"))
@@ -199,8 +210,6 @@ func TestDedup_Transactions(t *testing.T) {
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
 	l.wantOpenTransaction(func() *remoting.Command { return p.trySend("T", idOf("b"), dedupKey, "k") })
-	plain := sendHeader("T", 0, propertiesOf(message.PropertyUniqKey, idOf("a"), dedupKey, "k")) // the same message without a transaction
-	l.wantOpenTransaction(func() *remoting.Command { return l.ask(remoting.SendMessageV2, plain, []byte(idOf("a"))) })
 
 	// Another send waits for the outcome.
 	waiting := make(chan *remoting.Command)
@@ -253,6 +262,23 @@ func TestDedup_ACheckRollsASharedTransactionBack(t *testing.T) {
 	p.end(p.sent(first, idOf("a")), message.SysFlagRollback, true)
 	l.wantNew(l.offer("T", "b", dedupKey, "k"))
 	l.holds("b")
+}
+
+func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, body, transactional string }{
+		{"another body", "other", "true"}, {"no transaction", idOf("a"), "false"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			l := openLab(t)
+			l.produce("P").prepare("T", idOf("a"), dedupKey, "k")
+			props := propertiesOf(message.PropertyUniqKey, idOf("a"), dedupKey, "k",
+				message.PropertyProducerGroup, "P", message.PropertyTransactionPrepared, c.transactional)
+			l.wantOpenTransaction(func() *remoting.Command {
+				return l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(c.body))
+			})
+		})
+	}
 }
 
 func TestDedup_ACancelIsNoDuplicateOfItsMessage(t *testing.T) {
@@ -374,6 +400,11 @@ func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
 	l.wantNew(l.offer("T", "plain"))
 	l.restart()
 	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
+
+	l.close()
+	l.damageDedup("dedup") // the checkpoint
+	l.open(0)
+	l.wantDuplicate(l.offer("T", "d", dedupKey, "k"), first)
 }
 
 func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {

@@ -3,17 +3,20 @@ package broker_test
 import (
 	"encoding/binary"
 	"fmt"
+	"math/rand/v2"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -127,6 +130,21 @@ func TestExpiry_EachRunOfASeriesHasItsOwnTime(t *testing.T) {
 	l.wantExpiredCount("G", 3)
 }
 
+func TestExpiry_TheShorterCountsAndATopicChangesAtOnce(t *testing.T) {
+	l := labWithT(t)
+	l.sendTimer("T", "long", "WMQ_TTL", "1h")
+	l.sendTimer("T", "none")
+	l.sendTimer("T", "short", "WMQ_TTL", "1s")
+	l.advance(time.Minute)
+	l.wantLagInT("G", 2)
+	l.setAttributes("+message.ttl=1m")
+	l.wantPulled("G", "T", "")
+	l.wantLagInT("G", 0)
+	l.setAttributes("-message.ttl")
+	l.wantPulled("H", "T", "long none")
+	l.wantLagInT("H", 2)
+}
+
 func TestExpiry_ARetryDoesNotStartAnew(t *testing.T) {
 	t.Parallel()
 	for _, ofTopic := range []bool{false, true} {
@@ -223,6 +241,19 @@ func TestExpiry_AStartAddsTheTopicOfDeadLettersThatAKillHasLost(t *testing.T) {
 	l.broker.Store().Put(rig.Record("%DLQ%G", "m", ""), nil)
 	l.kill()
 	l.wantPulled("undertaker", "%DLQ%G", "m")
+}
+
+func TestExpiry_ATopicThatIsMadeAnewHasItsOwnDeadLetters(t *testing.T) {
+	l := labWithT(t)
+	l.keepExpired("G")
+	for _, body := range []string{"old", "new"} {
+		l.removeTopic("T")
+		l.setQueues("T", 1, 1)
+		l.sendTimer("T", body, "WMQ_TTL", "1s")
+		l.advance(time.Second)
+		l.same(l.popAll("G", "T", false), "")
+	}
+	l.want("%DLQ%G", "old", "new")
 }
 
 // The broker still knows where to look after each event, and a dead letter outlives the next.
@@ -327,4 +358,73 @@ func TestExpiry_ALongBacklog(t *testing.T) {
 	l.same(strings.Join(bodiesIn(l, reply), " "), "alive")
 	l.wantExpiredCount("G", batches*perBatch)
 	assert.AtMost(t, requests, 50) // a request for each scan would make 100
+}
+
+// Lag, deliveries and dead letters agree with a list of deadlines, although the group reads some offsets again.
+func TestExpiry_MatchesAModel(t *testing.T) {
+	l, r := labWithT(t), rand.New(rand.NewPCG(1, 2))
+	l.keepExpired("G")
+	var ends []int64
+	dead, committed := make(map[int64]bool), int64(0)
+	for range 200 {
+		lives := make([]string, 1+r.IntN(40))
+		for i := range lives {
+			ms := 1 + r.Int64N(60_000)
+			lives[i], ends = fmt.Sprint(ms, "ms"), append(ends, l.broker.NowMillis()+ms)
+		}
+		l.wantNew(l.sendLives(lives...))
+		l.advance(time.Duration(r.IntN(2000)) * time.Millisecond)
+		alive := func(from, to int64) (n int64) {
+			for _, end := range ends[from:to] {
+				if end > l.broker.NowMillis() {
+					n++
+				}
+			}
+			return n
+		}
+		l.wantLagInT("G", alive(committed, int64(len(ends))))
+		reply := l.pullFrom("G", "T", committed)
+		next, _ := strconv.ParseInt(fieldIn(reply, "nextBeginOffset"), 10, 64)
+		for at := committed; at < next; at++ {
+			if alive(at, at+1) == 0 {
+				dead[at] = true
+			}
+		}
+		got, letters := int64(len(bodiesIn(l, reply))), l.stored(message.PrefixDLQ+"G")
+		require.Equal(t, got, alive(committed, next))
+		require.Equal(t, letters, int64(len(dead)))
+		committed += r.Int64N(next - committed + 1)
+		l.commit("G", "T", committed)
+	}
+}
+
+func TestExpiry_AHandOverFromALaneDoesNotStartAnew(t *testing.T) {
+	t.Parallel()
+	l := laneLab(t)
+	l.setAttributes("+message.ttl=1m")
+	l.setLane("B", "gray", lane.Open)
+	l.gray("m")
+	l.advance(30 * time.Second)
+	l.same(l.consumeAll("B", "T", "*"), "")
+	l.setLane("B", "gray", lane.Closed)
+	l.wantLane(lane.Closed, 0, 0)
+	l.advance(29_999 * time.Millisecond)
+	l.wantPulled("B", "T", "m")
+	l.advance(time.Millisecond)
+	l.wantPulled("B", "T", "")
+	l.wantExpiredCount("B", 1)
+}
+
+func TestExpiry_ADrainWaitsOnlyForTheDeadLetters(t *testing.T) {
+	l := labWithT(t)
+	l.keepExpired("keeps")
+	l.wantPulled("G", "T", "")
+	l.commit("G", "T", 0)
+	l.commit("keeps", "T", 0)
+	l.sendTimer("T", "m", "WMQ_TTL", "1s")
+	l.advance(time.Second)
+	var status remoting.DrainStatus
+	l.broker.CountHeld(&status)
+	assert.Equal(t, status.Unconsumed, 1)
+	assert.EqualSlices(t, status.Consumers, []remoting.Backlog{{Group: "keeps", Topic: "T", Messages: 1}})
 }

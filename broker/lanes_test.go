@@ -206,6 +206,53 @@ func TestLanes_WhatAnOrderedMemberHasAcknowledgedIsNotHandedOver(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "before after")
 }
 
+func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
+	l := grayLab(t)
+	at := l.broker.Store().LogEnd()
+	l.gray("a")
+	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: at, Group: "B_gray", DelayLevel: -1})
+	l.commit("B_gray", "T", 1)
+	l.setLane("B", "gray", lane.Closed)
+	l.same(l.consumeAll("B", "T", "*"), "")
+	letters, _ := l.pullAt("reader", "%DLQ%B_gray", 0, 0, 1, "*")
+	id := message.AppendOffsetID(nil, letters[0].StoreHost, letters[0].CommitLogOffset)
+	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "", "")))
+	l.settle()
+	l.same(l.consumeAll("B", "T", "*"), "a")
+}
+
+func TestLanes_CloseAfterATimeWithoutAMember(t *testing.T) {
+	l := laneLab(t)
+	l.mustEditGroup("B_gray", "+lane.of=B", "+lane.name=gray", "+lane.idle=10m")
+	member := l.passively("B_gray", "unrelated")
+	l.gray("a")
+	l.advance(time.Hour)
+	member.leave()
+	l.advance(10*time.Minute - time.Millisecond)
+	l.wantLane(lane.Open, 1, 0)
+	l.advance(time.Millisecond)
+	l.wantLane(lane.Closed, 0, 0)
+	l.same(l.consumeAll("B", "T", "*"), "a")
+	l.restart()
+	l.wantLane(lane.Closed, 0, 0)
+}
+
+// A topic that the base first reads while the lane is open is divided and handed over. One that it first reads later
+// is whole.
+func TestLanes_TopicsThatTheBaseReadsLater(t *testing.T) {
+	l := grayLab(t)
+	l.unreadTopic("during")
+	l.unreadTopic("after")
+	held := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+		ConsumerGroup: []byte("B"), Topic: []byte("during"), MaxMsgNums: 32, InvisibleTime: 60_000, PollTime: 10 * await.Patience.Milliseconds(),
+	})
+	l.same(strings.Join(bodiesIn(l, held), " "), "plain")
+	l.setLane("B", "gray", lane.Closed)
+	l.settle()
+	l.same(l.popAll("B", "during", false), "g")
+	l.same(l.consumeAll("B", "after", "*"), "g plain")
+}
+
 // Members that would begin at the end of a queue begin at the opening.
 func TestLanes_BeginAtTheOpening(t *testing.T) {
 	l := laneLab(t)
@@ -221,6 +268,20 @@ func TestLanes_BeginAtTheOpening(t *testing.T) {
 		PollTime: await.Patience.Milliseconds(),
 	})
 	l.same(strings.Join(bodiesIn(l, reply), " "), "a b")
+}
+
+func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {
+	l := grayLab(t)
+	const n = 400
+	for i := range n {
+		l.sendTo("T", 0, fmt.Sprintf("%-30000d", i), message.PropertyLane, "gray")
+	}
+	l.setLane("B", "gray", lane.Closed)
+	got := strings.Fields(l.consumeAll("B", "T", "*"))
+	for i := range n {
+		require.Len(t, got, n)
+		require.Equal(t, got[i], fmt.Sprint(i))
+	}
 }
 
 // The state of a lane outlives the log file in which it was opened.
@@ -304,6 +365,13 @@ func TestLanes_TheFirstPullOfATopicGetsItsMessages(t *testing.T) {
 		require.Len(t, list, 1, group)
 		assert.Equal(t, string(list[0].Body), want, group)
 	}
+}
+
+func TestLanes_CountATopicBeforeItsFirstPull(t *testing.T) {
+	l := grayLab(t)
+	l.unreadTopic("U")
+	l.commit("B", "U", 0)
+	l.wantLane(lane.Open, 1, 0)
 }
 
 func TestLanes_ASlaveHasItsMasterDivideATopic(t *testing.T) {

@@ -3,6 +3,9 @@ package broker_test
 import (
 	"encoding/binary"
 	"fmt"
+	"maps"
+	"math/rand/v2"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -236,6 +239,61 @@ func TestLightOffsets_FollowAReset(t *testing.T) {
 	l.restart()
 	l.same(fieldIn(l.pullLight(queueA, 2), "nextBeginOffset"), "1")
 	l.same(strings.Join(bodiesIn(l, l.pullLight(queueA, 1)), " "), "b")
+}
+
+// The offsets equal those of a model, through deletions, restarts, kills, new log files and a failover.
+func TestLightOffsets_MatchAModel(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(4) {
+		r := rand.New(rand.NewPCG(seed, 33))
+		p := newPair(t)
+		l := p.master
+		l.setQueues("T", 2, 2)
+		queues, groups := []string{queueA, queueAny, "%LMQ%x@y"}, []string{deviceGroup, "%LMQ%other"}
+		ends, offsets := map[string]int64{}, map[[2]string]int64{}
+		check := func(l *lab) {
+			t.Helper()
+			for _, queue := range queues {
+				for _, group := range groups {
+					want := "none"
+					if at, ok := offsets[[2]string{group, queue}]; ok {
+						want = strconv.FormatInt(at, 10)
+					}
+					require.Equal(t, l.lightOffset(group, queue), want, "seed %d", seed)
+				}
+			}
+		}
+		for range 150 {
+			queue, group := queues[r.IntN(len(queues))], groups[r.IntN(len(groups))]
+			switch dice := r.IntN(20); {
+			case dice < 6 || ends[queue] == 0:
+				l.publish("m", queue)
+				ends[queue]++
+			case dice < 15:
+				at := r.Int64N(ends[queue] + 2)
+				l.commit(group, queue, at)
+				offsets[[2]string{group, queue}] = min(at, ends[queue])
+			case dice == 15:
+				l.removeTopic(queue)
+				delete(ends, queue)
+				maps.DeleteFunc(offsets, func(k [2]string, _ int64) bool { return k[1] == queue })
+			case dice == 16:
+				l.removeGroup(group, true)
+				maps.DeleteFunc(offsets, func(k [2]string, _ int64) bool { return k[0] == group })
+			case dice == 17:
+				l.restart()
+			case dice == 18:
+				require.NoError(p.t, l.broker.Save())
+				l.kill()
+			default:
+				p.ship()
+			}
+			check(l)
+		}
+		require.NoError(p.t, l.broker.Save())
+		p.ship()
+		check(p.failover())
+	}
 }
 
 // The offsets move on with the log, so they keep no old file, and outlive it.

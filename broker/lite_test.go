@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -144,6 +145,41 @@ func TestLite_AClosedConnectionTakesNothingAndPassesItsWakeUpOn(t *testing.T) {
 	stays.wantAnswer("a.0")
 }
 
+func TestLite_ASuspendedDeliveryNeverCounts(t *testing.T) {
+	l, c := parallelSubscribedLab(t, "a")
+	l.sendLite("a.0", "a.1")
+	c.hide(c.wantPop("a.0 a.1")[0], time.Second, true)
+	l.advance(time.Second)
+	c.wantPop("a.0 a.1")
+	l.advance(time.Minute)
+	for _, m := range c.wantPop("a.0' a.1'") {
+		c.hide(m, time.Second, true)
+	}
+	l.advance(time.Second)
+	c.wantPop("a.0' a.1'")
+}
+
+func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
+	l, c := parallelSubscribedLab(t, "a")
+	l.sendLite("a.0")
+	m := c.wantPop("a.0")[0]
+	for range 3 {
+		l.advance(50 * time.Second)
+		c.hide(m, time.Minute, false)
+		c.wantPop("")
+	}
+	l.broker.SetRenewer(func(group, topic string, _ int32, offset, popTime int64) int64 {
+		if group == "G" && topic == lightname.OfLite("T", "a") && offset == 0 && popTime == m.popTime {
+			return time.Hour.Milliseconds()
+		}
+		return 0
+	})
+	l.advance(5 * time.Hour)
+	c.wantPop("")
+	c.ack(m)
+	l.wantLiteLag("G", 0)
+}
+
 func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
 	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0")
@@ -153,6 +189,18 @@ func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
 		c.begin(remoting.PopLiteMessage, header, nil)
 		c.wantAnswer(step[1])
 	}
+}
+
+func TestLite_AClientThatLeavesReleasesItsBatches(t *testing.T) {
+	l := parallelLiteLab(t)
+	leaves, stays := l.liteClient("G", "leaves").add("a"), l.liteClient("G", "stays").add("a")
+	l.sendLite("a.0")
+	leaves.wantPop("a.0")
+	held := l.liteClient("G", "leaves").hold()
+	stays.hold()
+	leaves.change(remoting.LiteCompleteRemove)
+	stays.wantAnswer("a.0'")
+	held.wantAnswer("")
 }
 
 func TestLite_AnEvictionIsRemembered(t *testing.T) {
@@ -198,6 +246,25 @@ func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
 	c.complete("new").wantPop("new.1")
 }
 
+func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
+	t.Parallel()
+	const n = 34_000 // more than its list holds
+	l := liteLab(t, wildcard)
+	c := l.liteClient("G", "c")
+	c.wantPop("")
+	l.settle()
+	l.sendLite(liteNames(n)...)
+	got := make(map[string]bool)
+	for len(got) < n {
+		for _, m := range c.hold().messagesOf(c.conn.answer(t)) {
+			got[m.body] = true
+		}
+	}
+}
+
 func TestLite_OurProxyIsAskedForAnUnknownSet(t *testing.T) {
 	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.0", "b.0", "c.0")
@@ -222,6 +289,17 @@ func TestLite_Notification(t *testing.T) {
 	l.sendLite("a.0")
 	l.same(fieldIn(c.conn.answer(t), "hasMsg"), "true")
 	c.wantPop("a.0")
+}
+
+func TestLite_ADeadLetterDoesNotReturn(t *testing.T) {
+	l, c := parallelSubscribedLab(t, "a")
+	l.sendLite("a.0")
+	m := c.wantPop("a.0")[0]
+	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: m.logOffset, Group: "G", DelayLevel: -1})
+	c.ack(m)
+	l.want(message.PrefixDLQ+"G", "a.0")
+	l.sendLite("a.1")
+	c.wantPop("a.1")
 }
 
 func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {

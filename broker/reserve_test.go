@@ -337,6 +337,21 @@ func TestReserve_AnOlderValueIsDormantUntilItIsSetAgain(t *testing.T) {
 	r.same(r.pulled("T"), "")
 }
 
+func TestReserve_AnArchiveOutlivesTheTableOfTopics(t *testing.T) {
+	t.Parallel()
+	r := newReserveTrial(t, false)
+	r.editTopic("T", "+reserve.time=90d")
+	r.send("T", 0, "m", 0)
+	r.passLog(day)
+	r.close()
+	require.NoError(r.pair.t, r.disk.Remove("config/topics.json"))
+	require.NoError(r.pair.t, r.disk.Remove("config/topics.json.bak"))
+	r.open(0)
+	r.advance(day)
+	r.same(r.pulled("T"), "m")
+	r.same(r.broker.TopicConfig("T").Attributes["reserve.time"], "7776000s")
+}
+
 func (l *lab) manyRules() {
 	for n := range 70 {
 		l.editTopic(fmt.Sprint("many", n), "+reserve.time=90d")
@@ -445,6 +460,37 @@ func TestPurge_FreesALiteTopicWhoseBatchIsOut(t *testing.T) {
 	c.hide(held[0], time.Minute, false)
 	c.ack(held...)
 	l.wantLiteLag("G", 1)
+}
+
+func TestReserve_LogsWhatAShorterTimeDeletesFirst(t *testing.T) {
+	t.Parallel()
+	r := newReserveTrial(t, false)
+	said := test.NewLocal(r.log.(*logrus.Logger))
+	want := func(counts string) {
+		t.Helper()
+		var got []string
+		for _, line := range said.AllEntries() {
+			if strings.Contains(line.Message, "reserve.time has deleted") {
+				got = append(got, fmt.Sprintf("%v:%v", line.Data["topic"], line.Data["messages"]))
+			}
+		}
+		r.same(strings.Join(got, " "), counts)
+	}
+	r.editTopic("T", "+reserve.time=90d")
+	r.send("T", 0, "a", 0)
+	r.send("T", 1, "b", 0)
+	r.passLog(day)
+	r.editTopic("T", "-reserve.time")
+	want("T:2")
+
+	r.send("T", 0, "purged", 0)
+	r.editTopic("T", "+reserve.time=1m")
+	r.purge("T")
+	for range 2 {
+		r.send("T", 0, "c", 0)
+		r.advance(time.Minute)
+		want("T:2 T:1")
+	}
 }
 
 func TestPurge_MovesAConsumerOfASlaveOn(t *testing.T) {

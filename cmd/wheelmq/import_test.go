@@ -102,6 +102,31 @@ func TestExport_NamesWhatAShrinkHides(t *testing.T) {
 	l.expect(0, "exported 1 stored", "export orders")
 }
 
+// One group has more than the export sorts in memory, and the other has small messages that are due then and later.
+func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
+	if testing.Short() {
+		t.Skip("its input is large")
+	}
+	l, _ := newOrdersLab(t)
+	at := time.Now().Add(time.Hour).UnixMilli()
+	var lines strings.Builder
+	const each = 12
+	for i := range each {
+		fmt.Fprintf(&lines, `{"broker":"broker-a","text":"%s","dueMs":%d}`+"\n", strings.Repeat("x", 2<<20), at+int64(each-i)/2)
+		fmt.Fprintf(&lines, `{"broker":"broker-b","text":"small","dueMs":%d}`+"\n", at+int64(i/2))
+	}
+	l.expect(0, "", "import -t orders "+savedAs(t, lines.String()))
+	ids := make(map[string]bool)
+	export := output(t, "export orders"+l.at)
+	for _, id := range regexp.MustCompile(`"msgId":"\w+"`).FindAllString(export, -1) {
+		ids[id] = true
+	}
+	assert.Equal(t, len(ids), 2*each)
+	assert.Equal(t, strings.Count(export, "\n"), 2*each)
+	dues := regexp.MustCompile(`"dueMs":\d+`).FindAllString(export, -1)
+	assert.True(t, len(dues) == 2*each && slices.IsSorted(dues), "the due times are %v", dues)
+}
+
 func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
 	l, _ := newOrdersLab(t)
 	l.expect(0, "due later: 1", "import -t orders "+savedAs(t, `{"text":"old","properties":{"TIMER_DELAY_SEC":"3600"}}`))
@@ -167,6 +192,26 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 		!strings.Contains(got, fmt.Sprint(`"dueMs":`, swept[1].DueMs)) {
 		t.Errorf("want the second run as pending and the first as stored, got %s", got)
 	}
+}
+
+func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
+	_, at := serveInParallel(t, "--memory")
+	named := func(topic string) (timer control.NamedTimer) {
+		var page control.NamedPage
+		if err := json.Unmarshal([]byte(output(t, "timers named list --json --topic "+topic+at)), &page); err != nil || len(page.Timers) != 1 {
+			t.Fatal(page, err)
+		}
+		return page.Timers[0]
+	}
+	expect(t, 0, "", "send orders x --in 2h -p WMQ_TIMER_KEY=report -p WMQ_REPEAT=@hourly -p WMQ_REPEAT_TIMES=3 --spread 30m"+at)
+	spread := named("orders")
+	runs := spread.NextRuns()
+	assert.True(t, spread.SpreadMs != 0 && runs[1].Sub(runs[0]) == time.Hour, "the spread series runs at %v", runs)
+	expect(t, 0, "", "timers reschedule "+spread.ID+" --in 10h"+at)
+	want := named("orders").NextRuns()
+	expect(t, 0, "sent: 2 messages", "import -t copy "+savedAs(t, output(t, "export orders"+at))+at)
+	expect(t, 0, fmt.Sprint(`"dueMs":`, want[0].UnixMilli()), "export copy"+at)
+	assert.EqualSlices(t, named("copy").NextRuns(), want[1:], "the copy runs at")
 }
 
 func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {

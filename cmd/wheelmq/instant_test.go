@@ -1,6 +1,9 @@
 package main
 
 import (
+	"encoding/json"
+	"io"
+	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -32,6 +35,27 @@ func TestTypedTimes(t *testing.T) {
 	} {
 		out, errs := timers(t, step.code, strings.Fields(step.words+" --http "+s.ready.HTTP)...)
 		assert.Contains(t, out+errs, step.want, step.words)
+	}
+	post := func(path, body string) (answer []byte, zone string) {
+		reply := require.Value(http.Post("http://"+s.ready.HTTP+"/test/"+path, "application/json", strings.NewReader(body)))(t)
+		defer reply.Body.Close()
+		answer, _ = io.ReadAll(reply.Body)
+		return answer, reply.Header.Get("Wheelmq-Assumed-Zone")
+	}
+	for _, c := range []struct{ at, want, zone string }{
+		{"4000007200", "2096-10-02T09:06:40Z", ""}, {"+3h", "2096-10-02T10:06:40Z", ""},
+		{"2096-10-04T09:00:00+08:00", "2096-10-04T01:00:00Z", ""}, {"tomorrow+9am", "2096-10-03T09:00:00Z", "UTC"},
+		{"2096/10/04+09:00", "2096-10-04T09:00:00Z", "UTC"},
+	} {
+		if answer, zone := post("named/change?topic=orders&key=k&at="+c.at, ""); !strings.Contains(string(answer), c.want) || zone != c.zone {
+			t.Errorf("at=%s: got %s in the zone %q, want %s", c.at, answer, zone, c.want)
+		}
+	}
+	for from, want := range map[string]int{"4000000000": 1, "4100000000": 0, `"+30d"`: 0, "0": 1} {
+		got := struct{ Messages int }{-1}
+		answer, _ := post("jobs/preview", `{"action":"cancel","topic":"orders","fromMs":`+from+`}`)
+		err := json.Unmarshal(answer, &got)
+		assert.True(t, err == nil && got.Messages == want, "fromMs %s: got %s, want %d messages", from, answer, want)
 	}
 }
 

@@ -138,6 +138,16 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 	if len(all) != 20 || !slices.IsSortedFunc(all, func(a, b control.Pending) int { return int(a.DueMs - b.DueMs) }) {
 		t.Fatalf("want 20 messages in due order: %+v", all)
 	}
+	for _, limit := range []int{1, 3, 7} {
+		var paged []control.Pending
+		for after, more := "", true; more; more = after != "" {
+			page := printed[control.PendingPage](l, fmt.Sprint("timers list --limit ", limit, " --after=", after))
+			paged, after = append(paged, page.Pending...), page.Next
+		}
+		if !slices.EqualFunc(paged, all, func(a, b control.Pending) bool { return a.ID == b.ID }) {
+			t.Errorf("pages of %d differ from the whole list: %d messages", limit, len(paged))
+		}
+	}
 
 	onB := all[slices.IndexFunc(all, func(p control.Pending) bool { return strings.HasSuffix(p.ID, "@broker-b") })].ID
 	l.expect(1, "names no broker", "timers cancel "+strings.TrimSuffix(onB, "@broker-b"))

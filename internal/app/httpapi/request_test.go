@@ -1,12 +1,17 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
+	"errors"
+	"fmt"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -118,6 +123,33 @@ func TestBody_IsBounded(t *testing.T) {
 func TestPanic_EndsOneRequest(t *testing.T) {
 	t.Parallel()
 	wantProblem(t, ask(New(Options{Log: testlog.Quiet()}), "GET", Prefix+"clock", "", nil), http.StatusInternalServerError, "internal", "panic")
+}
+
+func TestErrorsOfControl_HaveTheirStatus(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct {
+		err    error
+		status int
+		kind   string
+	}{
+		{control.ErrInvalid, 400, "invalid"},
+		{fault.ErrInvalid, 400, "invalid"},
+		{control.ErrDown, 503, "stopping"},
+		{control.ErrNotFound, 404, "not-found"},
+		{control.ErrRealClock, 409, "real-clock"},
+		{control.ErrNothingPending, 409, "nothing-pending"},
+		{control.ErrLimit, 409, "limit"},
+		{control.ErrRefused, 409, "refused"},
+		{control.ErrBusy, 408, "busy"},
+		{context.DeadlineExceeded, 408, "busy"},
+		{context.Canceled, 503, "stopping"},
+		{errors.New("disk"), 500, "internal"},
+	} {
+		err := fmt.Errorf("control: what: %w", c.err)
+		w := httptest.NewRecorder()
+		writeError(w, err)
+		wantProblem(t, w, c.status, c.kind, err.Error())
+	}
 }
 
 func TestRuleMembers_AreThoseOfARule(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -276,6 +277,50 @@ func TestDrain_MovesEachMessageOnceThroughFailovers(t *testing.T) {
 	l.awaitPending(bodies, b)
 	l.wantPending(nil, a)
 	wantBodies(t, "dead letters", b.stored("%DLQ%G"), "dead")
+}
+
+// drainTogether orders both groups to drain at once, several times, and wants a refusal each time.
+func drainTogether(t *testing.T, a, b *group) {
+	t.Helper()
+	for range 10 {
+		replies := make([]*remoting.Command, 2)
+		var asking sync.WaitGroup
+		for i, g := range []*group{a, b} {
+			conn := g.dial("root")
+			asking.Go(func() {
+				ctx, cancel := await.Context()
+				defer cancel()
+				var err error
+				replies[i], err = conn.Exchange(ctx, remoting.DrainBroker, nil, []byte("{}"))
+				assert.NoError(t, err)
+			})
+		}
+		asking.Wait()
+		if t.Failed() {
+			return
+		}
+		require.False(t, replies[0].Code == remoting.Success && replies[1].Code == remoting.Success, "both drains were accepted")
+		for i, g := range []*group{a, b} {
+			assert.False(t, strings.Contains(replies[i].Remark, "create it there"), "the refusal: %s", replies[i].Remark)
+			if s := g.drainStatus(); (s.State == remoting.DrainServing) == (replies[i].Code == remoting.Success) || s.Deciding {
+				t.Errorf("%s has answered %d %s, and is %+v", g.name, replies[i].Code, replies[i].Remark, s)
+			}
+			g.drain(`{"cancel":true}`)
+			g.awaitListed("T", 6)
+			g.awaitListed(message.TopicTimer, 6)
+		}
+	}
+}
+
+func TestDrain_OfTheLastTwoGroupsAtOnceLeavesOne(t *testing.T) {
+	l := startGroups(t, 2)
+	drainTogether(t, l.all[0], l.all[1])
+}
+
+func TestDrain_OfATopicsLastTwoGroupsAtOnceLeavesOne(t *testing.T) {
+	l := startGroups(t, 2)
+	l.start("broker-c").awaitListed(message.TopicTimer, 6)
+	drainTogether(t, l.all[0], l.all[1])
 }
 
 func TestDrain_RefusesToDeliverWhatItMoves(t *testing.T) {

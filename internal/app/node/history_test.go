@@ -63,7 +63,6 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 			t.Errorf("%s lacks the sum or the gap", path)
 		}
 	}
-	a.visit(visit{"GET topic?topic=T&history=month", "", "", 400})
 	b.stop()
 	if h := a.history("topic=T"); len(h.LeftOut) != 1 || h.has(func(p history.Point) bool { return p.Lag > 1 || !p.Partial }) {
 		t.Errorf("without %s: %+v", b.name, h)
@@ -90,4 +89,18 @@ func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {
 		return late("topic=Timer") && late("topic=Level") && late("")
 	})
 	assert.False(t, late("topic=Plain"), "a topic without delays is late")
+}
+
+func TestHistory_RefusesWhatItCannotAnswer(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	for query, want := range map[string]int{
+		"range=month": 400, "range=": 400, "topic=T&group=G": 400, "topic=nowhere": 404, "group=nobody": 404, "topic=": 404, "": 200,
+	} {
+		status, body := ask(g.HTTPAddr(), "/admin/history?"+query)
+		assert.Equal(t, status, want, "%s: %s", query, body)
+	}
+	h := g.history("topic=TBW102")
+	assert.True(t, len(h.Unrecorded) == 1 && h.Unrecorded[0].Cause == history.CauseSystem, "a system topic: %+v", h)
+	g.visit(visit{"GET topic?topic=TBW102&history=month", "", "", 400})
 }

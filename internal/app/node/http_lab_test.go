@@ -22,7 +22,7 @@ const listType = "application/vnd.wheelmq.list+json"
 
 // httpMessage has the members of all messages in answers.
 type httpMessage struct {
-	MsgID, Handle, Name, Tags, Keys, Text, Compressed string
+	MsgID, Handle, Name, Tags, Keys, MessageGroup, Text, Compressed string
 
 	DueMs, DelayMs int64
 	ReconsumeTimes int
@@ -36,6 +36,8 @@ type httpAnswer struct {
 	httpMessage
 	Kind, Detail              string
 	Messages, Stored, Retries []httpMessage
+	Settled                   []string
+	Failed                    []struct{ Handle, Kind string }
 	LeftOut                   []struct{ Broker, Reason string }
 
 	status int

@@ -464,3 +464,35 @@ func TestHTTP_OnASlave(t *testing.T) {
 	assert.True(t, m.MsgID == sent.MsgID, "got %+v, want %s", m, sent.MsgID)
 	c.ack(m)
 }
+
+func TestHTTP_ANewGroupReceivesWhatWasScheduled(t *testing.T) {
+	g, c := startForHTTP(t)
+	const body = `[{"text":"a list, but one message"}]`
+	sent := c.with("Content-Type", "application/json").send("delay=2h&tag=paid&key=a&key=b&property=colour=red=1&messageGroup=m", body)
+	assert.Equal(t, sent.DueMs, afterEpoch(2*time.Hour))
+	g.advance(2 * time.Hour)
+	m := c.receive()
+	got := fmt.Sprint(m.MsgID, m.DueMs, m.Text, m.Tags, m.Keys, m.MessageGroup, m.Properties)
+	want := fmt.Sprint(sent.MsgID, sent.DueMs, body, "paid", "a b", "m", map[string]string{"colour": "red=1"})
+	assert.Equal(t, got, want)
+	c.want(http.StatusOK, "POST T/groups/G/ack", `{"messages":[{"handle":"`+m.Handle+`","text":"x"}]}`)
+	g.advance(time.Hour)
+	c.receiveNothing("")
+	assert.Equal(t, c.send("", "the topic takes plain messages too").DueMs, 0, "a plain message is due at")
+}
+
+func TestHTTP_ALateAckSaysWhichHandlesFailed(t *testing.T) {
+	g, c := startForHTTP(t)
+	c.send("", "a")
+	c.send("", "b")
+	late, extended := c.receive(), c.receive()
+	c.want(http.StatusOK, "POST T/groups/G/retry?delay=1h&handle="+extended.Handle, "")
+	g.advance(2 * time.Minute)
+	a := c.refused(409, "POST T/groups/G/ack?handle="+late.Handle+"&handle="+extended.Handle, "", "1 of 2 handles")
+	if !slices.Equal(a.Settled, []string{extended.Handle}) || len(a.Failed) != 1 || a.Failed[0].Handle != late.Handle {
+		t.Errorf("settled %v, failed %v", a.Settled, a.Failed)
+	}
+	c.refused(409, "POST T/groups/G/retry?handle="+late.Handle, "", "not in flight")
+	again := c.receive()
+	assert.True(t, again.MsgID == late.MsgID && again.ReconsumeTimes == 1, "got %+v again", again)
+}

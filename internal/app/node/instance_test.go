@@ -69,6 +69,30 @@ func call(t *testing.T, addr string, code int32, fields map[string]string, body 
 	return require.Value(c.Call(ctx, code, &ext, []byte(body)))(t)
 }
 
+func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
+	dir := t.TempDir()
+	i := start(t, dir)
+	sendTo(t, i, "hello")
+	route := call(t, i.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "T"}, "")
+	assert.Contains(t, string(route.Body), i.BrokerAddr())
+	assert.Equal(t, i.Health().State, health.Up, "health %+v")
+	require.NoError(t, i.Close(context.Background()))
+
+	i = start(t, dir)
+	assert.Equal(t, stored(t, i), 1, "after a restart the queue ends at")
+	require.NoError(t, i.Close(context.Background()))
+}
+
+func TestInstances_LiveBesideEachOther(t *testing.T) {
+	var list []*node.Instance
+	for range 5 {
+		list = append(list, start(t, t.TempDir()))
+	}
+	for _, i := range list {
+		assert.NoError(t, i.Close(context.Background()))
+	}
+}
+
 func TestConsole_SaysThatTheSchedulerIsOff(t *testing.T) {
 	i := startGuarded(t, node.Config{}, "scheduleMessageEnable=false")
 	_, body := ask(i.HTTPAddr(), "/health")

@@ -361,3 +361,50 @@ func TestCancelByID_ReachesEveryGroup(t *testing.T) {
 	a.wantCommit(remoting.ServiceNotAvailable, a.prepare("-", cancel("here")...))
 	l.awaitPending([]string{"level"}, a)
 }
+
+func TestKeys_ASendWithoutADelayStaysInItsQueue(t *testing.T) {
+	l, a, _ := startTwoGroups(t)
+	putKeys(12, "timeout", a)
+	for i := range 12 {
+		props := []string{"WMQ_TIMER_KEY", fmt.Sprint("k", i), "__SHARDINGKEY", "account"}
+		if i%2 == 0 {
+			props = append(props, "WMQ_DEDUP_KEY", fmt.Sprint(i))
+		}
+		reply := a.put(fmt.Sprint("paid", i), props...)
+		host, _, err := message.ParseOffsetID(fieldOf(reply, "msgId"))
+		assert.True(t, err == nil && host.String() == a.BrokerAddr(), "message %d is stored at %s (%v)", i, host, err)
+	}
+	l.wantPending(nil)
+}
+
+func TestKeys_ASeriesIsKeptThroughAnyGroup(t *testing.T) {
+	l := startGroups(t, 2)
+	var due []int64
+	for i, g := range []*group{l.all[0], l.all[1], l.all[0]} {
+		body := fmt.Sprint("v", i)
+		g.put(body, "WMQ_TIMER_KEY", "k", "WMQ_REPEAT", "@every 6h", "WMQ_TIMER_KEEP", "true", "TIMER_DELAY_SEC", fmt.Sprint(3600*(i+1)))
+		l.wantPending([]string{body})
+		due = append(due, append(l.all[0].pending(), l.all[1].pending()...)[0].DueMs)
+	}
+	assert.Equal(t, slices.Min(due), slices.Max(due), "the run was due at %v", due)
+}
+
+func TestKeys_FollowAGroupThatComesOrTurnsReadOnly(t *testing.T) {
+	l := startGroups(t, 1)
+	a := l.all[0]
+	putKeys(40, "v1", a)
+	b := l.add()
+	// These sends find their keys at the old home, or on their way.
+	want := putKeys(20, "v2", b)
+	for i := 20; i < 40; i++ {
+		want = append(want, fmt.Sprint("v1-", i))
+	}
+	l.awaitPending(want)
+	await.Until(t, "an untouched key at its new home", func() bool {
+		return slices.ContainsFunc(l.pending(b), func(body string) bool { return strings.HasPrefix(body, "v1") })
+	})
+
+	a.createTopic("T", 4)
+	l.awaitPending(putKeys(40, "v3", a, b), b)
+	l.wantPending(nil, a)
+}

@@ -101,6 +101,27 @@ func TestPause_HidesMessagesFromANotification(t *testing.T) {
 	assert.Equal(t, fieldOf(p.ask(remoting.Notification, anyQueuePop(0, ""), ""), "hasMsg"), "false", "a paused group is told hasMsg")
 }
 
+func TestLimit_LetsQueuesTakeTurns(t *testing.T) {
+	const queues = 5
+	g := startPaced(t, queues)
+	g.setGroup("max.receive.tps=1", "paused=true")
+	g.fill(10 * queues)
+	var pollers []*poller
+	for id := range queues {
+		pollers = append(pollers, g.newPoller("a").pull(remoting.PullMessage, id, long))
+	}
+	g.awaitHeld(queues)
+	g.setGroup("paused=")
+	for n := 1; n < 3*queues; n++ {
+		awaitGot(t, n, n, pollers...)
+		await.Until(t, "all polls to wait", func() bool { return g.groupMetric("waiting_polls") == queues })
+		g.advance(time.Second)
+	}
+	for _, p := range pollers {
+		awaitGot(t, 3, 3, p)
+	}
+}
+
 func TestLimit_CountsRetriesAndStartsInvisibleTimesAtTheHandOut(t *testing.T) {
 	g := startPaced(t, 1)
 	g.setGroup("max.receive.tps=1")

@@ -35,6 +35,35 @@ func stored(t *testing.T, i *node.Instance) int {
 	return require.Value(strconv.Atoi(fieldOf(reply, "offset")))(t)
 }
 
+func TestInMemory_RestartsInSequence(t *testing.T) {
+	ctx := context.Background()
+	i := inMemory(t, "flushDiskType=SYNC_FLUSH")
+	broker, namesrv := i.BrokerAddr(), i.NameServerAddr()
+	keepsPorts := func(what string, err error) {
+		t.Helper()
+		require.NoError(t, err, what)
+		require.Equal(t, i.BrokerAddr(), broker, what)
+		require.Equal(t, i.NameServerAddr(), namesrv, what)
+	}
+	sendTo(t, i, "1")
+	keepsPorts("restart", i.Restart(ctx))
+	assert.Equal(t, stored(t, i), 1, "messages after a restart")
+	sendTo(t, i, "2")
+	keepsPorts("kill", i.Kill(ctx))
+	assert.Equal(t, stored(t, i), 2, "each message was durable when it was acknowledged")
+	keepsPorts("snapshot", i.Snapshot(ctx, "two"))
+	sendTo(t, i, "3")
+	for range 2 {
+		keepsPorts("restore", i.Restore(ctx, "two"))
+		assert.Equal(t, stored(t, i), 2, "messages after restoring two")
+		sendTo(t, i, "another third")
+	}
+	keepsPorts("reset", i.Reset(ctx))
+	sendTo(t, i, "1")
+	assert.Equal(t, stored(t, i), 1, "messages after a reset and a send")
+	assert.Error(t, i.Restore(ctx, "none"), "what was never kept was restored")
+}
+
 func TestInMemory_KillLosesWhatWasNotDurable(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t, "flushIntervalCommitLog=3600000", "flushCommitLogThoroughInterval=3600000")

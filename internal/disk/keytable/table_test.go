@@ -24,7 +24,7 @@ import (
 type disk struct {
 	*region.Memory
 	written, asked, awaited, mapped atomic.Int64
-	cold, broken                    atomic.Bool
+	cold, broken, brokenDir         atomic.Bool
 }
 
 func newDisk() *disk { return &disk{Memory: region.NewMemory()} }
@@ -36,6 +36,13 @@ func (d *disk) Open(name string, size int) (region.Region, error) {
 	}
 	d.mapped.Add(1)
 	return diskRegion{r, d}, nil
+}
+
+func (d *disk) SyncDir(dir string) error {
+	if d.brokenDir.Load() {
+		return errors.New("the directory is broken")
+	}
+	return d.Memory.SyncDir(dir)
 }
 
 type diskRegion struct {
@@ -453,8 +460,12 @@ func TestSync_FailsWithTheDiskAndAfterClose(t *testing.T) {
 	fill(table, 0, 10)
 	s := table.Snapshot()
 	defer s.Release()
-	d.broken.Store(true)
+	d.brokenDir.Store(true)
 	_, err := s.Sync()
+	assert.ErrorContains(t, err, "directory")
+	d.broken.Store(true)
+	d.brokenDir.Store(false)
+	_, err = s.Sync()
 	assert.Error(t, err)
 	assert.Len(t, filesIn(t, d), 0)
 	require.NoError(t, table.Close())
