@@ -60,10 +60,15 @@ func (w *world) awaitRoute(name string) {
 	}
 }
 
-func makeTopicAnew(w *world) {
-	// A gRPC group without offsets may start at the end, so it reads the new topic at once.
+// lateStarters returns the groups that must read a new queue at once: a gRPC group without an offset may start at the end.
+func (w *world) lateStarters() []*group {
 	late := where(w.groups, func(g *group) bool { return g.has("grpc") && g.reads() })
 	need(!slices.ContainsFunc(late, func(g *group) bool { return g.pace != "" }))
+	return late
+}
+
+func makeTopicAnew(w *world) {
+	late := w.lateStarters()
 	w.bringKeysHome()
 	w.tell("delete the topic and create it again")
 	w.must(w.admin.DeleteTopic(w.ctx, topic))
@@ -80,10 +85,14 @@ func resize(w *world) {
 	// The model does not know the queue of a retry that a lane has handed over.
 	unplaced := func(b *debt) bool { return b.handed && b.unfinished() && b.place.broker == "" }
 	need(w.queues == 1 || !slices.ContainsFunc(w.debts, unplaced))
+	late := w.lateStarters()
 	w.queues = 3 - w.queues
 	w.routes++
 	w.tell("give the topic %d queues", w.queues)
 	w.putTopic(topic)
+	for _, g := range late {
+		w.consume(g, false)
+	}
 }
 
 func purge(w *world) {
