@@ -248,7 +248,12 @@ func (w *lightWorld) putGroup() {
 
 // delete deletes by name and age, or a topic. Unpublished records count.
 func (w *lightWorld) delete() {
-	models := lightModels(w.history, 0, math.MaxInt64)
+	models := lightModels(w.history, w.s.MinCommitLogOffset(), math.MaxInt64)
+	for name, m := range models {
+		if got, _ := w.s.Light(name); m.Min == m.Max {
+			m.LastStored = max(m.LastStored, got.LastStored) // see checkLight
+		}
+	}
 	names, since := w.names(), w.clock.NowMillis()-w.rng.Int64N(8)
 	var want []string
 	if w.rng.IntN(5) == 0 {
