@@ -129,6 +129,10 @@ func FuzzParseHandle(f *testing.F) {
 	})
 }
 
+func TestCheckUnicode_NamesTheFirstBadByte(t *testing.T) {
+	assert.ErrorContains(t, checkUnicode([]byte("\uFFFD\xe9\xff")), "byte 4 is 0xE9")
+}
+
 func FuzzCheckUnicode(f *testing.F) {
 	for _, text := range []string{"caf\xe9", "café", `\ud83d\ude00`, `\ud83d`, `\ude00\ud83d`, `\\ud83d`, `\\\udce9`, `\ud83d\u0041`, `\u12`, `\`} {
 		f.Add(text)

@@ -4,8 +4,16 @@ import (
 	"testing"
 	"testing/fstest"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
+
+func TestMachineBytes_CountsUsedMemoryToo(t *testing.T) {
+	var info unix.Sysinfo_t
+	assert.NoError(t, unix.Sysinfo(&info))
+	assert.Equal(t, machineBytes(), int64(info.Totalram)*int64(info.Unit))
+}
 
 func TestCgroupLimit(t *testing.T) {
 	const (

@@ -212,6 +212,12 @@ func TestBatch_EndsWithItsOffsetItsMessagesAndItsGroup(t *testing.T) {
 			s.opts.Offsets.Commit([]byte("L"), []byte(queueA), 0, 1)
 			s.Moved("L", queueA, false)
 		},
+		"made anew": func(r *rig.Rig, s *Service) {
+			rig.Made(r.Store.DeleteLight([]string{queueA}, start))
+			r.Put("P", "m", lightname.PropertyNames+"="+queueA)
+			s.opts.Offsets.Commit([]byte("L"), []byte(queueA), 0, 0)
+			s.Moved("L", queueA, false)
+		},
 		"purge": func(r *rig.Rig, s *Service) {
 			r.Must(r.Store.Hide(map[string]int64{"P": r.Store.LogEnd()}))
 			s.dropGone(start)
