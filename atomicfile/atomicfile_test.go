@@ -7,26 +7,21 @@ import (
 
 	"github.com/wheelmq/wheelmq/atomicfile"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
-
-func read(t *testing.T, path string) string {
-	t.Helper()
-	b := require.Value(os.ReadFile(path))(t)
-	return string(b)
-}
 
 func TestReplace(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "made", "file")
 	for _, content := range []string{"old", "new"} {
 		require.NoError(t, atomicfile.Replace(path, []byte(content)))
-		assert.Equal(t, read(t, path), content, "the file")
+		assert.Equal(t, fixture.Text(t, path), content, "the file")
 	}
 	require.NoError(t, atomicfile.Stage(path, []byte("staged")))
-	assert.Equal(t, read(t, path), "new", "staging changed the file to")
+	assert.Equal(t, fixture.Text(t, path), "new", "staging changed the file to")
 	require.NoError(t, atomicfile.Commit(path))
-	assert.Equal(t, read(t, path), "staged", "after the commit the file")
+	assert.Equal(t, fixture.Text(t, path), "staged", "after the commit the file")
 	assert.Error(t, atomicfile.Commit(path), "a commit of nothing succeeded")
 }
 

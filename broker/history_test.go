@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -133,10 +134,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l.passMinutes(1)
 	l.restart()
 	l.clock.Set(historyStartMs + 360_000)
-	var minutes []int64
-	for _, p := range l.hourOf(ofT).Points {
-		minutes = append(minutes, (p.AtMs-historyStartMs)/60_000)
-	}
+	minutes := lists.Map(l.hourOf(ofT).Points, func(p history.Point) int64 { return (p.AtMs - historyStartMs) / 60_000 })
 	text, _ := json.Marshal(minutes)
 	assert.True(t, string(text) == "[0,1,4]", "the minutes %s are recorded", text)
 	got := l.lastMinute(ofT)

@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -187,10 +188,7 @@ type liteMessage struct {
 type liteMessages []liteMessage
 
 func (list liteMessages) String() string {
-	var bodies []string
-	for _, m := range list {
-		bodies = append(bodies, m.body+strings.Repeat("'", m.times))
-	}
+	bodies := lists.Map(list, func(m liteMessage) string { return m.body + strings.Repeat("'", m.times) })
 	return strings.Join(bodies, " ")
 }
 

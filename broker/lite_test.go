@@ -15,6 +15,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,11 +26,7 @@ import (
 const wildcard, exclusive = "lite.sub.wildcard=true", "lite.sub.model=Exclusive"
 
 func liteNames(n int) []string {
-	names := make([]string, n)
-	for i := range names {
-		names[i] = "n" + strconv.Itoa(i)
-	}
-	return names
+	return lists.Of(n, func(i int) string { return "n" + strconv.Itoa(i) })
 }
 
 func TestLite_EverythingThatMakesReadyWakesAHeldPop(t *testing.T) {
@@ -247,9 +245,7 @@ func TestLite_AWildcardGroupGetsOldAndNewLiteTopics(t *testing.T) {
 }
 
 func TestLite_AWildcardGroupThatFallsFarBehindGetsEverything(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	const n = 34_000 // more than its list holds
 	l := liteLab(t, wildcard)

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -37,10 +38,7 @@ func (l *liveLab) change(lines ...string) {
 
 func (l *liveLab) shorten(keys ...string) {
 	l.t.Helper()
-	var lines []string
-	for _, key := range keys {
-		lines = append(lines, fmt.Sprint(key, "=", shortMs))
-	}
+	lines := lists.Map(keys, func(key string) string { return fmt.Sprint(key, "=", shortMs) })
 	l.change(lines...)
 }
 

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -123,11 +124,7 @@ func (o *orderly) lock(queues []int32) []int32 {
 	reply := o.must(remoting.LockBatchMQ, &remoting.ExtWriter{}, o.lockBody(queues))
 	var granted remoting.LockBatchResponseBody
 	require.NoError(o.m.t, json.Unmarshal(reply.Body, &granted))
-	var ids []int32
-	for _, mq := range granted.LockOKMQSet {
-		ids = append(ids, mq.QueueID)
-	}
-	return ids
+	return lists.Map(granted.LockOKMQSet, func(mq remoting.MessageQueue) int32 { return mq.QueueID })
 }
 
 func (o *orderly) lockBody(queues []int32) remoting.LockBatchBody {
@@ -179,12 +176,7 @@ func (o *orderly) rebalance() {
 			o.giveBack(id)
 		}
 	}
-	var wanted []int32
-	for _, id := range own {
-		if o.holds[id] == nil {
-			wanted = append(wanted, id)
-		}
-	}
+	wanted := lists.Where(own, func(id int32) bool { return o.holds[id] == nil })
 	if len(wanted) == 0 {
 		return
 	}

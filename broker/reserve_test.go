@@ -73,9 +73,7 @@ func (l *lab) pullAll(topic string, visit func(v *message.View)) {
 			SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
 		})
 		var head remoting.PullMessageResponse
-		if err := remoting.DecodeHeader(&reply.Ext, &head); err != nil {
-			l.t.Fatalf("pull: code %d %s: %v", reply.Code, reply.Remark, err)
-		}
+		require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head), "pull: code %d %s", reply.Code, reply.Remark)
 		at, code = head.NextBeginOffset, reply.Code
 		for rest := reply.Body; len(rest) > 0; {
 			v := rig.Made(message.ParseVerify(rest))

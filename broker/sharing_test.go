@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -101,12 +102,7 @@ func (m *sharing) join(rt *rapid.T) {
 
 // some draws a member that fits; without one the step does not apply.
 func (m *sharing) some(rt *rapid.T, fits func(*orderly) bool) *orderly {
-	var list []*orderly
-	for _, o := range m.members {
-		if fits(o) {
-			list = append(list, o)
-		}
-	}
+	list := lists.Where(m.members, fits)
 	if len(list) == 0 {
 		rt.Skip("no such member")
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -73,10 +74,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 	l, p := producerLab(t, "transactionCheckMax=1", "transactionTimeOut=1000", "transactionCheckInterval=1000")
 	const rounds, each = 40, 50
 	for round := range rounds {
-		halves := make([]half, each)
-		for i := range halves {
-			halves[i] = p.prepare("T", strconv.Itoa(round*each+i))
-		}
+		halves := lists.Of(each, func(i int) half { return p.prepare("T", strconv.Itoa(round*each+i)) })
 		l.advance(1500 * time.Millisecond)
 		var wg sync.WaitGroup
 		wg.Go(func() {
@@ -121,12 +119,9 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 	l.disk.SetLimit(1)
 	l.advance(2 * time.Minute)
 	assert.Equal(t, l.broker.OpenTransactions(), halves, "open while the disk is full")
-	refused := 0
-	for _, line := range lines.AllEntries() {
-		if line.Level == logrus.ErrorLevel && strings.Contains(line.Message, "unresolved transactions") {
-			refused++
-		}
-	}
+	refused := lists.Count(lines.AllEntries(), func(line *logrus.Entry) bool {
+		return line.Level == logrus.ErrorLevel && strings.Contains(line.Message, "unresolved transactions")
+	})
 	assert.NotEqual(t, refused, 0, "lines about it")
 	assert.AtMost(t, refused, 20, "lines about it")
 	l.disk.SetLimit(0)

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -212,10 +213,7 @@ func TestTransaction_Immunity(t *testing.T) {
 	p.prepare("T", "short", "CHECK_IMMUNITY_TIME_IN_SECONDS", "1")
 	early := p.prepare("T", "early", "CHECK_IMMUNITY_TIME_IN_SECONDS", "60")
 	l.advance(59 * time.Second)
-	var at []string
-	for _, q := range p.questions() {
-		at = append(at, q.body+" "+strconv.FormatInt((q.at-startMs)/1000, 10))
-	}
+	at := lists.Map(p.questions(), func(q question) string { return q.body + " " + strconv.FormatInt((q.at-startMs)/1000, 10) })
 	assert.EqualSlices(t, at, []string{"short 1", "short 4", "short 7", "long 30", "long 33", "long 36"}, "asked")
 	l.want(message.TopicTransCheckMax, "short", "long")
 	assert.Equal(t, p.end(early, message.SysFlagCommit, false).Code, remoting.Success)

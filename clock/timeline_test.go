@@ -107,9 +107,8 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 				if restart {
 					steps = 2
 				}
-				if n := len(r.log.AllEntries()); n != steps {
-					t.Errorf("step %v, restart %v: %d lines were logged, want one for each of %d steps", step, restart, n, steps)
-				}
+				n := len(r.log.AllEntries())
+				assert.Equal(t, n, steps, "step %v, restart %v: log lines, one for each step", step, restart)
 				r.close(l)
 			})
 		}

@@ -2,22 +2,19 @@ package config_test
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func write(t *testing.T, content string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "broker.conf")
-	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	return path
+	return fixture.File(t, "broker.conf", content)
 }
 
 func TestLoad(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -90,10 +91,7 @@ func TestLite_SettingsSuitTheGroup(t *testing.T) {
 }
 
 func names(prefix string, n int) (list []string) {
-	for i := range n {
-		list = append(list, prefix+strconv.Itoa(i))
-	}
-	return list
+	return lists.Of(n, func(i int) string { return prefix + strconv.Itoa(i) })
 }
 
 func TestLite_Refusals(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -37,10 +38,7 @@ func TestDecode_CompactEqualsIndented(t *testing.T) {
 		return s + `"`
 	}
 	for range 20_000 {
-		var fields []string
-		for range rng.IntN(5) {
-			fields = append(fields, quoted(2)+":"+one(quoted(1), quoted(8), "null", "12"))
-		}
+		fields := lists.Of(rng.IntN(5), func(int) string { return quoted(2) + ":" + one(quoted(1), quoted(8), "null", "12") })
 		members := []string{`"extFields":{` + strings.Join(fields, ",") + "}"}
 		for range rng.IntN(5) {
 			members = append(members, one(`"code"`, `"flag"`, `"opaque"`, `"version"`, `"language"`, `"codes"`, `"serializeTypeCurrentRPC"`)+

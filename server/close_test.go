@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -163,10 +164,7 @@ func TestGone(t *testing.T) {
 
 // A process of many tests starts many servers, each on a port of its own.
 func TestServer_IsFreedAfterClose(t *testing.T) {
-	var closed []weak.Pointer[Server]
-	for range 3 {
-		closed = append(closed, usedServer(t))
-	}
+	closed := lists.Of(3, func(int) weak.Pointer[Server] { return usedServer(t) })
 	for _, s := range closed {
 		await.Until(t, "a closed server is freed", func() bool {
 			runtime.GC()

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -111,10 +112,7 @@ func TestSendCopy_JoinsOnlyItsOwnBuffers(t *testing.T) {
 	}
 	withParts := item{head: []byte("e"), parts: [][]byte{[]byte("f")}, pooled: new(buffer)}
 	err := errors.Join(sendCopy('a'), sendCopy('b'), c.Send([]byte("c")), sendCopy('d'), c.enqueue(withParts), sendCopy('g'))
-	var got []string
-	for _, it := range c.queue {
-		got = append(got, string(it.head)+string(bytes.Join(it.parts, nil)))
-	}
+	got := lists.Map(c.queue, func(it item) string { return string(it.head) + string(bytes.Join(it.parts, nil)) })
 	want := []string{"ab", "c", "d", "ef", "g"}
 	assert.True(t, err == nil && slices.Equal(got, want) && c.queued == 7, "queued %d bytes as %q (%v), want %q", c.queued, got, err, want)
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -138,10 +140,7 @@ func (a *archive) scrub() []store.Damage {
 
 func (a *archive) carriedNames() (names []string) {
 	entries := require.Value(a.fs.List(carried.Dir))(a)
-	for _, e := range entries {
-		names = append(names, carried.Dir+"/"+e.Name)
-	}
-	return names
+	return lists.Map(entries, func(e region.Entry) string { return carried.Dir + "/" + e.Name })
 }
 
 // flip damages the byte of the first carried file at a place.
@@ -193,9 +192,7 @@ func TestLostFiles_NameWhatIsDamaged(t *testing.T) {
 }
 
 func TestCarried_ManyQueuesShareTheFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	const queues, rounds = 1200, 2
 	a := newArchive(t, region.NewMemory())

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -136,10 +137,10 @@ func TestCorruption_KeepsWhatIsNotDamaged(t *testing.T) {
 func (c corruption) check(t *testing.T, w wreck) {
 	t.Helper()
 	if c.refused != "" {
-		before := fingerprint(t, w.dir)
+		before := fixture.Fingerprint(t, w.dir)
 		_, err := store.Open(options(w.dir))
 		assert.ErrorContains(t, err, c.refused)
-		assert.Equal(t, fingerprint(t, w.dir), before, "the store changed")
+		assert.Equal(t, fixture.Fingerprint(t, w.dir), before, "the store changed")
 		return
 	}
 	s := mustOpen(t, options(w.dir))

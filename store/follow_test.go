@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -151,10 +152,7 @@ func TestFollow_RocketMQsRecords(t *testing.T) {
 	end, err := live.Append(0, log)
 	require.NoError(t, errors.Join(err, live.Confirm(end)))
 	for _, s := range []*store.Store{live, follower(t, disk.Killed())} {
-		var ends []int64
-		for _, topic := range s.QueueTopics() {
-			ends = append(ends, s.Queues(topic)[0].Max())
-		}
+		ends := lists.Map(s.QueueTopics(), func(topic string) int64 { return s.Queues(topic)[0].Max() })
 		assert.EqualSlices(t, ends, []int64{1, 101, 2}, "%.10q", s.QueueTopics())
 		assert.Equal(t, s.Published(), int64(len(log)), "%.10q", s.QueueTopics())
 	}

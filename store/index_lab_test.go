@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -60,10 +61,7 @@ func readIndexFiles(t *testing.T, dir string) map[string][]byte {
 }
 
 func inOrder(files map[string][]byte) (list [][]byte) {
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		list = append(list, files[name])
-	}
-	return list
+	return lists.Map(slices.Sorted(maps.Keys(files)), func(name string) []byte { return files[name] })
 }
 
 // keyed is a record with a key of its own, one that three share, and tags.

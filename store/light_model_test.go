@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -140,9 +141,7 @@ func (w *lightWorld) reopen(disk *region.Memory, following bool) {
 var lightNames = []string{"%LMQ%a", "%LMQ%a%+%", "%LMQ%$P$x", "%LMQ%$P$y", "%LMQ%$P$z", "%LMQ%$Q$x", "%LMQ%rare"}
 
 func (w *lightWorld) names() (names []string) {
-	for range 1 + w.rng.IntN(3) {
-		names = append(names, lightNames[w.rng.IntN(len(lightNames)-1)])
-	}
+	names = lists.Of(1+w.rng.IntN(3), func(int) string { return lightNames[w.rng.IntN(len(lightNames)-1)] })
 	switch w.rng.IntN(40) {
 	case 0:
 		names = append(names, "%LMQ%rare")

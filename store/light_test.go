@@ -19,6 +19,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -108,10 +110,7 @@ func TestLight_Limits(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := unstarted(t, options(dir))
-	var names []string
-	for i := range lightname.MaxPerRecord + 1 {
-		names = append(names, fmt.Sprint("%LMQ%", i))
-	}
+	names := lists.Of(lightname.MaxPerRecord+1, func(i int) string { return fmt.Sprint("%LMQ%", i) })
 	crowded := lightRecord("P", "x", "%LMQ%a")
 	crowded.Properties = message.PropertyAppend(crowded.Properties, "k", strings.Repeat("v", message.MaxPropertiesLength-len(crowded.Properties)-9))
 	for rec, want := range map[*message.Record]store.Status{
@@ -357,9 +356,7 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 }
 
 func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	disk := &fullForLight{FS: region.NewMemory()}
 	opts := options("")

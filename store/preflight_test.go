@@ -1,10 +1,8 @@
 package store_test
 
 import (
-	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,26 +12,10 @@ import (
 	"github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 )
-
-// fingerprint lists every name below a directory with its kind, size and content.
-func fingerprint(t *testing.T, dir string) string {
-	t.Helper()
-	var all strings.Builder
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			fmt.Fprintln(&all, path)
-			return err
-		}
-		b, err := os.ReadFile(path)
-		fmt.Fprintf(&all, "%s %d %x\n", path, len(b), sha256.Sum256(b))
-		return err
-	})
-	require.NoError(t, err)
-	return all.String()
-}
 
 // TestOpen_Refused_ChangesNothing opens what this store does not read. The error names the
 // reason, and the directory stays as it was.
@@ -72,11 +54,11 @@ func TestOpen_Refused_ChangesNothing(t *testing.T) {
 			for file, content := range c.files {
 				write(t, dir, file, content)
 			}
-			before := fingerprint(t, dir)
+			before := fixture.Fingerprint(t, dir)
 			_, err := store.Open(options(dir))
 			assert.ErrorContains(t, err, c.want)
 			assert.Equal(t, errors.Is(err, store.ErrUnsupported), c.unsupported, err)
-			assert.Equal(t, fingerprint(t, dir), before, "the directory changed")
+			assert.Equal(t, fixture.Fingerprint(t, dir), before, "the directory changed")
 		})
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -124,9 +125,7 @@ func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
 }
 
 func TestTails_AStartAndRetentionMapNoQuietQueue(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -106,10 +107,7 @@ func FuzzRecover(f *testing.F) {
 		for m := range messages {
 			require.True(t, messagesAgain[m], "opened again it lacks %s", m)
 		}
-		var puts []store.PutResult
-		for i := range 3 {
-			puts = append(puts, putOK(t, s, record(i)))
-		}
+		puts := lists.Of(3, func(i int) store.PutResult { return putOK(t, s, record(i)) })
 		mustClose(t, s)
 		s = openIdle(t, opts)
 		for i, p := range puts {

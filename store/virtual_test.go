@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -49,7 +50,7 @@ func TestVirtual_Refused_ChangesNothing(t *testing.T) {
 			s := mustOpen(t, makes)
 			fill(t, s, 0, c.records)
 			mustClose(t, s)
-			before := fingerprint(t, dir)
+			before := fixture.Fingerprint(t, dir)
 			s, err := store.Open(opens)
 			if c.want == "" {
 				require.NoError(t, err)
@@ -59,7 +60,7 @@ func TestVirtual_Refused_ChangesNothing(t *testing.T) {
 			if !errors.Is(err, store.ErrOtherClock) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), dir) {
 				t.Fatalf("%v, want %q", err, c.want)
 			}
-			require.Equal(t, fingerprint(t, dir), before, "the directory changed")
+			require.Equal(t, fixture.Fingerprint(t, dir), before, "the directory changed")
 			mustClose(t, mustOpen(t, makes))
 		})
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -212,9 +213,7 @@ func killedStore(t *testing.T) stopped {
 }
 
 func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	base := killedStore(t)
 	replica := onDisk(t, base.disk.Killed())

@@ -10,31 +10,23 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/assignment"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 func queues(n int) []remoting.MessageQueue {
-	list := make([]remoting.MessageQueue, n)
-	for i := range list {
-		list[i] = remoting.MessageQueue{BrokerName: "b", Topic: "T", QueueID: int32(n - 1 - i)}
-	}
-	return list
+	return lists.Of(n, func(i int) remoting.MessageQueue {
+		return remoting.MessageQueue{BrokerName: "b", Topic: "T", QueueID: int32(n - 1 - i)}
+	})
 }
 
 func clients(n int) []string {
-	list := make([]string, n)
-	for i := range list {
-		list[i] = fmt.Sprintf("c%02d", i)
-	}
-	return list
+	return lists.Of(n, func(i int) string { return fmt.Sprintf("c%02d", i) })
 }
 
 func ids(list []remoting.MessageQueue) string {
-	var s []string
-	for _, q := range list {
-		s = append(s, fmt.Sprint(q.QueueID))
-	}
+	s := lists.Map(list, func(q remoting.MessageQueue) string { return fmt.Sprint(q.QueueID) })
 	return strings.Join(s, " ")
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -32,10 +33,7 @@ func TestHashIsJavas(t *testing.T) {
 
 func TestCompile(t *testing.T) {
 	t.Parallel()
-	many := make([]string, 40)
-	for i := range many {
-		many[i] = fmt.Sprintf("tag%d", i)
-	}
+	many := lists.Of(40, func(i int) string { return fmt.Sprintf("tag%d", i) })
 	tests := []struct {
 		name, typ, expr string
 		wants, refuses  []string
@@ -150,10 +148,7 @@ func TestVerdictsAreCounted(t *testing.T) {
 // A comparison of each tag with all others would not end within the test's timeout.
 func TestTags_MayBeMillions(t *testing.T) {
 	t.Parallel()
-	hashes := make([]int32, 3_000_000)
-	for i := range hashes {
-		hashes[i] = int32(-2 * i)
-	}
+	hashes := lists.Of(3_000_000, func(i int) int32 { return int32(-2 * i) })
 	f := filter.Tags([]string{"a"}, hashes)
 	if !f.Match(-2_000_000) || !f.Match('a') || f.Match(-3) {
 		t.Error("the filter does not match exactly its tags")

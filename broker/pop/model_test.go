@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -358,12 +359,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 	}
 	got := m.popAs(inOrder, n, ms, true, attempt)
 	if len(o.acked) > 0 && slices.Max(o.acked) > o.next {
-		open := 0
-		for _, b := range o.block {
-			if !b.acked {
-				open++
-			}
-		}
+		open := lists.Count(o.block, func(b orderedMessage) bool { return !b.acked })
 		n = min(n, open)
 	}
 	var want []string
@@ -412,10 +408,7 @@ func (m *model) resetOrdered(rt *rapid.T) {
 }
 
 func bodiesOf(list []string) string {
-	var handles []handle
-	for _, b := range list {
-		handles = append(handles, handle{body: b})
-	}
+	handles := lists.Map(list, func(b string) handle { return handle{body: b} })
 	return bodies(handles)
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -23,10 +24,7 @@ var (
 )
 
 func bodies(handles []handle) string {
-	var all []string
-	for _, h := range handles {
-		all = append(all, h.body)
-	}
+	all := lists.Map(handles, func(h handle) string { return h.body })
 	return strings.Join(all, " ")
 }
 

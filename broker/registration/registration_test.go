@@ -20,7 +20,9 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -304,14 +306,9 @@ func TestSetNameServers_MovesTheRegistration(t *testing.T) {
 }
 
 func TestRegister_TableLargerThanAFrame(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
-	var names []string
-	for i := range 201 {
-		names = append(names, fmt.Sprintf("T%03d", i))
-	}
+	names := lists.Of(201, func(i int) string { return fmt.Sprintf("T%03d", i) })
 	topics := newTable(names...)
 	padding := map[string]string{"padding": strings.Repeat("x", remoting.MaxFrameLength/200)}
 	setQueues := func(n int32) {

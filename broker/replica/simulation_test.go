@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -253,15 +254,12 @@ func search(first uint64, n int, fault planted, text string) (seed uint64, viola
 }
 
 func TestSimulation_IsSafeAndMakesProgress(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	if *schedules == 1 {
 		simulate(*firstSeed, nothingPlanted, t.Logf)
 	}
-	if seed, violation := search(*firstSeed, *schedules, nothingPlanted, ""); violation != "" {
-		t.Fatalf("%s\nto see the events: go test ./broker/replica -run IsSafe -schedules 1 -seed %d", violation, seed)
-	}
+	seed, violation := search(*firstSeed, *schedules, nothingPlanted, "")
+	require.Equal(t, violation, "", "%s\nto see the events: go test ./broker/replica -run IsSafe -schedules 1 -seed %d", violation, seed)
 }
 
 func TestSimulation_RepeatsItself(t *testing.T) {

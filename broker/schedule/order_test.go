@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -328,12 +329,9 @@ func TestService_Refused_ShowsInHealth(t *testing.T) {
 
 // says counts the matching log entries.
 func (l *lab) says(level logrus.Level, part string) (n int) {
-	for _, e := range l.said.AllEntries() {
-		if e.Level == level && strings.Contains(e.Message, part) {
-			n++
-		}
-	}
-	return n
+	return lists.Count(l.said.AllEntries(), func(e *logrus.Entry) bool {
+		return e.Level == level && strings.Contains(e.Message, part)
+	})
 }
 
 // A failed save is logged once, shown in health and retried.

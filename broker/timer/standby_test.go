@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -53,9 +54,7 @@ func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
 
 // The copies outnumber what a standby keeps while it sorts and loads their hour.
 func TestStandby_FailoverInAFarBurst(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	const messages = 100_000
 	master, standby := newPair(t, func(l *lab) { l.inOrder, l.saveMs = false, 3000 })

@@ -8,6 +8,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -113,12 +114,7 @@ func TestLedger_KeepsABitForEach(t *testing.T) {
 	for offset := int64(6); offset < 5+n; offset++ {
 		l.close(offset)
 	}
-	kept := 0
-	for _, p := range l.pages {
-		if p != nil {
-			kept++
-		}
-	}
+	kept := lists.Count(l.pages, func(p *page) bool { return p != nil })
 	if kept > 2 || l.open != 1 || l.head != 5 {
 		t.Errorf("%d pages are kept, %d open, the head is %d", kept, l.open, l.head)
 	}

@@ -1,11 +1,8 @@
 package watchdog
 
+import "slices"
+
 // Looking reports whether a poll is running.
 func (w *Watchdog) Looking() bool {
-	for _, one := range w.watches {
-		if one.asking.Load() {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(w.watches, func(one *watch) bool { return one.asking.Load() })
 }

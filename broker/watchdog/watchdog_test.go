@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
@@ -110,12 +111,7 @@ func (l *lab) pass(ms int64, each func()) {
 func (l *lab) part() health.Result { return l.health.Report().Parts["watchdog"] }
 
 func (l *lab) says(level logrus.Level) (n int) {
-	for _, e := range l.log.AllEntries() {
-		if e.Level == level {
-			n++
-		}
-	}
-	return n
+	return lists.Count(l.log.AllEntries(), func(e *logrus.Entry) bool { return e.Level == level })
 }
 
 func (l *lab) gauge(name string) float64 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -71,9 +72,7 @@ func TestGrow(t *testing.T) {
 }
 
 func TestGrow_SendsTopicsInLists(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	const topics = 2100
 	l, a := newLabOfOne(t)
 	var list []string

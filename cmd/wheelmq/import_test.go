@@ -7,7 +7,6 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -22,15 +21,14 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 )
 
 func savedAs(t *testing.T, content string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "lines")
-	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	return path
+	return fixture.File(t, "lines", content)
 }
 
 // output returns what a command line that succeeds prints on stdout.
@@ -104,9 +102,7 @@ func TestExport_NamesWhatAShrinkHides(t *testing.T) {
 
 // One group has more than the export sorts in memory, and the other has small messages that are due then and later.
 func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	l, _ := newOrdersLab(t)
 	at := time.Now().Add(time.Hour).UnixMilli()
 	var lines strings.Builder

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/shard"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -303,10 +304,7 @@ func TestLite_SettingsReachAGroupThatJoins(t *testing.T) {
 func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 	l := newLiteLab(t, "broker-a")
 	l.expect(0, "", "send chats other --count 6")
-	var ids []string
-	for range 4 {
-		ids = append(ids, l.send("chat-1", "x").MsgID)
-	}
+	ids := lists.Of(4, func(int) string { return l.send("chat-1", "x").MsgID })
 	want := func(i int, state explain.State, says string) {
 		t.Helper()
 		e := printed[explain.Explanation](l.groupsLab, "why --topic chats "+ids[i])

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -29,9 +30,7 @@ func execute(args ...string) (code int, output string) {
 
 func writeConf(t *testing.T, content string) string {
 	t.Helper()
-	path := filepath.Join(t.TempDir(), "broker.conf")
-	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	return path
+	return fixture.File(t, "broker.conf", content)
 }
 
 func onLoopback(args ...string) []string { return append(args, "--bind=127.0.0.1", "--free-ports") }
@@ -202,9 +201,7 @@ var samples = map[string]sample{
 // TestPublicFiles starts a server from each file of a collection that other people wrote and that is
 // therefore kept beside the repository.
 func TestPublicFiles(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	dir := require.Value(filepath.Abs("../../../shared/conf"))(t)
 	files, _ := filepath.Glob(filepath.Join(dir, "[0-9]*.[cp][or]*")) // .conf and .properties

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -28,10 +29,7 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 	expectFound := func(text string, want ...string) {
 		t.Helper()
 		page := printed[control.PendingPage](l, "timers find "+text)
-		var got []string
-		for _, p := range page.Pending {
-			got = append(got, p.ID)
-		}
+		got := lists.Map(page.Pending, func(p control.Pending) string { return p.ID })
 		assert.EqualSlices(t, got, want, text)
 		assert.Equal(t, page.Scanned, "", text)
 	}

@@ -1,9 +1,7 @@
 package offline_test
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -13,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -123,16 +122,5 @@ func (b *builder) offline() *offline.Dir {
 // fingerprint lists every name below the directory with its size and content.
 func (b *builder) fingerprint() string {
 	b.t.Helper()
-	var all strings.Builder
-	err := filepath.WalkDir(b.dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			fmt.Fprintln(&all, path)
-			return err
-		}
-		content, err := os.ReadFile(path)
-		fmt.Fprintf(&all, "%s %d %x\n", path, len(content), sha256.Sum256(content))
-		return err
-	})
-	require.NoError(b.t, err)
-	return all.String()
+	return fixture.Fingerprint(b.t, b.dir)
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
@@ -157,11 +158,7 @@ func checkpointed(t *testing.T) (*region.Memory, *timer.State) {
 func files(t *testing.T, disk region.FS) []string {
 	t.Helper()
 	entries := require.Value(disk.List(logDir))(t)
-	names := make([]string, len(entries))
-	for i, e := range entries {
-		names[i] = path.Join(logDir, e.Name)
-	}
-	return names
+	return lists.Map(entries, func(e region.Entry) string { return path.Join(logDir, e.Name) })
 }
 
 func TestOpen_ReportsFilesThatAreMissingOrCut(t *testing.T) {

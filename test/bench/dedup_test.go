@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -55,9 +56,8 @@ func TestDedup(t *testing.T) {
 	defer c.Close()
 	before := c.MaxOffset(t, "Dedup", 0)
 	row("a duplicate", "WMQ_DEDUP_KEY", rounds, some)
-	if stored := c.MaxOffset(t, "Dedup", 0) - before; stored > 0 {
-		t.Errorf("%d duplicates were stored", stored)
-	}
+	stored := c.MaxOffset(t, "Dedup", 0) - before
+	assert.AtMost(t, stored, 0, "%d duplicates were stored", stored)
 	fmt.Printf("\na new key costs %.2f times a plain send; the table takes %.0f B for each key\n",
 		float64(keyed)/float64(plain), float64(diskParts(t, target)["dedup"])/float64(total+rounds*some))
 }

@@ -104,9 +104,8 @@ func resident(t *testing.T, dir string) (cached, size int64) {
 			return
 		}
 		in := make([]byte, (info.Size()+page-1)/page)
-		if _, _, errno := syscall.Syscall(syscall.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(unsafe.Pointer(&in[0]))); errno != 0 {
-			t.Error(errno)
-		}
+		_, _, errno := syscall.Syscall(syscall.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(unsafe.Pointer(&in[0])))
+		assert.Equal(t, errno, 0)
 		for _, v := range in {
 			cached += int64(v&1) * page
 		}

@@ -53,9 +53,7 @@ func TestDrain(t *testing.T) {
 		if status = askDrain(t, c, remoting.GetDrainStatus); status.Moved > before.Moved {
 			moved = time.Now()
 		}
-		if time.Since(began) > 5*await.Patience {
-			t.Fatalf("the drain does not end: %+v", status)
-		}
+		require.AtMost(t, time.Since(began), 5*await.Patience, "the drain does not end: %+v", status)
 	}
 	ended := time.Now()
 	close(stop)
@@ -79,9 +77,7 @@ func TestDrain(t *testing.T) {
 func askDrain(t *testing.T, c *wire.Conn, code int32) (status remoting.DrainStatus) {
 	t.Helper()
 	reply := c.Call(t, int(code), nil, []byte("{}"))
-	if err := json.Unmarshal(reply.Body, &status); err != nil {
-		t.Fatalf("request %d: %s: %v", code, reply.Remark, err)
-	}
+	require.NoError(t, json.Unmarshal(reply.Body, &status), "request %d: %s", code, reply.Remark)
 	return status
 }
 

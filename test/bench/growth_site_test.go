@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -161,10 +162,7 @@ func (s *site) commit(group, topic string, queue int) {
 }
 
 func (s *site) fillWide() {
-	var topics []string
-	for i := range s.topics / 10 {
-		topics = append(topics, topicName(10*i))
-	}
+	topics := lists.Of(s.topics/10, func(i int) string { return topicName(10 * i) })
 	s.heartbeat(s.broker, "wide", wideGroup, append(topics, wideTopic)...)
 	each(len(topics), func(i int) {
 		s.send(wideTopic, i)

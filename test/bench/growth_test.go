@@ -56,15 +56,11 @@ func TestGrowth(t *testing.T) {
 	for i, c := range large.costs {
 		ratio := float64(c.cpu) / float64(small.costs[i].cpu)
 		fmt.Printf("| %s | %.1f | %.1f | %.1f |\n", c.step, small.costs[i].cpu.Seconds()*1000, c.cpu.Seconds()*1000, ratio)
-		if c.cpu > mostGrowth*(small.costs[i].cpu+noticeable) {
-			t.Errorf("%s costs %.1f times as much at ten times the size", c.step, ratio)
-		}
+		assert.AtMost(t, c.cpu, mostGrowth*(small.costs[i].cpu+noticeable), "%s costs %.1f times as much at ten times the size", c.step, ratio)
 		assert.False(t, strings.HasPrefix(c.step, "/console/") && c.cpu > slowestPage, "%s takes %v", c.step, c.cpu)
 	}
 	fmt.Printf("| anonymous memory, MB | %d | %d | %.1f |\n", small.memory/1e6, large.memory/1e6, float64(large.memory)/float64(small.memory))
-	if large.memory > min(500e6, mostGrowth*small.memory) {
-		t.Errorf("the server used %d MB", large.memory/1e6)
-	}
+	assert.AtMost(t, large.memory, min(500e6, mostGrowth*small.memory), "the server used %d MB", large.memory/1e6)
 }
 
 func runSweep(t *testing.T, topics int) *sweep {

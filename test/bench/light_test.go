@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -68,10 +69,7 @@ func TestManyLiteTopics(t *testing.T) {
 
 // fillLite sends one message to each of so many lite topics.
 func fillLite(t *testing.T, target *peer.Target, total int) {
-	requests := make([]prepared, conns)
-	for queue := range requests {
-		requests[queue] = liteRequest(queue)
-	}
+	requests := lists.Of(conns, liteRequest)
 	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
 	require.AtMost(t, refused, 0)
 }

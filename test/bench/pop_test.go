@@ -93,9 +93,8 @@ func popRound(t *testing.T, target *peer.Target, topic string, row popRow, total
 	if t.Failed() {
 		t.FailNow()
 	}
-	if n := left.Load(); n < 0 {
-		t.Errorf("%s: %s: %d messages came twice", target.Kind, topic, -n)
-	}
+	n := left.Load()
+	assert.AtLeast(t, n, 0, "%s: %s: %d messages came twice", target.Kind, topic, -n)
 	return sample{messages: total, wall: wall, cpu: cpuTime(t, target.PIDs()) - before}
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -66,9 +67,7 @@ func TestManyQueues(t *testing.T) {
 
 // check compares a start with the goals, and with that of a tenth of the queues if there was one.
 func (c startCost) check(t *testing.T, tenth startCost) {
-	if c.memory > manyQueuesMemory {
-		t.Errorf("the start took %.0f MiB", mib(c.memory))
-	}
+	assert.AtMost(t, c.memory, manyQueuesMemory, "the start took %.0f MiB", mib(c.memory))
 	if tenth.cpu > 0 && (c.cpu > tenfoldCost*(tenth.cpu+noticeable) || c.memory > tenfoldCost*tenth.memory) {
 		t.Errorf("ten times the queues took %v and %.0f MiB, against %v and %.0f MiB", c.cpu, mib(c.memory), tenth.cpu, mib(tenth.memory))
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -111,10 +112,7 @@ func TestReplicationCopy(t *testing.T) {
 		sendLoad{size: 1024, batch: 20}.send(t, m.subject, "Old", conns, window)
 	}
 	flushed()
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = sendLoad{size: 128, batch: 1}.request("Old", i)
-	}
+	requests := lists.Of(conns, func(i int) prepared { return sendLoad{size: 128, batch: 1}.request("Old", i) })
 	m.withSlave(1)
 	if envInt("WHEELMQ_BENCH_IDLE_SLAVE", 0) == 1 {
 		runWhenIdle(t, m.slave[0])

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -41,10 +42,7 @@ func (l sendLoad) variant(topic string, queue int, producer string) prepared {
 	}
 	properties := drawProperties()
 	if l.batch > 1 {
-		items := make([]wire.BatchItem, l.batch)
-		for i := range items {
-			items[i] = wire.BatchItem{Body: body, Properties: drawProperties()}
-		}
+		items := lists.Of(l.batch, func(int) wire.BatchItem { return wire.BatchItem{Body: body, Properties: drawProperties()} })
 		code, body, properties = wire.SendBatchMessage, wire.Batch(items...), ""
 	}
 	p := prepare(code, map[string]string{
@@ -72,10 +70,7 @@ func drawKey() string { return fmt.Sprint("k", rand.Uint64()>>rand.IntN(60)) }
 
 // send pipelines total messages, with one connection for each queue.
 func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int) {
-	requests := make([]prepared, queues)
-	for i := range requests {
-		requests[i] = l.request(topic, i)
-	}
+	requests := lists.Of(queues, func(i int) prepared { return l.request(topic, i) })
 	inFlight := depth
 	if l.batch > 1 {
 		inFlight = max(4, 16/queues)

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -233,10 +234,7 @@ func (s *soak) guard(need int64) {
 // plainRate is what plain sends of the same size reach.
 func (s *soak) plainRate(size int64) float64 {
 	s.t.Helper()
-	requests := make([]prepared, conns)
-	for queue := range requests {
-		requests[queue] = plain("SoakPlain", queue, 1)
-	}
+	requests := lists.Of(conns, func(queue int) prepared { return plain("SoakPlain", queue, 1) })
 	start := time.Now()
 	refused, err := pipeline(s.target.BrokerAddr, requests, soakDepth, int(size/conns))
 	require.True(s.t, err == nil && refused <= 0, "%d plain sends were refused: %v", refused, err)

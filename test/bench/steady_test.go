@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -93,10 +94,7 @@ func (l steadyLoad) run(t *testing.T, s subject, name string) steadyResult {
 		s.createTopic(t, r.topic(i), l.queues)
 	}
 	s.createTopic(t, r.timerTopic(), 1)
-	producers := make([]*multiplexer, steadyProducers)
-	for i := range producers {
-		producers[i] = r.dial(t, s)
-	}
+	producers := lists.Of(steadyProducers, func(int) *multiplexer { return r.dial(t, s) })
 	warmMemory(t)
 	r.began = time.Now().Add(time.Second) // for the pulls to arrive
 	r.consume(t, s)

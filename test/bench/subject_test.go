@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -28,9 +29,7 @@ func subjectOf(target *peer.Target) subject {
 
 // withNull starts the null server, unless WHEELMQ_BENCH_FLOOR=0, and returns it after the others.
 func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
-	for _, target := range servers {
-		subjects = append(subjects, subjectOf(target))
-	}
+	subjects = lists.Map(servers, subjectOf)
 	if envInt("WHEELMQ_BENCH_FLOOR", 1) == 0 {
 		return subjects
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -93,10 +94,7 @@ func (r *namesRun) request(topic string, queue int, key func(queue, n int) int, 
 
 func (r *namesRun) send(topic string, count int, key func(queue, n int) int, due func() int64, cancel bool) {
 	r.t.Helper()
-	requests := make([]prepared, conns)
-	for queue := range requests {
-		requests[queue] = r.request(topic, queue, key, due, cancel)
-	}
+	requests := lists.Of(conns, func(queue int) prepared { return r.request(topic, queue, key, due, cancel) })
 	refused := require.Value(pipeline(r.target.BrokerAddr, requests, depth, count/conns))(r.t)
 	require.AtMost(r.t, refused, 0)
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -37,10 +38,7 @@ func timers(topic string, queue, body int, due func(n int) int64) prepared {
 // sendTimers stores timers over all queues; due is given the number of a message of one queue.
 func sendTimers(t *testing.T, target *peer.Target, topic string, total, body int, due func(n int) int64) time.Duration {
 	t.Helper()
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = timers(topic, i, body, due)
-	}
+	requests := lists.Of(conns, func(i int) prepared { return timers(topic, i, body, due) })
 	start := time.Now()
 	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
 	require.AtMost(t, refused, 0, target.Kind)
@@ -101,10 +99,7 @@ func sendPlain(t *testing.T, target *peer.Target, topic string, total, body int)
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
 	c.MustCreateTopic(t, topic, conns)
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = plain(topic, i, body)
-	}
+	requests := lists.Of(conns, func(i int) prepared { return plain(topic, i, body) })
 	start := time.Now()
 	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
 	require.AtMost(t, refused, 0, target.Kind)

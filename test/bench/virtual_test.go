@@ -78,9 +78,7 @@ func (c *turner) ask(path string, answer any) (status int) {
 	case err != nil || reply.StatusCode != http.StatusOK:
 		c.t.Fatalf("%s: %s %s (%v)", path, reply.Status, text, err)
 	default:
-		if err := json.Unmarshal(text, answer); err != nil {
-			c.t.Fatalf("%s: %v in %s", path, err, text)
-		}
+		require.NoError(c.t, json.Unmarshal(text, answer), "%s in %s", path, text)
 	}
 	return reply.StatusCode
 }
@@ -93,9 +91,8 @@ func expire(t *testing.T, target *peer.Target) {
 	t.Helper()
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
-	if got := c.Call(t, deleteExpired, nil, nil); got.Code != wire.Success {
-		t.Fatalf("deleteExpiredCommitLog: %d %s", got.Code, got.Remark)
-	}
+	got := c.Call(t, deleteExpired, nil, nil)
+	require.Equal(t, got.Code, wire.Success, "deleteExpiredCommitLog: %d %s", got.Code, got.Remark)
 }
 
 // awaitTakenIn waits until the server has taken every timer out of the queue.

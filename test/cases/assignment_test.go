@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -23,9 +24,7 @@ func assignments(t *testing.T, c *wire.Conn, topic, group, client, strategy stri
 			Mode         string     `json:"mode"`
 		} `json:"messageQueueAssignments"`
 	}
-	if err := json.Unmarshal(answer.Body, &body); err != nil {
-		t.Fatalf("%s: %v", answer.Body, err)
-	}
+	require.NoError(t, json.Unmarshal(answer.Body, &body), "%s", answer.Body)
 	if body.Assignments == nil {
 		return nil
 	}

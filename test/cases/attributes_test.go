@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -23,9 +24,7 @@ func attributesOf(t *testing.T, c *wire.Conn, code int, field, name string) stri
 	answer := c.Call(t, code, map[string]string{field: name}, nil)
 	wantCode(t, "configuration", answer, wire.Success)
 	var config struct{ Attributes map[string]string }
-	if err := json.Unmarshal(answer.Body, &config); err != nil {
-		t.Fatalf("configuration: %s, %v", answer.Body, err)
-	}
+	require.NoError(t, json.Unmarshal(answer.Body, &config), "configuration: %s", answer.Body)
 	return fmt.Sprint(config.Attributes)
 }
 

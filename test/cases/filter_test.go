@@ -12,6 +12,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -58,10 +59,7 @@ func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	suite.Eventually(t, slow, "the offset passes all 30 messages", func() bool {
 		return committed(t, c, group, topic, 1) == 30
 	})
-	want := make([]string, 10)
-	for i := range want {
-		want[i] = fmt.Sprintf("Aa %d", i)
-	}
+	want := lists.Of(10, func(i int) string { return fmt.Sprintf("Aa %d", i) })
 	assert.EqualSlices(t, seen.sorted(), want, "consumed")
 }
 

@@ -100,9 +100,8 @@ func TestCorrectionOffsets(t *testing.T) {
 		t.Helper()
 		answer := c.Call(t, codeCorrectionOffset, map[string]string{"topic": topic, "compareGroup": "", "filterGroups": without}, nil)
 		wantCode(t, "correction", answer, wire.Success)
-		if got := strings.ReplaceAll(string(answer.Body), `"`, ""); got != want {
-			t.Errorf("without %q: %s, want %s", without, answer.Body, want)
-		}
+		got := strings.ReplaceAll(string(answer.Body), `"`, "")
+		assert.Equal(t, got, want, "without %q", without)
 	}
 	// The real broker's keys are numbers, without quotes.
 	ask("", "{correctionOffsets:{0:2}}")

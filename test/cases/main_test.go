@@ -6,6 +6,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -59,9 +60,5 @@ func wantCode(t *testing.T, what string, answer *wire.Frame, code int) {
 
 // bodies are the bodies of messages as strings, in order.
 func bodies(messages []wire.Message) []string {
-	list := make([]string, len(messages))
-	for i, m := range messages {
-		list[i] = string(m.Body)
-	}
-	return list
+	return lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
 }

@@ -244,9 +244,7 @@ func TestDataVersion_TellsWhetherToRegisterAgain(t *testing.T) {
 		wantCode(t, "query of the data version", answer, wire.Success)
 		if len(answer.Body) != 0 {
 			known = new(dataVersion)
-			if err := json.Unmarshal(answer.Body, known); err != nil {
-				t.Fatalf("data version %q: %v", answer.Body, err)
-			}
+			require.NoError(t, json.Unmarshal(answer.Body, known), "data version %q", answer.Body)
 		}
 		return answer.Ext["changed"], known
 	}

@@ -42,9 +42,7 @@ func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
 		"queue 9 of 4":  c.QueryOffset(t, group, topic, 9, nil),
 	} {
 		wantCode(t, what, answer, wire.QueryNotFound)
-		if !strings.HasPrefix(answer.Remark, "Not found") {
-			t.Errorf("%s: remark %q, want it to begin with \"Not found\"", what, answer.Remark)
-		}
+		assert.True(t, strings.HasPrefix(answer.Remark, "Not found"), "%s: remark %q, want it to begin with \"Not found\"", what, answer.Remark)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -18,11 +19,7 @@ import (
 
 // popped are the bodies of a pop's messages, in order.
 func popped(got wire.Popped) []string {
-	var list []string
-	for _, m := range got.Messages {
-		list = append(list, string(m.Body))
-	}
-	return list
+	return lists.Map(got.Messages, func(m wire.PoppedMessage) string { return string(m.Body) })
 }
 
 func wantPopped(t *testing.T, what string, got wire.Popped, want ...string) {

@@ -65,9 +65,7 @@ func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
 		}
 		wantCode(t, expression, got.Frame, code)
 		assert.EqualSlices(t, bodies(got.Messages), want, "%s: pulled", expression)
-		if got.NextBeginOffset != 8 {
-			t.Errorf("%s: next offset %d, want 8: what does not match is passed", expression, got.NextBeginOffset)
-		}
+		assert.Equal(t, got.NextBeginOffset, 8, "%s: next offset %d, want 8: what does not match is passed", expression, got.NextBeginOffset)
 	}
 }
 

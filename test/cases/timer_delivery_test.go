@@ -186,9 +186,7 @@ func TestTimerAdmin(t *testing.T) {
 		answer := c.Call(t, wire.GetTimerMetrics, nil, nil)
 		wantCode(t, "metrics", answer, wire.Success)
 		var m metrics
-		if err := json.Unmarshal(answer.Body, &m); err != nil {
-			t.Fatalf("metrics %s: %v", answer.Body, err)
-		}
+		require.NoError(t, json.Unmarshal(answer.Body, &m), "metrics %s", answer.Body)
 		return m.TimingCount[topic].Count == 3
 	})
 	suite.Eventually(t, slow, "the checkpoint has taken three messages in", func() bool {

@@ -118,9 +118,8 @@ func TestTimer_LevelWins(t *testing.T) {
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
 	require.Len(t, got.Messages, 1, got.Frame)
 	require.Equal(t, string(got.Messages[0].Body), "once", got.Frame)
-	if waited := time.Since(begin); waited < time.Second {
-		t.Errorf("delivered after %v, before its level's second", waited)
-	}
+	waited := time.Since(begin)
+	assert.AtLeast(t, waited, time.Second, "delivered after %v, before its level's second", waited)
 	sec, kept := got.Messages[0].Properties["TIMER_DELAY_SEC"]
 	assert.False(t, kept, "TIMER_DELAY_SEC=%s is still on the message", sec)
 }

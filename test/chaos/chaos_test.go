@@ -54,9 +54,7 @@ func TestChaos(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", next), func(t *testing.T) {
 			t.Parallel()
 			report := startRun(t, s, os.Getenv(soundEnv)).play(faults)
-			if !report.OK() {
-				t.Error(&report)
-			}
+			assert.True(t, report.OK(), &report)
 			mu.Lock()
 			defer mu.Unlock()
 			total.Add(report)

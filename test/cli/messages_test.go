@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -35,10 +36,7 @@ func lines(t *testing.T, args ...string) (list []shown) {
 }
 
 func texts(list []shown) string {
-	var words []string
-	for _, m := range list {
-		words = append(words, m.Text)
-	}
+	words := lists.Map(list, func(m shown) string { return m.Text })
 	return strings.Join(words, " ")
 }
 

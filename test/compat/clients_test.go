@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -240,9 +241,5 @@ func (b *inbox) wantOnce(t *testing.T, want ...string) {
 
 // numbered are the bodies "prefix 0" to "prefix n-1".
 func numbered(prefix string, n int) []string {
-	list := make([]string, n)
-	for i := range list {
-		list[i] = fmt.Sprintf("%s %d", prefix, i)
-	}
-	return list
+	return lists.Of(n, func(i int) string { return fmt.Sprintf("%s %d", prefix, i) })
 }

@@ -59,9 +59,8 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 			t.Errorf("%q arrived with DELAY=%q", a.Body, a.GetProperty("DELAY"))
 			continue
 		}
-		if waited := a.at.Sub(begin[level]); waited < delayOf(level) {
-			t.Errorf("level %d arrived after %v, before its %v", level, waited, delayOf(level))
-		}
+		waited := a.at.Sub(begin[level])
+		assert.AtLeast(t, waited, delayOf(level), "level %d arrived after %v, before its %v", level, waited, delayOf(level))
 		assert.Equal(t, a.Topic, l.topic, "level %d arrived in topic", level)
 	}
 	// The store says it for certain: a second copy would be in a queue by now or
@@ -126,9 +125,7 @@ func TestTimers_NeverEarly(t *testing.T) {
 	latest := int64(0)
 	for _, a := range box.all() {
 		late := a.StoreTimestamp - due[string(a.Body)]
-		if late < 0 {
-			t.Errorf("%q was stored for delivery %d ms early", a.Body, -late)
-		}
+		assert.AtLeast(t, late, 0, "%q was stored for delivery %d ms early", a.Body, -late)
 		latest = max(latest, late)
 		assert.Equal(t, a.Topic, l.topic, "%q arrived in topic", a.Body)
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -37,10 +38,7 @@ func TestDelayLevelsUnderLoad(t *testing.T) {
 	t.Parallel()
 	rate, seconds := setting(t, "WHEELMQ_LOAD_RATE", 200), setting(t, "WHEELMQ_LOAD_SECONDS", 5)
 	l := newLab(t, 4)
-	messages := make([]*loadMessage, rate*seconds)
-	for i := range messages {
-		messages[i] = &loadMessage{level: 1 + i%3}
-	}
+	messages := lists.Of(rate*seconds, func(i int) *loadMessage { return &loadMessage{level: 1 + i%3} })
 	box := l.push(t, newInbox(), consumer.MessageSelector{}, consumer.WithPullBatchSize(32), consumer.WithPullInterval(0))
 
 	var sleepers sync.WaitGroup

@@ -75,17 +75,15 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 			if _, err := fmt.Sscanf(string(a.Body), "delayed %d of level %d", &i, &level); err != nil {
 				continue
 			}
-			if waited := a.at.Sub(begin[string(a.Body)]); waited < delayOf(level) {
-				t.Errorf("%s: %q arrived after %v, before its %v", name, a.Body, waited, delayOf(level))
-			}
+			waited := a.at.Sub(begin[string(a.Body)])
+			assert.AtLeast(t, waited, delayOf(level), "%s: %q arrived after %v, before its %v", name, a.Body, waited, delayOf(level))
 		}
 	}
 	for body := range after.counts() {
 		assert.False(t, strings.HasPrefix(body, "plain"), "%q was consumed before the restart and arrived again", body)
 	}
-	if got := l.rewire(t).stored(t); got != int64(len(plain)+len(delayed)) {
-		t.Errorf("%d messages are in the topic, want %d", got, len(plain)+len(delayed))
-	}
+	got := l.rewire(t).stored(t)
+	assert.Equal(t, got, int64(len(plain)+len(delayed)), "messages in the topic")
 
 	send(t, p, l.message("the old producer goes on"))
 	suite.Eventually(t, limit, "the old producer reaches the living member", func() bool {

@@ -65,9 +65,7 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 	attempts := map[string]int32{}
 	for _, a := range box.all() {
 		body := string(a.Body)
-		if a.ReconsumeTimes != attempts[body] {
-			t.Errorf("attempt %d at %q has reconsumeTimes %d", attempts[body], body, a.ReconsumeTimes)
-		}
+		assert.Equal(t, a.ReconsumeTimes, attempts[body], "attempt %d at %q has reconsumeTimes %d", attempts[body], body, a.ReconsumeTimes)
 		attempts[body]++
 		if body != "doomed" {
 			continue

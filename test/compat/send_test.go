@@ -77,9 +77,7 @@ func TestSendBatch_KeepsOrderAndProperties(t *testing.T) {
 	assert.Equal(t, len(strings.Split(result.OffsetMsgID, ",")), len(want), "message ids")
 	l.settle(t, len(want))
 	got := l.wire.PullAll(t, wire.Pull{Group: l.group, Topic: l.topic, QueueID: result.MessageQueue.QueueId})
-	if len(got) != len(want) {
-		t.Fatalf("%d messages in queue %d, want %d", len(got), result.MessageQueue.QueueId, len(want))
-	}
+	require.Equal(t, len(got), len(want), "%d messages in queue %d, want %d", len(got), result.MessageQueue.QueueId, len(want))
 	for i, m := range got {
 		if string(m.Body) != want[i] || m.Properties["TAGS"] != fmt.Sprintf("tag%d", i%3) || m.Properties["KEYS"] != fmt.Sprintf("key%d", i) {
 			t.Errorf("message %d is %q with %v", i, m.Body, m.Properties)

@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -87,9 +88,7 @@ func (s *shop) call(code int32, fields string, args ...any) {
 		ext.String(name, value)
 	}
 	reply := require.Value(s.control.Broker().Call(s.t.Context(), code, &ext, nil))(s.t)
-	if reply.Code != remoting.Success {
-		s.t.Fatal(reply.Remark)
-	}
+	require.Equal(s.t, reply.Code, remoting.Success, reply.Remark)
 }
 
 // kill makes n dead letters of the group billing.
@@ -159,9 +158,6 @@ func (s *shop) holds(topic string, n int64) {
 func (s *shop) waits(want ...int64) {
 	s.t.Helper()
 	pending := require.Value(s.control.Pending(s.t.Context()))(s.t)
-	var got []int64
-	for _, p := range pending {
-		got = append(got, (p.DueMs-opening.UnixMilli())/60_000)
-	}
+	got := lists.Map(pending, func(p control.Pending) int64 { return (p.DueMs - opening.UnixMilli()) / 60_000 })
 	require.EqualSlices(s.t, got, want, "messages are due after %v minutes, want %v", got, want)
 }

@@ -95,9 +95,8 @@ func (p *poppers) sendAll(t *testing.T) {
 		for ; len(items) < 100 && n < p.total; n++ {
 			items = append(items, wire.BatchItem{Body: fmt.Appendf(nil, "p-%d", n)})
 		}
-		if answer := conn.SendBatch(t, wire.Send{Topic: popTopic, QueueID: n / 100 % queues}, items...); answer.Code != wire.Success {
-			t.Fatalf("send: %d %s", answer.Code, answer.Remark)
-		}
+		answer := conn.SendBatch(t, wire.Send{Topic: popTopic, QueueID: n / 100 % queues}, items...)
+		require.Equal(t, answer.Code, wire.Success, "send: %d %s", answer.Code, answer.Remark)
 	}
 }
 

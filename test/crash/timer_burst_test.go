@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -67,10 +68,7 @@ func (b *burst) send(t *testing.T) {
 	t.Helper()
 	b.acked, b.cancels = make([]atomic.Bool, b.n), make([]atomic.Int32, b.n)
 	b.at = time.Now().Add(4*time.Second + time.Duration(b.n)*time.Second/2500).UnixMilli()
-	conns := make([]*wire.Conn, 4)
-	for i := range conns {
-		conns[i] = wire.Dial(t, b.target.BrokerAddr)
-	}
+	conns := lists.Of(4, func(int) *wire.Conn { return wire.Dial(t, b.target.BrokerAddr) })
 	var next atomic.Int64
 	var wg sync.WaitGroup
 	for s := range burstSenders {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -182,12 +183,7 @@ func (h *history) checkpoint(t *testing.T) []byte {
 // waiting are the timers of earlier rounds that can be cancelled.
 func (h *history) waiting() (list []*timer) {
 	now := time.Now().UnixMilli()
-	for _, m := range h.timers {
-		if m.acked && m.delay == 0 && m.cancel == never && m.at > now {
-			list = append(list, m)
-		}
-	}
-	return list
+	return lists.Where(h.timers, func(m *timer) bool { return m.acked && m.delay == 0 && m.cancel == never && m.at > now })
 }
 
 // timerCounts are how many timers were acknowledged, and what became of these.

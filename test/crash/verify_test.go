@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -124,12 +125,7 @@ func (h *history) verifyOnce(t *testing.T, l left) {
 // verifyPlaces checks that what was acknowledged or read at an offset is still there.
 func (h *history) verifyPlaces(t *testing.T, l left) {
 	t.Helper()
-	moved := 0
-	for _, s := range h.acked {
-		if s.level == 0 && idOf([]byte(l.at[s.place])) != s.id {
-			moved++
-		}
-	}
+	moved := lists.Count(h.acked, func(s sent) bool { return s.level == 0 && idOf([]byte(l.at[s.place])) != s.id })
 	for place, body := range h.reads {
 		if l.at[place] != body {
 			moved++
@@ -192,12 +188,7 @@ func (h *history) untried(t *testing.T) (missing []string) {
 	if h.target.Kind == peer.Real {
 		return nil // what it does in so few rounds is left to chance
 	}
-	delayed := 0
-	for _, s := range h.acked {
-		if s.level > 0 {
-			delayed++
-		}
-	}
+	delayed := lists.Count(h.acked, func(s sent) bool { return s.level > 0 })
 	timers, deals := h.countTimers(), h.countDeals()
 	for what, n := range map[string]int{
 		"plain messages": len(h.acked) - delayed, "delayed messages": delayed, "messages that were read": len(h.reads),

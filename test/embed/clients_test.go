@@ -27,8 +27,7 @@ var limit = await.Scaled(3 * time.Minute)
 
 func send(t *testing.T, p rocketmq.Producer, m *primitive.Message) *primitive.SendResult {
 	t.Helper()
-	result, err := p.SendSync(t.Context(), m)
-	require.NoError(t, err)
+	result := require.Value(p.SendSync(t.Context(), m))(t)
 	require.Equal(t, result.Status, primitive.SendOK, "send status")
 	return result
 }

@@ -26,8 +26,7 @@ const (
 func TestOlderClient(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	checkout, err := filepath.Abs("../..")
-	require.NoError(t, err)
+	checkout := require.Value(filepath.Abs("../.."))(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/shop")))
 	run := func(args ...string) string {
@@ -37,16 +36,13 @@ func TestOlderClient(t *testing.T) {
 		// A workspace of whoever runs this is not the module's. With the same flags, most packages are compiled already.
 		cmd.Env = append(os.Environ(), "GOWORK=off", "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod")
 		out, err := cmd.CombinedOutput()
-		if err != nil {
-			t.Fatalf("go %s: %v\n%s", strings.Join(args, " "), err, out)
-		}
+		require.NoError(t, err, "go %s\n%s", strings.Join(args, " "), out)
 		return string(out)
 	}
 	run("mod", "edit", "-replace", "github.com/wheelmq/wheelmq="+checkout)
 	run("test", "-count=1", "./...")
-	if got := strings.TrimSpace(run("list", "-m", client)); got != client+" "+version {
-		t.Errorf("the module has %q, want %s", got, version)
-	}
+	got := strings.TrimSpace(run("list", "-m", client))
+	assert.Equal(t, got, client+" "+version, "the client of the module")
 	imports := run("list", "-deps", "github.com/wheelmq/wheelmq/wheelmqtest")
 	assert.False(t, strings.Contains(imports, "rocketmq-client-go"), "wheelmqtest imports a client")
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
@@ -63,10 +64,7 @@ func newProducer(t *testing.T, mq *wheelmqtest.Broker, retries int, timeout time
 
 func send(t *testing.T, p rocketmq.Producer, bodies ...string) (*primitive.SendResult, error) {
 	t.Helper()
-	msgs := make([]*primitive.Message, len(bodies))
-	for i, body := range bodies {
-		msgs[i] = primitive.NewMessage(topic, []byte(body))
-	}
+	msgs := lists.Map(bodies, func(body string) *primitive.Message { return primitive.NewMessage(topic, []byte(body)) })
 	return p.SendSync(t.Context(), msgs...)
 }
 
@@ -118,10 +116,7 @@ func (r received) next(t *testing.T) *primitive.MessageExt {
 
 // bodies are what is stored in the topic, in order.
 func bodies(mq *wheelmqtest.Broker) string {
-	var list []string
-	for _, msg := range mq.Messages(topic) {
-		list = append(list, string(msg.Body))
-	}
+	list := lists.Map(mq.Messages(topic), func(msg wheelmqtest.Message) string { return string(msg.Body) })
 	return strings.Join(list, " ")
 }
 

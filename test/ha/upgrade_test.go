@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -102,7 +101,5 @@ func (o *operator) verify(master *group.Node) {
 			wrong = append(wrong, fmt.Sprintf("%s has %d queues and %d retries, want %d", name, queues, retries, want))
 		}
 	}
-	if len(wrong) > 0 {
-		o.t.Fatalf("on %s after change %d: %s", master, o.serial, strings.Join(wrong, "; "))
-	}
+	require.Len(o.t, wrong, 0, "on %s after change %d", master, o.serial)
 }

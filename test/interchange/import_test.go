@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -106,14 +108,14 @@ func wantImported(t *testing.T, home string) {
 	from, heir := filepath.Join(home, "store"), peer.HomeDir(t)
 	_, err = os.Stat(filepath.Join(from, "abort"))
 	killed := err == nil
-	before := fingerprint(t, from)
+	before := fixture.Fingerprint(t, from)
 	out, errs, code := command(t, "store", "import", "--message-delay-level", foreignConf()["messageDelayLevel"],
 		from, filepath.Join(heir, "store"))
 	if code != 0 || strings.Contains(errs, "level=") { // a slow import shows its progress there
 		t.Fatalf("store import: exit code %d\n%s%s", code, out, errs)
 	}
 	t.Log(out)
-	assert.Equal(t, fingerprint(t, from), before, "the import has changed the original")
+	assert.Equal(t, fixture.Fingerprint(t, from), before, "the import has changed the original")
 	wantSound(t, filepath.Join(heir, "store"))
 	server := peer.StartIn(t, peer.Ours, heir, askingConf(foreignConf()))
 	c := wire.Dial(t, server.BrokerAddr)
@@ -145,21 +147,16 @@ func wantImported(t *testing.T, home string) {
 func wantBodies(t *testing.T, c *wire.Conn, topic string, want ...string) []wire.Message {
 	t.Helper()
 	messages := c.PullAll(t, wire.Pull{Group: "look", Topic: topic})
-	var got []string
-	for _, m := range messages {
-		got = append(got, string(m.Body))
-	}
-	if slices.Sort(got); !slices.Equal(got, slices.Sorted(slices.Values(want))) {
-		t.Errorf("%s has %q, want %q", topic, got, want)
-	}
+	got := lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
+	slices.Sort(got)
+	assert.EqualSlices(t, got, slices.Sorted(slices.Values(want)), topic)
 	return messages
 }
 
 func wantOffset(t *testing.T, c *wire.Conn, group, topic string, want int64) {
 	t.Helper()
-	if answer := c.QueryOffset(t, group, topic, 0, nil); answer.Ext["offset"] != strconv.FormatInt(want, 10) {
-		t.Errorf("the offset of %s in %s: %v, want %d", group, topic, answer, want)
-	}
+	answer := c.QueryOffset(t, group, topic, 0, nil)
+	assert.Equal(t, answer.Ext["offset"], strconv.FormatInt(want, 10), "the offset of %s in %s: %v, want %d", group, topic, answer, want)
 }
 
 // wantOrders finds each order in its queue, by the ID that its producer has, and some by their keys.

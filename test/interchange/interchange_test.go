@@ -156,9 +156,7 @@ func wantDelivered(t *testing.T, r *writer, before contents, pending map[string]
 			continue
 		}
 		m := copies[0]
-		if m.StoreTimestamp < due[body] {
-			t.Errorf("%q arrived %d ms early", body, due[body]-m.StoreTimestamp)
-		}
+		assert.AtLeast(t, m.StoreTimestamp, due[body], "%q arrived %d ms early", body, due[body]-m.StoreTimestamp)
 		if m.Properties["TAGS"] != "Late" || m.Properties["DELAY"] != fmt.Sprint(pending[body]) {
 			t.Errorf("%q arrived with %v", body, m.Properties)
 		}

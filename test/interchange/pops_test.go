@@ -114,9 +114,8 @@ func (w *writer) wantBlocked(t *testing.T) {
 	got := w.c.MustPop(t, inOrder("a1"))
 	require.Len(t, got.Messages, 3, got.Frame)
 	assert.Equal(t, string(got.Messages[0].Body), "step 1", got.Frame)
-	if again := w.c.MustPop(t, inOrder("a2")); len(again.Messages) > 0 {
-		t.Errorf("another attempt pops %v", again.Frame)
-	}
+	again := w.c.MustPop(t, inOrder("a2"))
+	assert.Len(t, again.Messages, 0, "another attempt pops %v", again.Frame)
 }
 
 // TestPops_ToTheRealBroker: what was in flight comes back from the copy, and nothing else.

@@ -1,16 +1,11 @@
 package interchange
 
 import (
-	"crypto/sha256"
-	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -53,24 +48,7 @@ func timerFiles(t *testing.T, store string) string {
 	t.Helper()
 	all := ""
 	for _, name := range []string{"timerwheel", "timerlog", "config/timercheck"} {
-		all += fingerprint(t, filepath.Join(store, name))
+		all += fixture.Fingerprint(t, filepath.Join(store, name))
 	}
 	return all
-}
-
-// fingerprint lists every name below a directory with its size and content.
-func fingerprint(t *testing.T, dir string) string {
-	t.Helper()
-	var all strings.Builder
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			fmt.Fprintln(&all, path)
-			return err
-		}
-		content, err := os.ReadFile(path)
-		fmt.Fprintf(&all, "%s %d %x\n", path, len(content), sha256.Sum256(content))
-		return err
-	})
-	require.NoError(t, err)
-	return all.String()
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -36,10 +37,7 @@ func configuration() map[string]string {
 }
 
 func delayLevels() string {
-	items := make([]string, len(delays))
-	for i, d := range delays {
-		items[i] = strconv.Itoa(int(d.Seconds())) + "s"
-	}
+	items := lists.Map(delays, func(d time.Duration) string { return strconv.Itoa(int(d.Seconds())) + "s" })
 	return strings.Join(items, " ")
 }
 

@@ -12,6 +12,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -32,9 +33,7 @@ func promtool(t *testing.T, dir string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), path, args...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("promtool %s: %v\n%s", strings.Join(args, " "), err, out)
-	}
+	require.NoError(t, err, "promtool %s\n%s", strings.Join(args, " "), out)
 	return string(out)
 }
 
@@ -58,8 +57,7 @@ func succeeds(t *testing.T, dir string, args ...string) bool {
 
 func read(t *testing.T, name string) string {
 	t.Helper()
-	b := require.Value(os.ReadFile(filepath.Join(deploy, name)))(t)
-	return string(b)
+	return fixture.Text(t, filepath.Join(deploy, name))
 }
 
 // TestAlerts: Prometheus takes the rules, and each alert fires and does not fire as its test says.

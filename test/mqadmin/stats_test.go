@@ -71,9 +71,7 @@ func view(t *testing.T, c *wire.Conn, name, key string) (statistics, bool) {
 		assert.True(t, answer.Code == wire.SystemError && answer.Remark == want, "%s of %s: %v", name, key, answer)
 		return s, false
 	}
-	if err := json.Unmarshal(answer.Body, &s); err != nil {
-		t.Fatalf("%s: %v", answer.Body, err)
-	}
+	require.NoError(t, json.Unmarshal(answer.Body, &s), "%s", answer.Body)
 	return s, true
 }
 

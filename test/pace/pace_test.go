@@ -145,9 +145,8 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 			c.MustCreateGroup(t, wire.Group{Name: group, RetryMax: 16})
 		}
 		mode := fmt.Appendf(nil, `{"topic":%q,"consumerGroup":"java-pop","mode":"POP","popShareQueueNum":0}`, topic)
-		if f := c.Call(t, setMessageRequestMode, nil, mode); f.Code != 0 {
-			t.Fatal(f.Remark)
-		}
+		f := c.Call(t, setMessageRequestMode, nil, mode)
+		require.Equal(t, f.Code, 0, f.Remark)
 	}
 	nameServer := wire.Dial(t, brokers[0].NameServerAddr)
 	l.await("the route", func() bool {

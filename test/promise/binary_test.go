@@ -16,6 +16,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -95,9 +96,7 @@ var (
 
 // metrics returns the names, types and labels of a scrape.
 func metrics(page string) (surface []string) {
-	for _, m := range metricType.FindAllStringSubmatch(page, -1) {
-		surface = append(surface, m[1])
-	}
+	surface = lists.Map(metricType.FindAllStringSubmatch(page, -1), func(m []string) string { return m[1] })
 	for _, m := range metricLabels.FindAllStringSubmatch(page, -1) {
 		for _, label := range labelName.FindAllStringSubmatch(m[2], -1) {
 			surface = append(surface, m[1]+" by "+label[1])

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -105,10 +106,7 @@ func equal[T comparable](t *testing.T, what string, got, want T) {
 }
 
 func bodies(messages []wire.Message) string {
-	var list []string
-	for _, m := range messages {
-		list = append(list, string(m.Body))
-	}
+	list := lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
 	return strings.Join(list, " ")
 }
 
@@ -162,10 +160,7 @@ func verifyPending(t *testing.T, s *peer.Target, c *wire.Conn) {
 		equal(t, "at "+d.body, bodies(read(t, c, "due", "*")), want)
 	}
 	equal(t, "transactions", bodies(read(t, c, "paid", "*")), "committed open")
-	var again []wire.Message
-	for _, m := range c.MustPop(t, worker).Messages {
-		again = append(again, m.Message)
-	}
+	again := lists.Map(c.MustPop(t, worker).Messages, func(m wire.PoppedMessage) wire.Message { return m.Message })
 	equal(t, "redelivered jobs", bodies(again), "in-flight")
 }
 

@@ -67,9 +67,7 @@ func output(t *testing.T, program string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Stderr = &stderr
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatalf("%s: %v\n%s%s", cmd, err, out, &stderr)
-	}
+	require.NoError(t, err, "%s\n%s%s", cmd, out, &stderr)
 	return string(out)
 }
 

@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -25,8 +26,7 @@ import (
 // blocks are the code blocks of a language in docs/reference/cookbook.md.
 func blocks(t *testing.T, language string) (list []string) {
 	t.Helper()
-	text, err := os.ReadFile("../../docs/reference/cookbook.md")
-	require.NoError(t, err)
+	text := require.Value(os.ReadFile("../../docs/reference/cookbook.md"))(t)
 	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
 		list = append(list, m[1])
 	}
@@ -46,16 +46,13 @@ func TestCookbookInGo(t *testing.T) {
 	t.Parallel()
 	onlyOurs(t)
 	list := blocks(t, "go")
-	file := write(t, "orders_test.go", strings.Join(list, "\n"))
+	file := fixture.File(t, "orders_test.go", strings.Join(list, "\n"))
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
 	cmd.Dir = ".."
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	if passed := strings.Count(string(out), "--- PASS: Test"); passed < len(list) {
-		t.Errorf("%d tests passed of %d blocks\n%s", passed, len(list), out)
-	}
+	require.NoError(t, err, "%s", out)
+	passed := strings.Count(string(out), "--- PASS: Test")
+	assert.AtLeast(t, passed, len(list), "%d tests passed of %d blocks\n%s", passed, len(list), out)
 }
 
 const testingProgram = `
@@ -78,7 +75,7 @@ func TestTestingSnippet_TurnsTheClock(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	onlyOurs(t)
-	file := write(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "docs/build/testing.md", "In Go"), 1))
+	file := fixture.File(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "docs/build/testing.md", "In Go"), 1))
 	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
 	cmd.Dir = ".."
 	out, err := cmd.CombinedOutput()
@@ -91,13 +88,10 @@ func TestTestingSnippet_TurnsTheClock(t *testing.T) {
 // Maven runs.
 func TestCookbookInJava(t *testing.T) {
 	t.Parallel()
-	source, err := os.ReadFile("../../java/wheelmq-junit5/src/test/java/io/github/wheelmq/junit5/CookbookTest.java")
-	require.NoError(t, err)
+	source := require.Value(os.ReadFile("../../java/wheelmq-junit5/src/test/java/io/github/wheelmq/junit5/CookbookTest.java"))(t)
 	class := unindented(string(source))
 	for _, block := range blocks(t, "java") {
-		if !strings.Contains(class, unindented(block)) {
-			t.Errorf("CookbookTest does not have\n%s", block)
-		}
+		assert.Contains(t, class, unindented(block), "CookbookTest")
 	}
 }
 
@@ -139,9 +133,7 @@ func runShell(t *testing.T, s started, block string) {
 	t.Helper()
 	script := curl + strings.ReplaceAll(block, httpAddress, s.HTTP)
 	out, err := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script).CombinedOutput()
-	if err != nil {
-		t.Errorf("%v\n%s%s", err, block, out)
-	}
+	assert.NoError(t, err, "%s%s", block, out)
 }
 
 // started is what the ready file says.
@@ -150,15 +142,13 @@ type started struct{ NameServer, HTTP string }
 // serveCookbook runs the command line of a block, on free ports.
 func serveCookbook(t *testing.T, dir, block string) (s started) {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	args, found := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(block), "bin/"), "wheelmq ")
 	require.True(t, found, "the first block does not start the server: %s", block)
 	ready := filepath.Join(dir, "ready.json")
 	cmd := exec.Command(bin, append(strings.Fields(args), "--free-ports", "--ready-file", ready, "--exit-with-stdin")...)
 	cmd.Dir = dir
-	stdin, err := cmd.StdinPipe()
-	require.NoError(t, err)
+	stdin := require.Value(cmd.StdinPipe())(t)
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		_ = stdin.Close()
@@ -174,14 +164,12 @@ func serveCookbook(t *testing.T, dir, block string) (s started) {
 // startsAnother runs a block that starts a server and waits for it, on free ports.
 func startsAnother(t *testing.T, block string) {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
 	script := strings.Replace(block, "bin/wheelmq serve", bin+" serve --free-ports", 1) + "\nkill $!\nwait $!\n"
 	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
 	cmd.Dir = t.TempDir()
-	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Errorf("%v\n%s%s", err, block, out)
-	}
+	out, err := cmd.CombinedOutput()
+	assert.NoError(t, err, "%s%s", block, out)
 }
 
 // fails is the program under test that cannot bill any order.
@@ -189,9 +177,7 @@ func fails(t *testing.T, s started) {
 	t.Helper()
 	goclient.Quiet()
 	out, err := exec.Command("curl", "-sS", "--fail-with-body", "-X", "PUT", "http://"+s.HTTP+"/test/topics/orders?queues=1").CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v: %s", err, out)
-	}
+	require.NoError(t, err, "%s", out)
 	goclient.Consumer(t, s.NameServer, "billing", "orders", goclient.Fails)
 }
 

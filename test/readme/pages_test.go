@@ -182,8 +182,7 @@ func TestPythonWithTLS(t *testing.T) {
 func guides(t *testing.T) (pages []string) {
 	t.Helper()
 	for _, pattern := range []string{"README*.md", "docs/README.md", "docs/start/*", "docs/build/*", "docs/run/*", "docs/runbooks/*"} {
-		found, err := fs.Glob(os.DirFS(root), pattern)
-		require.NoError(t, err)
+		found := require.Value(fs.Glob(os.DirFS(root), pattern))(t)
 		pages = append(pages, found...)
 	}
 	return pages

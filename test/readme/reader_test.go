@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -44,9 +45,7 @@ var patient = strings.NewReplacer(
 
 func readPage(t *testing.T, page string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(root, page))
-	require.NoError(t, err)
-	return string(text)
+	return fixture.Text(t, filepath.Join(root, page))
 }
 
 // section returns the text between a heading and the next heading of the second level.
@@ -75,12 +74,9 @@ func scriptOf(text string) string {
 // follow runs a script in an empty directory and on free ports. Every command must succeed, and the output must match prints.
 func follow(t *testing.T, script, prints string) {
 	t.Helper()
-	bin, err := peer.Binary()
-	require.NoError(t, err)
-	absoluteRoot, err := filepath.Abs(root)
-	require.NoError(t, err)
-	firstPort, err := freeport.Take(portRange)
-	require.NoError(t, err)
+	bin := require.Value(peer.Binary())(t)
+	absoluteRoot := require.Value(filepath.Abs(root))(t)
+	firstPort := require.Value(freeport.Take(portRange))(t)
 	dir := t.TempDir()
 	env := append(os.Environ(), "BIN="+bin, "ROOT="+absoluteRoot, fmt.Sprint("TIMEOUT_MS=", await.Request.Milliseconds()),
 		"WHEELMQ_CONTEXTS_FILE="+filepath.Join(dir, "contexts.json"), "WHEELMQ_CONTEXT=", "NAMESRV_ADDR=")
@@ -118,8 +114,7 @@ func showLogs(t *testing.T, dir string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is valid
 	for _, file := range files {
-		log, err := os.ReadFile(file)
-		require.NoError(t, err)
+		log := require.Value(os.ReadFile(file))(t)
 		t.Logf("%s:\n%s", filepath.Base(file), peer.LastLines(string(log)))
 	}
 }

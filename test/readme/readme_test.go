@@ -2,13 +2,12 @@
 package readme_test
 
 import (
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -22,13 +21,6 @@ func snippet(t *testing.T, page, heading string) string {
 	return block[2]
 }
 
-func write(t *testing.T, name, program string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	require.NoError(t, os.WriteFile(path, []byte(program), 0o600))
-	return path
-}
-
 const embeddingProgram = `
 package main
 
@@ -36,7 +28,6 @@ import (
 	"context"
 	"fmt"
 	"log"
-	"os"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
@@ -73,11 +64,9 @@ func TestEmbeddingSnippet_Starts(t *testing.T) {
 // goRun runs a program with what the module in dir requires.
 func goRun(t *testing.T, dir, program string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "run", write(t, "main.go", program))
+	cmd := exec.CommandContext(t.Context(), "go", "run", fixture.File(t, "main.go", program))
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
+	require.NoError(t, err, "%s", out)
 	return string(out)
 }

@@ -17,8 +17,7 @@ type tool func(t *testing.T) string
 
 func python(t *testing.T) string {
 	peer.RequireTools(t, "python3")
-	interpreter, err := peer.Python(t.Context(), "../proxy/clients/python/requirements.txt")
-	require.NoError(t, err)
+	interpreter := require.Value(peer.Python(t.Context(), "../proxy/clients/python/requirements.txt"))(t)
 	return fmt.Sprintf(`venv/bin/python() { HOME=$PWD %q "$@"; }`, interpreter)
 }
 
@@ -35,8 +34,7 @@ func node(t *testing.T) string {
 func java(project string) tool {
 	return func(t *testing.T) string {
 		peer.RequireJava(t)
-		built, err := peer.BuildMaven(t.Context(), project)
-		require.NoError(t, err)
+		built := require.Value(peer.BuildMaven(t.Context(), project))(t)
 		jvm := peer.JavaClient(t.Context(), t.TempDir(), "classes:"+built.Classpath)
 		require.NoError(t, jvm.Err)
 		return fmt.Sprintf(`run_java() { javac -J%s -proc:none -d classes -cp %q *.java && exec '%s' "$1"; }`,

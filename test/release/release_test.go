@@ -43,9 +43,7 @@ func (s shell) try(command ...string) (string, error) {
 func (s shell) run(command ...string) string {
 	s.t.Helper()
 	out, err := s.try(command...)
-	if err != nil {
-		s.t.Fatalf("%s: %v\n%s", strings.Join(command, " "), err, out)
-	}
+	require.NoError(s.t, err, "%s\n%s", strings.Join(command, " "), out)
 	return out
 }
 

@@ -25,9 +25,7 @@ func TestOrderly(t *testing.T) {
 	seen := l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
 		before := l.now()
 		time.Sleep(50 * time.Millisecond)
-		if !l.now().Equal(before) {
-			t.Errorf("%q was overtaken", m.Body)
-		}
+		assert.True(t, l.now().Equal(before), "%q was overtaken", m.Body)
 		if string(m.Body) == "again" && tries.Add(1) == 1 {
 			return consumer.SuspendCurrentQueueAMoment
 		}

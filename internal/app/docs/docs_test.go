@@ -2,6 +2,7 @@ package docs_test
 
 import (
 	"os"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -55,12 +56,7 @@ func states(cell, value string) bool {
 	if err != nil {
 		return cell == value
 	}
-	for _, worth := range unitsOfKeys[unit] {
-		if strconv.FormatInt(n*worth, 10) == value {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(unitsOfKeys[unit], func(worth int64) bool { return strconv.FormatInt(n*worth, 10) == value })
 }
 
 func TestLimits_StateTheDefaultsOfTheirKeys(t *testing.T) {

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"maps"
 	"math"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -17,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/page"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -27,17 +27,11 @@ const (
 	reference = root + "/docs/reference/"
 )
 
-func read(t *testing.T, file string) string {
-	t.Helper()
-	text := require.Value(os.ReadFile(file))(t)
-	return string(text)
-}
-
 // row returns a row of a page's table. The code supplies the first two cells, and the page keeps the meaning that it has.
 func row(t *testing.T, file, first, second string) string {
 	t.Helper()
 	meaning := ""
-	for line := range strings.Lines(read(t, file)) {
+	for line := range strings.Lines(fixture.Text(t, file)) {
 		if strings.HasPrefix(line, "| "+first+" |") {
 			cells := strings.Split(line, "|")
 			meaning = strings.TrimSpace(cells[len(cells)-2])
@@ -52,7 +46,7 @@ var declaredCode = regexp.MustCompile(`int32 = (\d+)`)
 func TestReference_Codes(t *testing.T) {
 	const file = reference + "codes.md"
 	table := "\n| code | name | meaning |\n|---|---|---|\n"
-	for _, constant := range declaredCode.FindAllStringSubmatch(read(t, root+"/remoting/response_codes.go"), -1) {
+	for _, constant := range declaredCode.FindAllStringSubmatch(fixture.Text(t, root+"/remoting/response_codes.go"), -1) {
 		number := constant[1]
 		code := require.Value(strconv.ParseInt(number, 10, 32))(t)
 		name := remoting.ResponseCodeName(int32(code))
@@ -106,7 +100,7 @@ func TestReference_Metrics(t *testing.T) {
 			return filepath.SkipDir
 		}
 		if strings.HasSuffix(path, ".go") && !strings.HasSuffix(path, "_test.go") {
-			source := joinedStrings.ReplaceAllString(read(t, path), "")
+			source := joinedStrings.ReplaceAllString(fixture.Text(t, path), "")
 			assert.Equal(t, partOfName.FindString(source), "", "%s must write a metric's name whole, or the table lacks it", path)
 			for _, found := range declaredMetric.FindAllStringSubmatch(source, -1) {
 				helps[found[1]] = found[2]
@@ -122,7 +116,7 @@ func TestReference_Metrics(t *testing.T) {
 
 	releases, _ := filepath.Glob(root + "/test/promise/testdata/*/metrics.txt") // the pattern is valid
 	for _, release := range releases {
-		for _, name := range slices.Compact(metricName.FindAllString(read(t, release), -1)) {
+		for _, name := range slices.Compact(metricName.FindAllString(fixture.Text(t, release), -1)) {
 			name = histogramPart.ReplaceAllString(name, "")
 			assert.True(t, helps[name] != "", "the table in %s lacks the released metric %s", file, name)
 		}
@@ -131,7 +125,7 @@ func TestReference_Metrics(t *testing.T) {
 
 // A reader who builds the packages as the manual says must get the version that the shipped files ask for.
 func TestReference_PackageVersion(t *testing.T) {
-	_, rest, _ := strings.Cut(read(t, reference+"packages.md"), "make release RELEASE=")
+	_, rest, _ := strings.Cut(fixture.Text(t, reference+"packages.md"), "make release RELEASE=")
 	version, _, _ := strings.Cut(rest, "`")
 	for file, want := range map[string]string{
 		"deploy/compose.yaml":            ":-%s}",
@@ -142,6 +136,6 @@ func TestReference_PackageVersion(t *testing.T) {
 		"java/pom.xml":                   ">%s-SNAPSHOT",
 		"java/README.md":                 ">%s-SNAPSHOT",
 	} {
-		assert.Contains(t, read(t, root+"/"+file), fmt.Sprintf(want, version), "%s", file)
+		assert.Contains(t, fixture.Text(t, root+"/"+file), fmt.Sprintf(want, version), "%s", file)
 	}
 }

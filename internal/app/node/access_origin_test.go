@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -49,10 +50,7 @@ func (g guarded) messagesOf(topic string) []control.Message {
 
 func (g guarded) wantBodies(topic string, want ...string) {
 	g.t.Helper()
-	var got []string
-	for _, m := range g.messagesOf(topic) {
-		got = append(got, string(m.Body)+m.Tags)
-	}
+	got := lists.Map(g.messagesOf(topic), func(m control.Message) string { return string(m.Body) + m.Tags })
 	assert.EqualSlices(g.t, got, want, topic)
 }
 

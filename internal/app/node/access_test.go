@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -76,12 +77,9 @@ func startGuarded(t *testing.T, cfg node.Config, set ...string) guarded {
 }
 
 func (g guarded) logged(text string) (n int) {
-	for _, entry := range g.lines.AllEntries() {
-		if strings.Contains(fmt.Sprint(entry.Message, entry.Data), text) {
-			n++
-		}
-	}
-	return n
+	return lists.Count(g.lines.AllEntries(), func(entry *logrus.Entry) bool {
+		return strings.Contains(fmt.Sprint(entry.Message, entry.Data), text)
+	})
 }
 
 // callAt sends "key=value" fields as a user, unsigned for "".

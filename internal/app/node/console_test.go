@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -213,9 +214,7 @@ func TestConsole_SearchAndDownloadShowOnlyWhatTheVisitorMayRead(t *testing.T) {
 }
 
 func TestConsole_ADownloadBeyondItsLimitIsRefusedWhole(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	g := startGuarded(t, node.Config{})
 	for range 100_000 {
 		g.produce(control.Produce{Topic: "T", Body: []byte("x")})

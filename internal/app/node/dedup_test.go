@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -143,10 +144,7 @@ func TestDedup_EachKeyIsStoredOnceWhileTheHomesChange(t *testing.T) {
 		}
 		reached[sender]++
 	})
-	var want []string
-	for n := range slices.Max(reached) {
-		want = append(want, fmt.Sprint("k", n))
-	}
+	want := lists.Of(slices.Max(reached), func(n int) string { return fmt.Sprint("k", n) })
 	l.wantStored(want...)
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -34,9 +35,7 @@ func (g *group) commitOffset(queueID int, offset int64) {
 
 func (g *group) stored(topic string) (bodies []string) {
 	messages, _ := g.Control().Messages(topic)
-	for _, m := range messages {
-		bodies = append(bodies, string(m.Body))
-	}
+	bodies = lists.Map(messages, func(m control.Message) string { return string(m.Body) })
 	slices.Sort(bodies)
 	return bodies
 }
@@ -45,9 +44,7 @@ func (g *group) parked() (bodies []string) {
 	g.t.Helper()
 	list, _, err := g.Control().Parked(g.t.Context(), 100)
 	require.NoError(g.t, err)
-	for _, p := range list {
-		bodies = append(bodies, string(p.Body))
-	}
+	bodies = lists.Map(list, func(p control.Parked) string { return string(p.Body) })
 	slices.Sort(bodies)
 	return bodies
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -355,10 +356,7 @@ func TestHTTP_CoversAllGroups(t *testing.T) {
 	l := startGroups(t, 2)
 	a, b := l.all[0].caller(""), l.all[1].caller("")
 	nameServer := l.nameServer.caller("")
-	var want []string
-	for i := range 4 {
-		want = append(want, a.send("", fmt.Sprint(i)).MsgID)
-	}
+	want := lists.Of(4, func(i int) string { return a.send("", fmt.Sprint(i)).MsgID })
 	for range 4 {
 		m := b.receive()
 		nameServer.ack(m)

@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -84,10 +85,7 @@ func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 }
 
 func TestInstances_LiveBesideEachOther(t *testing.T) {
-	var list []*node.Instance
-	for range 5 {
-		list = append(list, start(t, t.TempDir()))
-	}
+	list := lists.Of(5, func(int) *node.Instance { return start(t, t.TempDir()) })
 	for _, i := range list {
 		assert.NoError(t, i.Close(context.Background()))
 	}

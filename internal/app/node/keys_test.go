@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/message"
@@ -128,10 +129,7 @@ func (l *groups) whileHomesChange(senders int, step func(sender, n int, via *gro
 	for sender := range senders {
 		sending.Go(func() {
 			random := rand.New(rand.NewPCG(30, uint64(sender)))
-			var via []*group
-			for _, g := range l.all {
-				via = append(via, &group{member: g.member, lab: l, name: g.name})
-			}
+			via := lists.Map(l.all, func(g *group) *group { return &group{member: g.member, lab: l, name: g.name} })
 			for n := 0; !done.Load(); n++ {
 				step(sender, n, via[random.IntN(len(via))], random)
 			}

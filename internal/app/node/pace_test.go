@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -106,10 +107,7 @@ func TestLimit_LetsQueuesTakeTurns(t *testing.T) {
 	g := startPaced(t, queues)
 	g.setGroup("max.receive.tps=1", "paused=true")
 	g.fill(10 * queues)
-	var pollers []*poller
-	for id := range queues {
-		pollers = append(pollers, g.newPoller("a").pull(remoting.PullMessage, id, long))
-	}
+	pollers := lists.Of(queues, func(id int) *poller { return g.newPoller("a").pull(remoting.PullMessage, id, long) })
 	g.awaitHeld(queues)
 	g.setGroup("paused=")
 	for n := 1; n < 3*queues; n++ {
@@ -233,10 +231,7 @@ func TestAdvanceUntil_StepsThroughALimitAndAPause(t *testing.T) {
 
 func TestPace_RefusesWhatItCannotKeep(t *testing.T) {
 	g := startPaced(t, 1)
-	many := make([]string, 257)
-	for i := range many {
-		many[i] = fmt.Sprintf(`"+paused.member.%d":"true"`, i)
-	}
+	many := lists.Of(257, func(i int) string { return fmt.Sprintf(`"+paused.member.%d":"true"`, i) })
 	for edit, want := range map[string]string{
 		`"G","attributes":{"+max.receive.tps":"0"}`:                "not in range",
 		`"G","attributes":{"+paused":"+2h"}`:                       "with its date and zone",

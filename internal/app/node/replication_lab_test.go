@@ -16,11 +16,13 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -146,10 +148,7 @@ func (m *member) send(body string) {
 
 func (m *member) bodies() (list []string) {
 	messages, _ := m.Control().Messages("T")
-	for _, message := range messages {
-		list = append(list, string(message.Body))
-	}
-	return list
+	return lists.Map(messages, func(message control.Message) string { return string(message.Body) })
 }
 
 func (m *member) awaitBodies(want ...string) {

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -90,10 +91,7 @@ func shown(result any, err error) string {
 
 // each returns one script for each answer to an operation.
 func each(operation string, answers ...string) (scripts []script) {
-	for _, answer := range answers {
-		scripts = append(scripts, script{operation: answer})
-	}
-	return scripts
+	return lists.Map(answers, func(answer string) script { return script{operation: answer} })
 }
 
 func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
@@ -37,10 +38,7 @@ func table(read func(*scrape.Rows)) *scrape.Table {
 }
 
 func manyRows(n int) *scrape.Table {
-	names := make([]string, n)
-	for i := range names {
-		names[i] = "Topic" + strconv.Itoa(i)
-	}
+	names := lists.Of(n, func(i int) string { return "Topic" + strconv.Itoa(i) })
 	return table(func(rows *scrape.Rows) {
 		for _, name := range names {
 			rows.Add([]string{name, "g"}, 1, 2, 3, 4, 5, 6, 7, 8)

@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -304,9 +305,7 @@ func TestRecord_AFullDiskLeavesAGap(t *testing.T) {
 }
 
 func TestRecord_AWeekOfThousandTopicsAndGroups(t *testing.T) {
-	if testing.Short() {
-		t.Skip("its input is large")
-	}
+	fixture.Large(t)
 	t.Parallel()
 	l := newLab(t, 4000)
 	var keys []Key

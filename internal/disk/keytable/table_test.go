@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -93,10 +94,7 @@ func settle(t testing.TB, table *Table) (state []byte) {
 
 func filesIn(t testing.TB, fs region.FS) (names []string) {
 	t.Helper()
-	for _, e := range require.Value(fs.List("keys"))(t) {
-		names = append(names, e.Name)
-	}
-	return names
+	return lists.Map(require.Value(fs.List("keys"))(t), func(e region.Entry) string { return e.Name })
 }
 
 func TestTable_UnusedHasNoFileAndNoGoroutine(t *testing.T) {
@@ -433,10 +431,7 @@ func TestMemtable_SortsKeysOfAllShapes(t *testing.T) {
 			m.put(entry{key: key}, slotHash(key))
 			want[string(key)] = true
 		}
-		var got []string
-		for _, p := range m.sorted() {
-			got = append(got, string(m.at(p).key))
-		}
+		got := lists.Map(m.sorted(), func(p place) string { return string(m.at(p).key) })
 		require.EqualSlices(t, got, slices.Sorted(maps.Keys(want)), "wrong order")
 	}
 }

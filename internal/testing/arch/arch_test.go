@@ -83,8 +83,7 @@ var parse = sync.OnceValues(func() (list []file, err error) {
 
 func files(t *testing.T) ([]file, *token.FileSet) {
 	t.Helper()
-	list, err := parse()
-	require.NoError(t, err)
+	list := require.Value(parse())(t)
 	require.AtLeast(t, len(list), 50, "only this many files were found")
 	return list, positions
 }

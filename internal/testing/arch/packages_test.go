@@ -64,7 +64,5 @@ func TestImportablePackages_SayIfTheyAreInternal(t *testing.T) {
 func TestRoot_HasFewGoFiles(t *testing.T) {
 	t.Parallel()
 	names := require.Value(filepath.Glob(filepath.Join(root, "*.go")))(t)
-	if len(names) > 7 {
-		t.Errorf("the root has %d Go files, want at most 7: assembly and its tests belong in internal/app/node", len(names))
-	}
+	assert.AtMost(t, len(names), 7, "the root has %d Go files, want at most 7: assembly and its tests belong in internal/app/node", len(names))
 }

@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 // traits are the words that vary a step.
@@ -114,10 +116,7 @@ func draw(seed uint64) (steps []step) {
 			add(createGroup, f.consumer, all.consumers)
 		}
 	}
-	var actions []action
-	for range stepsOfHistory {
-		actions = append(actions, all.actions[r.IntN(len(all.actions))])
-	}
+	actions := lists.Of(stepsOfHistory, func(int) action { return all.actions[r.IntN(len(all.actions))] })
 	for _, a := range all.once {
 		actions = slices.Insert(actions, len(actions)-r.IntN(len(actions)*3/4), a)
 	}
@@ -128,8 +127,5 @@ func draw(seed uint64) (steps []step) {
 }
 
 func someOf(r *rand.Rand, list []feature, n int) (some []feature) {
-	for _, i := range r.Perm(len(list))[:n] {
-		some = append(some, list[i])
-	}
-	return some
+	return lists.Map(r.Perm(len(list))[:n], func(i int) feature { return list[i] })
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -128,10 +129,7 @@ func exportAndImport(w *world) {
 	for i, line := range w.export() {
 		w.importLine(line, target, fmt.Sprint(target, "-", i))
 	}
-	var want []string
-	for _, e := range stored {
-		want = append(want, e.body)
-	}
+	want := lists.Map(stored, func(e *entry) string { return e.body })
 	for _, m := range waiting {
 		want = append(want, dueText(m.body, m.due))
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	topics "github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 // notDrawn has the names that no table of the explorer sets, by the reason.
@@ -39,8 +40,6 @@ func TestExplorer_KnowsEveryPropertyAndAttribute(t *testing.T) {
 		}
 	}
 	for _, name := range slices.AppendSeq(product, maps.Keys(subscription.Attributes())) {
-		if !slices.Contains(known, name) {
-			t.Errorf("the explorer does not know %s: give it a trait and a feature, or a reason in notDrawn", name)
-		}
+		assert.True(t, slices.Contains(known, name), "the explorer does not know %s: give it a trait and a feature, or a reason in notDrawn", name)
 	}
 }

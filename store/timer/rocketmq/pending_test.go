@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -209,10 +210,7 @@ func wantBlocked(t *testing.T, fs region.FS, want bool) {
 func (w *world) wantNames(want ...string) {
 	w.t.Helper()
 	entries := require.Value(w.fs.List("."))(w.t)
-	var got []string
-	for _, e := range entries {
-		got = append(got, e.Name)
-	}
+	got := lists.Map(entries, func(e region.Entry) string { return e.Name })
 	assert.True(w.t, strings.Join(got, " ") == strings.Join(want, " "), "%v are left, want %v", got, want)
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func second(n int) time.Time { return time.Unix(1_800_000_000+int64(n), 0) }
@@ -207,9 +209,8 @@ func TestCheck(t *testing.T) {
 			if c.want != "" {
 				want = []Rule{c.want}
 			}
-			if got := slices.Sorted(maps.Keys(report.Violations)); !slices.Equal(got, want) {
-				t.Errorf("violated %q, want %q%v", got, want, &report)
-			}
+			got := slices.Sorted(maps.Keys(report.Violations))
+			assert.EqualSlices(t, got, want, &report)
 			if c.counted != "" && report.Counts[c.counted] != 1 {
 				t.Errorf("want one of %q%v", c.counted, &report)
 			}
@@ -247,8 +248,7 @@ func TestOnce(t *testing.T) {
 		}
 		c.change(o)
 		report := Check(&History{Once: []*Once{o}}, Allowances{})
-		if got := slices.Sorted(maps.Keys(report.Violations)); !slices.Equal(got, c.want) {
-			t.Errorf("%s: want %v, got %v", name, c.want, &report)
-		}
+		got := slices.Sorted(maps.Keys(report.Violations))
+		assert.EqualSlices(t, got, c.want, "%s: %v", name, &report)
 	}
 }

@@ -8,6 +8,8 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 // translator replaces the handles and times in recorded requests with those of this run.
@@ -111,9 +113,7 @@ func handlesOf(responses []proto.Message) (handles []string) {
 	slices.SortStableFunc(messages, func(a, b *v2.Message) int {
 		return strings.Compare(a.SystemProperties.MessageId, b.SystemProperties.MessageId)
 	})
-	for _, m := range messages {
-		handles = append(handles, m.SystemProperties.GetReceiptHandle())
-	}
+	handles = lists.Map(messages, func(m *v2.Message) string { return m.SystemProperties.GetReceiptHandle() })
 	for _, response := range responses {
 		switch r := response.(type) {
 		case *v2.ChangeInvisibleDurationResponse:
