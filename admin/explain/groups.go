@@ -67,7 +67,7 @@ func (x *explainer) groups(readers []string) []string {
 	for group := range x.h.dead {
 		readers = append(readers, group)
 	}
-	if group := x.h.failedGroup(); group != "" {
+	for group := range x.h.failed {
 		readers = append(readers, group)
 	}
 	slices.Sort(readers)
@@ -77,7 +77,7 @@ func (x *explainer) groups(readers []string) []string {
 	}
 	var failed, others []string
 	for _, group := range readers {
-		if x.h.retries[group] != nil || x.h.dead[group] != nil || group == x.h.failedGroup() {
+		if x.h.retries[group] != nil || x.h.dead[group] != nil || x.h.failed[group] {
 			failed = append(failed, group)
 		} else {
 			others = append(others, group)
@@ -120,6 +120,14 @@ func (x *explainer) gaveUp(group string, m *admin.Message) Group {
 
 // group returns the state of the message in one group.
 func (x *explainer) group(ctx context.Context, name string) (Group, error) {
+	if all := x.h; all.failed[name] && len(all.failed) > 1 {
+		// A history follows one waiting record, so each group needs its own.
+		defer func() { x.h = all }()
+		if _, err := x.classify(ctx, all.recordsOf(name)); err != nil {
+			return Group{}, err
+		}
+		x.h.lanes = all.lanes
+	}
 	if m := x.h.dead[name]; m != nil {
 		return x.gaveUp(name, m), nil
 	}

@@ -2,6 +2,7 @@ package explain
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -12,6 +13,8 @@ import (
 
 // history classifies the records of one message. The latest of each kind counts.
 type history struct {
+	records []admin.Message
+	failed  map[string]bool  // the groups of which a retry waits or has waited
 	topic   string           // the message's own
 	path    []*admin.Message // the records up to the first one in its topic
 	visible *admin.Message   // in its topic
@@ -46,6 +49,7 @@ func (h *history) recalled() bool {
 // historyOf classifies records, which must be in store order.
 func historyOf(records []admin.Message) *history {
 	h := &history{
+		records: records, failed: make(map[string]bool),
 		retries: make(map[string]*admin.Message), dead: make(map[string]*admin.Message), handed: make(map[string]*admin.Message),
 	}
 	for i := range records {
@@ -120,6 +124,9 @@ func (h *history) takeWaiting(m *admin.Message) {
 		h.recall = nil // a job undid the cancel
 	}
 	h.waiting, h.left = m, false
+	if group := h.failedGroup(); group != "" {
+		h.failed[group] = true
+	}
 	h.setTopic(target(m))
 }
 
@@ -136,6 +143,14 @@ func (h *history) groupOf(m *admin.Message) string {
 		return group
 	}
 	return cmp.Or(m.Properties[message.PropertyOriginGroup], topicname.RetryGroup(m.Topic, h.topic))
+}
+
+// recordsOf returns the records without the waiting retries of other groups.
+func (h *history) recordsOf(group string) []admin.Message {
+	return slices.DeleteFunc(slices.Clone(h.records), func(m admin.Message) bool {
+		owner := topicname.RetryGroup(target(&m), h.topic)
+		return (m.Topic == message.TopicSchedule || m.Topic == message.TopicTimer) && owner != "" && owner != group
+	})
 }
 
 // failedGroup returns the group of a waiting retry, or "".

@@ -41,6 +41,10 @@ func TestHistory_Retries(t *testing.T) {
 	}
 	h = historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixDLQ+"g", 16)})
 	assert.True(t, h.dead["g"] != nil, "got %+v", h)
+	other := record(message.TopicSchedule, 1, message.PropertyRealTopic, message.PrefixRetry+"other")
+	h = historyOf([]admin.Message{record("orders", 0), retry(1), other})
+	assert.DeepEqual(t, h.failed, map[string]bool{"g": true, "other": true})
+	assert.Equal(t, historyOf(h.recordsOf("g")).failedGroup(), "g")
 }
 
 // A pop's retry topic has the topic behind the group, with one of two signs between.
