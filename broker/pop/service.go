@@ -125,7 +125,7 @@ func New(opts Options) (*Service, error) {
 	s.journal = journal.Open(journal.Options{
 		FS: opts.FS, Dir: journalDir, FileSize: opts.JournalFileSize, Epoch: opts.Store.Epoch(), Sync: opts.Sync,
 		WireClock: opts.WireClock, Log: opts.Log, State: compactor{s: s, offsets: make([]int64, 0, maxPerRecord)},
-		LendReserve: opts.Store.LendReserve,
+		Reserve: opts.Store,
 	})
 	if err := s.recover(); err != nil {
 		return nil, fmt.Errorf("pop: %w", err)

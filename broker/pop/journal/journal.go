@@ -55,8 +55,10 @@ type Options struct {
 	WireClock clock.Clock
 	Log       logrus.FieldLogger
 	State     State
-	// LendReserve, if set, finds room on a full disk for the first file of a run; see store.Store.LendReserve.
-	LendReserve func(create func(maxBytes int) error) error
+	// Reserve, if set, finds room on a full disk for the first file of a run; see store.Store.LendReserve.
+	Reserve interface {
+		LendReserve(create func(maxBytes int) error) error
+	}
 }
 
 // Subject is the owner of records. Its declaration precedes them in every file. The caller synchronizes access.
@@ -186,8 +188,8 @@ func (j *Journal) room(s *Subject, n int, urgent bool) (*file, error) {
 // addSpare allocates the next file. j.mu is held.
 func (j *Journal) addSpare() error {
 	f, err := j.create(j.number(), j.opts.FileSize)
-	if j.sealed && j.opts.LendReserve != nil && errors.Is(err, region.ErrNoSpace) {
-		err = j.opts.LendReserve(func(maxBytes int) (err error) {
+	if j.sealed && j.opts.Reserve != nil && errors.Is(err, region.ErrNoSpace) {
+		err = j.opts.Reserve.LendReserve(func(maxBytes int) (err error) {
 			f, err = j.create(j.number(), min(j.opts.FileSize, maxBytes))
 			return err
 		})
