@@ -15,11 +15,11 @@ export CGO_ENABLED := 0
 # No test may reach a cluster that the developer has saved.
 export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
-# Compilers and linters are faster with fewer collections. Some suites measure memory, so this is not exported.
+# Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 LINTER_GC := GOGC=400 GOMEMLIMIT=2GiB
 COMPILE := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
-# Saves tests a quarter of their CPU. Go's monitor thread naps for 20 µs at a time, and Linux may now stretch a nap by 500 µs.
-THRIFTY := { echo 500000 >/proc/self/timerslack_ns; } 2>/dev/null; export GOGC=400;
+# Saves tests CPU. Go's monitor thread naps for 20 µs at a time, and Linux may now stretch a nap by 500 µs.
+THRIFTY := { echo 500000 >/proc/self/timerslack_ns; } 2>/dev/null;
 GOTESTSUM := $(CURDIR)/bin/gotestsum
 REPORTS := $(CURDIR)/bin/test-reports
 LENGTH ?= -short
@@ -27,7 +27,7 @@ LENGTH ?= -short
 TEST = $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
 	$(COMPILE) $(LENGTH) -count=1 -vet=off -timeout 30m
 SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
-RACE = $(THRIFTY) CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
+RACE = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
