@@ -85,6 +85,8 @@ reports: # build the test runner, and drop the reports of the last run
 
 # The same histories in every run. make crash draws new ones.
 test test-short ci test-all: export RAPID_SEED ?= 1
+# However full other programs have made the disk, retention must not take the tests' messages.
+test test-short ci test-all test-grpc crash chaos: export WHEELMQ_TEST_DISK := $(or $(TMPDIR),/tmp)
 test: compile build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
 	$(MAKE) -j 2 units clients
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."
