@@ -28,11 +28,13 @@ func copyStore(ctx context.Context, from, to string, done func(bytes, of int64))
 	c := copier{ctx: ctx, buf: make([]byte, copyStep), done: done}
 	// Everything is listed first, because a link can lead to the copy.
 	sizes := make(map[string]int64)
-	if err := listFiles(from, ".", sizes); err != nil {
+	skip := func(name string) bool { return declared.Has(name, declared.NoExport) }
+	err := stray.Files(from, "", skip, func(name string, info os.FileInfo) {
+		sizes[name] = info.Size()
+		c.total += info.Size()
+	})
+	if err != nil {
 		return fmt.Errorf("broker: copy %s: %w", from, err)
-	}
-	for _, size := range sizes {
-		c.total += size
 	}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
 		if err := c.copy(filepath.Join(from, name), filepath.Join(to, name), sizes[name]); err != nil {
@@ -58,27 +60,6 @@ func emptyDir(dir string) error {
 }
 
 var errNotEmpty = errors.New("it holds files already; name a new directory")
-
-// listFiles adds the files below root/dir that an export takes to sizes. It follows links, as the server does.
-func listFiles(root, dir string, sizes map[string]int64) error {
-	entries, err := stray.ReadDir(filepath.Join(root, dir))
-	for _, entry := range entries {
-		name := filepath.Join(dir, entry.Name())
-		if declared.Has(name, declared.NoExport) {
-			continue
-		}
-		info, err := os.Stat(filepath.Join(root, name))
-		if err == nil && info.IsDir() {
-			err = listFiles(root, name, sizes)
-		} else if err == nil && info.Mode().IsRegular() {
-			sizes[name] = info.Size()
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return err
-}
 
 type copier struct {
 	ctx         context.Context

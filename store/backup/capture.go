@@ -108,33 +108,25 @@ func (s *Snapshot) captureLog() error {
 	return err
 }
 
-// list returns the files to back up below dir, without the named entries of dir itself. It follows symbolic links.
+// isForeign reports whether an entry of a running store is a backup, or a link that leads nowhere.
+func isForeign(at string) bool {
+	if info, err := os.Stat(at); err != nil || !info.IsDir() {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	_, err := os.Stat(filepath.Join(at, lockFile))
+	return err == nil
+}
+
+// list returns the files to back up below dir, without the named ones.
 func list(root, dir string, without ...string) (files []*liveFile, err error) {
-	entries, err := stray.ReadDir(filepath.Join(root, dir))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return nil, err
+	skip := func(name string) bool {
+		return slices.Contains(without, name) || declared.Has(name, declared.NoBackup) || isForeign(filepath.Join(root, name))
 	}
-	if dir != "" && slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == lockFile }) {
-		return nil, nil // a backup inside the store
-	}
-	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		at := filepath.Join(root, name)
-		info, err := os.Stat(at)
-		switch {
-		case slices.Contains(without, e.Name()), declared.Has(name, declared.NoBackup), errors.Is(err, fs.ErrNotExist):
-		case err != nil:
-			return nil, err
-		case info.IsDir():
-			below, err := list(root, name)
-			if err != nil {
-				return nil, err
-			}
-			files = append(files, below...)
-		case info.Mode().IsRegular() && path.Ext(name) != ".tmp":
+	err = stray.Files(root, dir, skip, func(name string, info fs.FileInfo) {
+		if path.Ext(name) != ".tmp" {
 			described := file{Name: name, Size: info.Size(), Length: unmeasured}
-			files = append(files, &liveFile{file: described, path: at, modified: info.ModTime()})
+			files = append(files, &liveFile{file: described, path: filepath.Join(root, name), modified: info.ModTime()})
 		}
-	}
-	return files, nil
+	})
+	return files, err
 }
