@@ -64,7 +64,7 @@ func backupCommand() *cobra.Command {
 		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
 			"and replaces the earlier backup only when it is complete.\n" +
 			"With -n and several broker groups, copy each master into DIR/NAME. Over HTTP, copy the one server that is asked.\n\n" +
-			"Exit codes: 0 done, 5 the server refused, 6 no server answers, 9 a broker group was left out, 1 anything else.",
+			"Exit codes: 0 done, 5 a broker refused (with -n), 6 no server answers, 9 a broker group was left out, 1 anything else.",
 	}
 	server := newAdminClient(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
