@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -142,11 +143,11 @@ func (w *world) awaitSlave() {
 }
 
 func (c *cluster) servers() []*server {
-	return where(append([]*server{c.slave}, c.masters...), func(s *server) bool { return s != nil })
+	return lists.Where(append([]*server{c.slave}, c.masters...), func(s *server) bool { return s != nil })
 }
 
 func (c *cluster) master(name string) *server {
-	return where(c.masters, func(s *server) bool { return s.name == name })[0]
+	return lists.Where(c.masters, func(s *server) bool { return s.name == name })[0]
 }
 
 // reconnect gives all clients new connections, once a master has started.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -125,7 +126,7 @@ func finish(w *world) {
 		w.endTransaction(m, rollbackCode)
 		m.fate = rolledBack
 	}
-	for _, g := range where(w.groups, func(g *group) bool { return g.pace != "" }) {
+	for _, g := range lists.Where(w.groups, func(g *group) bool { return g.pace != "" }) {
 		w.release(g)
 	}
 	if w.queues == 1 {
@@ -133,7 +134,7 @@ func finish(w *world) {
 	}
 	for _, by := range []int64{0, invisibleTime, 6 * hour} {
 		w.pass(by)
-		for _, g := range where(w.groups, (*group).reads) {
+		for _, g := range lists.Where(w.groups, (*group).reads) {
 			w.consume(g, false)
 		}
 		w.settle()

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -41,13 +42,13 @@ func createGroup(w *world) {
 }
 
 func receive(w *world) {
-	g := pick(w, where(w.groups, (*group).reads)...)
+	g := pick(w, lists.Where(w.groups, (*group).reads)...)
 	w.tell("%s consumes %v", g.name, w.owed(g))
 	w.consume(g, false)
 }
 
 func receiveAndFail(w *world) {
-	g := pick(w, where(w.groups, func(g *group) bool { return len(w.owed(g)) > 0 })...)
+	g := pick(w, lists.Where(w.groups, func(g *group) bool { return len(w.owed(g)) > 0 })...)
 	w.tell("%s receives %v and finishes none", g.name, w.owed(g))
 	w.consume(g, true)
 }
@@ -93,14 +94,14 @@ func (w *world) subscribeElsewhere(g *group) {
 }
 
 func acknowledge(w *world) {
-	b := pick(w, where(w.debts, func(b *debt) bool { return b.state == held && !w.hidden(b) })...)
+	b := pick(w, lists.Where(w.debts, func(b *debt) bool { return b.state == held && !w.hidden(b) })...)
 	w.tell("%s acknowledges %s", b.group.name, b.name)
 	b.receipt.ack()
 	b.state = done
 }
 
 func paceGroup(w *world) {
-	g := pick(w, where(w.groups, func(g *group) bool { return !g.has("expired.to.dlq") })...)
+	g := pick(w, lists.Where(w.groups, func(g *group) bool { return !g.has("expired.to.dlq") })...)
 	if g.pace != "" {
 		w.release(g)
 		return
@@ -117,7 +118,7 @@ func (w *world) release(g *group) {
 }
 
 func openLane(w *world) {
-	g := pick(w, where(w.groups, func(g *group) bool {
+	g := pick(w, lists.Where(w.groups, func(g *group) bool {
 		return g.base == nil && !g.has("lite", "light") && (g.lane == nil || !g.lane.open)
 	})...)
 	need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.group == g.lane && b.unfinished() }))
@@ -132,7 +133,7 @@ func openLane(w *world) {
 }
 
 func closeLane(w *world) {
-	lane := pick(w, where(w.groups, func(g *group) bool { return g.open })...)
+	lane := pick(w, lists.Where(w.groups, func(g *group) bool { return g.open })...)
 	if w.rand.IntN(4) > 0 {
 		w.tell("close the lane %s", lane.name)
 		_, err := w.admin.CloseLane(w.ctx, lane.base.name, "gray")
@@ -148,7 +149,7 @@ func closeLane(w *world) {
 }
 
 func resendLetters(w *world) {
-	g := pick(w, where(w.groups, func(g *group) bool { return len(w.debtsOf(g, dead)) > 0 })...)
+	g := pick(w, lists.Where(w.groups, func(g *group) bool { return len(w.debtsOf(g, dead)) > 0 })...)
 	need(!g.released)
 	letters := w.debtsOf(g, dead)
 	toTopic := pick(w, false, true)

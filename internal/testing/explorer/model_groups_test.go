@@ -3,6 +3,8 @@ package explorer
 import (
 	"cmp"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 const (
@@ -73,7 +75,7 @@ func (d *model) enter(e *entry) {
 }
 
 func (d *model) debtsOf(g *group, s state) []*debt {
-	return where(d.debts, func(b *debt) bool { return b.group == g && b.state == s })
+	return lists.Where(d.debts, func(b *debt) bool { return b.group == g && b.state == s })
 }
 
 func (d *model) expired(b *debt) bool { return d.expiredAt(b, d.now) }
@@ -181,7 +183,7 @@ func (d *model) restarted(broker string, crashed bool) {
 	for _, g := range d.groups {
 		g.allowance++
 	}
-	for _, b := range where(d.debts, func(b *debt) bool { return b.place.broker == broker }) {
+	for _, b := range lists.Where(d.debts, func(b *debt) bool { return b.place.broker == broker }) {
 		if b.group.has("lite") && b.state == held {
 			b.state = ready
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 // Times are in milliseconds.
@@ -106,22 +108,20 @@ type job struct {
 	brokers map[*message]string
 }
 
-func where[T any](list []T, keep func(T) bool) []T {
-	return slices.DeleteFunc(slices.Clone(list), func(item T) bool { return !keep(item) })
-}
-
 func (d *model) with(f fate) []*message {
-	return where(d.messages, func(m *message) bool { return m.fate == f })
+	return lists.Where(d.messages, func(m *message) bool { return m.fate == f })
 }
 
 // running returns the pending messages that are not paused, in due order.
 func (d *model) running() []*message {
-	list := where(d.with(pending), func(m *message) bool { return !m.paused })
+	list := lists.Where(d.with(pending), func(m *message) bool { return !m.paused })
 	slices.SortStableFunc(list, func(a, b *message) int { return cmp.Compare(a.due, b.due) })
 	return list
 }
 
-func (d *model) stored() []*entry { return where(d.entries, func(e *entry) bool { return !e.gone }) }
+func (d *model) stored() []*entry {
+	return lists.Where(d.entries, func(e *entry) bool { return !e.gone })
+}
 
 // named returns the pending message with a timer key, or nil.
 func (d *model) named(key string) *message {
@@ -255,13 +255,13 @@ func (d *model) remove(before int64) {
 	for _, e := range d.entries {
 		e.gone = e.gone || e.at < before
 	}
-	d.debts = where(d.debts, func(b *debt) bool { return b.at >= before || b.retry || b.group.has("light") })
+	d.debts = lists.Where(d.debts, func(b *debt) bool { return b.at >= before || b.retry || b.group.has("light") })
 }
 
 // deleteTopic leaves only dead letters, light queues, and the due retries of groups that pull.
 func (d *model) deleteTopic() {
 	d.remove(d.now + 1)
-	d.debts = where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
+	d.debts = lists.Where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
 	clear(d.taken)
 	for _, m := range d.messages {
 		m.orphaned = true

@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 func askLag(w *world) {
@@ -15,7 +16,7 @@ func askLag(w *world) {
 		w.compareLag(g)
 	}
 	least := len(w.with(pending))
-	most := least + len(where(w.messages, func(m *message) bool { return m.recalled }))
+	most := least + len(lists.Where(w.messages, func(m *message) bool { return m.recalled }))
 	w.eventually("the count of pending messages is true", func() error {
 		var answer struct{ Counts []control.PendingCount }
 		err := w.ask("GET", "/admin/pending/counts?topic="+topic, "", &answer)
@@ -32,7 +33,7 @@ func (w *world) compareLag(g *group) {
 		return // lag does not cover these
 	}
 	var least, most int64
-	for _, b := range where(w.debts, func(b *debt) bool { return b.group == g }) {
+	for _, b := range lists.Where(w.debts, func(b *debt) bool { return b.group == g }) {
 		behind := b.state == held || (b.state == ready && !w.expired(b))
 		if behind && !w.expired(b) && !w.hidden(b) && !b.handed && w.hasBegun(g, b.place) {
 			least++
@@ -51,9 +52,9 @@ func (w *world) compareLag(g *group) {
 
 func askWhy(w *world) {
 	// Each run of a series has an ID of its own, and HTTP answers a duplicate with the first one's.
-	m := pick(w, where(w.messages, func(m *message) bool { return !m.has("series", "cancel") && (m.fate != duplicate || !m.has("http")) })...)
+	m := pick(w, lists.Where(w.messages, func(m *message) bool { return !m.has("series", "cancel") && (m.fate != duplicate || !m.has("http")) })...)
 	need(m.fate == pending || !w.logExpired)
-	entries := where(w.entries, func(e *entry) bool { return e.message == m })
+	entries := lists.Where(w.entries, func(e *entry) bool { return e.message == m })
 	need(len(entries) == 0 || (len(entries) == 1 && !entries[0].gone))
 	w.tell("ask why about %s", m.body)
 	w.eventually("why tells where a message is", func() error {
@@ -74,8 +75,8 @@ func askWhy(w *world) {
 
 func (w *world) compareGroups(e *entry, got explain.Explanation) error {
 	err := errorUnless(got.Timing != nil, "want a delivery, got %s: %s", got.State, got.Sentence)
-	for _, b := range where(w.debts, func(b *debt) bool { return b.entry == e && !b.repeats && !w.expired(b) && !w.hidden(b) }) {
-		for _, g := range where(got.Groups, func(g explain.Group) bool { return g.Group == b.group.name }) {
+	for _, b := range lists.Where(w.debts, func(b *debt) bool { return b.entry == e && !b.repeats && !w.expired(b) && !w.hidden(b) }) {
+		for _, g := range lists.Where(got.Groups, func(g explain.Group) bool { return g.Group == b.group.name }) {
 			right := state(g.State) == b.state || (g.State == explain.Retried && (b.retry || b.tries > 0) && b.unfinished())
 			right = right || (g.State == explain.Expired && b.state == waiting && w.expiredAt(b, b.returns))
 			err = errors.Join(err, errorUnless(right, "want %s, got %s: %s", b.state, g.State, g.Says))

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -163,7 +164,7 @@ func repeatSend(w *world) {
 }
 
 func sendBatch(w *world) {
-	allowed := where(w.step.traits, func(trait string) bool { return traits{"ttl", "dedup", "lane"}.has(trait) })
+	allowed := lists.Where(w.step.traits, func(trait string) bool { return traits{"ttl", "dedup", "lane"}.has(trait) })
 	var batch []*message
 	var body []byte
 	for _, suffix := range []string{"a", "b", "c"} {

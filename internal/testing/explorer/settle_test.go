@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 // settle waits until the servers hold what the model holds. The model learns only what the manual leaves to the servers:
@@ -55,7 +56,7 @@ func (w *world) comparePending() error {
 	waiting := w.with(pending)
 	for _, s := range w.masters {
 		for _, p := range w.pendingAt(s, topic) {
-			for _, m := range where(waiting, func(m *message) bool { return m.body == string(p.Body) }) {
+			for _, m := range lists.Where(waiting, func(m *message) bool { return m.body == string(p.Body) }) {
 				m.waitsAt = s.name
 				if m.due <= p.DueMs && p.DueMs <= m.due+m.slack {
 					m.due, m.slack = p.DueMs, 0
@@ -128,7 +129,7 @@ func (w *world) compareParked() error {
 	for _, s := range w.masters {
 		list, _, err := s.Control().Parked(w.ctx, 1000)
 		w.must(err)
-		for _, m := range where(list, func(m control.Parked) bool { return m.Topic == topic }) {
+		for _, m := range lists.Where(list, func(m control.Parked) bool { return m.Topic == topic }) {
 			got = append(got, string(m.Body))
 		}
 	}

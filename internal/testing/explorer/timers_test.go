@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	record "github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -23,7 +24,7 @@ func (w *world) pass(by int64) {
 		if list := w.running(); len(list) > 0 {
 			next = min(next, max(list[0].due-1, w.now+1))
 		}
-		for _, b := range where(w.debts, func(b *debt) bool { return b.state == held || b.state == waiting }) {
+		for _, b := range lists.Where(w.debts, func(b *debt) bool { return b.state == held || b.state == waiting }) {
 			next = min(next, b.returns)
 		}
 		w.now = next
@@ -49,7 +50,7 @@ func (w *world) turnClocks() {
 // bringKeysHome ends the moves in the background, during which operators may miss a message. Only a key's home accepts a
 // transaction that would cancel the key. The probe is ordered, or dedup.retries would pass it on.
 func (w *world) bringKeysHome() {
-	for _, m := range where(w.with(pending), func(m *message) bool { return m.key != "" && len(w.masters) > 1 }) {
+	for _, m := range lists.Where(w.with(pending), func(m *message) bool { return m.key != "" && len(w.masters) > 1 }) {
 		probe := &message{traits: traits{"transaction", "key", "cancel", "ordered"}, body: "probe", key: m.key, fate: rolledBack}
 		probe.broker = w.masters[len(w.masters)-1].name // the first group may not have noticed a new one yet
 		probe.id = fmt.Sprint("PROBE", len(w.messages))
@@ -65,7 +66,7 @@ func (w *world) bringKeysHome() {
 
 // pickPending chooses among the pending messages of the present topic.
 func (w *world) pickPending(suits func(*message) bool) *message {
-	m := pick(w, where(w.with(pending), func(m *message) bool { return !m.orphaned && suits(m) })...)
+	m := pick(w, lists.Where(w.with(pending), func(m *message) bool { return !m.orphaned && suits(m) })...)
 	w.bringKeysHome()
 	return m
 }
@@ -152,7 +153,7 @@ func (w *world) changeByJob(tag string, change fields, candidates []*message) []
 	change["topic"], change["properties"] = topic, fields{"TAGS": tag}
 	ran := w.runJob("/admin/jobs", change)
 	j := &job{id: ran.ID, former: make(map[*message]int64), brokers: make(map[*message]string)}
-	changed := where(candidates, func(m *message) bool { return m.tag == tag })
+	changed := lists.Where(candidates, func(m *message) bool { return m.tag == tag })
 	check(int(ran.Changed) == len(changed), "a job counts what it changes", "%+v, want %d", ran, len(changed))
 	for _, m := range changed {
 		m.changedBy = j
@@ -191,7 +192,7 @@ func undoJob(w *world) {
 		need(m.waitsAt == broker) // a job cannot be undone once its messages have moved
 	}
 	w.tell("undo job %d of %d", slices.Index(w.jobs, j)+1, len(w.jobs))
-	w.jobs = where(w.jobs, func(other *job) bool { return other != j })
+	w.jobs = lists.Where(w.jobs, func(other *job) bool { return other != j })
 	w.runJob(fmt.Sprint("/admin/jobs/", j.id, "/undo"), "")
 	for m, due := range j.former {
 		if m.changedBy == j && (!m.orphaned || m.fate == pending) {

@@ -63,7 +63,7 @@ func (w *world) awaitRoute(name string) {
 
 // lateStarters returns the groups that must read a new queue at once: a gRPC group without an offset may start at the end.
 func (w *world) lateStarters() []*group {
-	late := where(w.groups, func(g *group) bool { return g.has("grpc") && g.reads() })
+	late := lists.Where(w.groups, func(g *group) bool { return g.has("grpc") && g.reads() })
 	need(!slices.ContainsFunc(late, func(g *group) bool { return g.pace != "" }))
 	return late
 }
@@ -121,7 +121,7 @@ func expireLog(w *world) {
 // exportAndImport copies the topic to a new one. The groups must get nothing from that.
 func exportAndImport(w *world) {
 	need(w.queues == 2)
-	stored, waiting := w.stored(), where(w.running(), func(m *message) bool { return !m.orphaned && !m.has("series") })
+	stored, waiting := w.stored(), lists.Where(w.running(), func(m *message) bool { return !m.orphaned && !m.has("series") })
 	w.bringKeysHome()
 	target := fmt.Sprint("copy", w.step.number)
 	w.tell("export the topic, and import it as %s", target)
