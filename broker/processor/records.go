@@ -130,9 +130,10 @@ func (p *poll) collect(queue *store.ConsumeQueue, w *want) (removed bool) {
 	got.fault = nil
 	joined := w.joined && len(b.deciders) == 0
 	end := min(got.max, w.offset+int64(max(scanUnits, w.maxNums)))
+	chunk := min(unitChunk, max(int64(w.maxNums), 0)+1) // without a filter, these units fill the reply
 loop:
-	for got.next < end {
-		units := b.units[:min(unitChunk, end-got.next)]
+	for ; got.next < end; chunk = unitChunk {
+		units := b.units[:min(chunk, end-got.next)]
 		if got.next >= w.loaded && p.disk.MissesUnits(queue, got.next, len(units)) {
 			got.cold = true
 			break
