@@ -32,11 +32,15 @@ func (x *explainer) inTopic(ctx context.Context) error {
 		return err
 	}
 	for _, group := range x.groups(slices.Concat(names, bound, lanes)) {
-		g, err := x.group(ctx, group)
+		own, err := x.following(ctx, group)
 		if err != nil {
 			return err
 		}
-		g.Steps = x.groupSteps(&g)
+		g, err := own.group(ctx, group)
+		if err != nil {
+			return err
+		}
+		g.Steps = own.groupSteps(&g)
 		x.e.Groups = append(x.e.Groups, g)
 	}
 	x.conclude()
@@ -118,16 +122,19 @@ func (x *explainer) gaveUp(group string, m *admin.Message) Group {
 			instant(m.StoreMs), why, m.Topic, m.QueueID, m.QueueOffset)}
 }
 
+// following returns an explainer whose history follows the waiting retry of a group. A history has room for only one.
+func (x *explainer) following(ctx context.Context, group string) (*explainer, error) {
+	if !x.h.failed[group] || len(x.h.failed) == 1 {
+		return x, nil
+	}
+	own := *x
+	_, err := own.classify(ctx, x.h.recordsOf(group))
+	own.h.lanes = x.h.lanes
+	return &own, err
+}
+
 // group returns the state of the message in one group.
 func (x *explainer) group(ctx context.Context, name string) (Group, error) {
-	if all := x.h; all.failed[name] && len(all.failed) > 1 {
-		// A history follows one waiting record, so each group needs its own.
-		defer func() { x.h = all }()
-		if _, err := x.classify(ctx, all.recordsOf(name)); err != nil {
-			return Group{}, err
-		}
-		x.h.lanes = all.lanes
-	}
 	if m := x.h.dead[name]; m != nil {
 		return x.gaveUp(name, m), nil
 	}

@@ -43,8 +43,10 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 			return g, false
 		case claim.Base == details.Name:
 			g.Says = fmt.Sprintf("leaves it to the group %s of its lane %s", claim.Group, name)
-			if !claim.Settled {
+			if !claim.Closed {
 				g.Says += ", and gets it if the lane closes without having consumed it"
+			} else if !claim.Settled {
+				g.Says += ", which has closed and is still handing over what it has not consumed"
 			}
 			return g, true
 		case claim.Group != details.Name:

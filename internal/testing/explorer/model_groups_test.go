@@ -140,11 +140,15 @@ func (d *model) overtakes(b *debt) bool {
 	})
 }
 
+// blocked reports whether a debt, or its hand-over, waits for a message that an ordered consumer holds.
+func (d *model) blocked(b *debt) bool {
+	return slices.ContainsFunc(d.debts, func(a *debt) bool { return a.state == held && inLine(a, b) && (a.group == b.group || b.handed) })
+}
+
 // owed returns the names of the messages that a group must get now.
 func (d *model) owed(g *group) (names []string) {
 	for _, b := range d.debtsOf(g, ready) {
-		blocks := func(a *debt) bool { return a.state == held && inLine(a, b) && (a.group == g || b.handed) }
-		if g.pace == "" && !d.expired(b) && !d.hidden(b) && !slices.ContainsFunc(d.debts, blocks) {
+		if g.pace == "" && !d.expired(b) && !d.hidden(b) && !d.blocked(b) {
 			names = append(names, b.name)
 		}
 	}
