@@ -94,6 +94,18 @@ func TestStrays_StayWhileTheyAreHeldOrTheirHomeIsDown(t *testing.T) {
 	g.Says(rig.Made(s.release(t.Context(), asked, nil)), "Done:true")
 }
 
+func TestKeys_StayIfTheirTopicIsDeletedDuringTheSurvey(t *testing.T) {
+	g, s := open(t, answer{Rank: Writable})
+	g.Delay("m", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY=k")
+	g.Answer(remoting.TransferMessages, nil)
+	s.opts.Rank = func(string) Rank {
+		s.opts.Rank = func(string) Rank { return Absent }
+		return Writable
+	}
+	s.look(t.Context(), s.topic("T"))
+	g.Is(g.Transfer.Sent(), 0)
+}
+
 func TestView_EndsWithItsRankOrADenialAndIsRenewedSoonerForStrays(t *testing.T) {
 	for _, strays := range []bool{false, true} {
 		g, s := open(t, answer{Rank: Writable, Strays: strays, Keys: true})

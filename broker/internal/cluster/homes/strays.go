@@ -236,6 +236,9 @@ func (s *Service) expired(v *view) bool { return s.opts.Tasks.Clock.NowMillis() 
 
 // sendAllHome is sendHome in batches. It returns how many of the strays stay for now, or all after a failure.
 func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, strays []string, urgent bool) (staying int) {
+	if v.rank == Absent {
+		return 0 // the topic was deleted during the survey, and the other groups would park its messages before they are due
+	}
 	var failure error
 	byHome := make(map[string][]string)
 	for _, key := range strays {
