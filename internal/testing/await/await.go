@@ -58,3 +58,30 @@ func Until(t Reporter, what string, cond func() bool) {
 func Context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.Background(), Patience)
 }
+
+// Deadline returns a context that ends after Patience, or with the test.
+func Deadline(t interface{ Cleanup(func()) }) context.Context {
+	ctx, cancel := Context()
+	t.Cleanup(cancel)
+	return ctx
+}
+
+// Armed waits until the next timer of a virtual clock is armed for an instant, in ms.
+func Armed(t Reporter, virtual interface{ Next() (int64, bool) }, at int64) {
+	t.Helper()
+	Until(t, fmt.Sprintf("a timer is armed for %d", at), func() bool {
+		next, armed := virtual.Next()
+		return armed && next == at
+	})
+}
+
+// Receive returns the next value of a channel and fails the test after Patience.
+func Receive[V any](t Reporter, what string, from <-chan V) (value V) {
+	t.Helper()
+	select {
+	case value = <-from:
+	case <-time.After(Patience):
+		t.Fatalf("waited %v in vain: %s", Patience, what)
+	}
+	return value
+}

@@ -29,3 +29,11 @@ func Where[V any](list []V, matches func(V) bool) (kept []V) {
 
 // Count returns how many elements match.
 func Count[V any](list []V, matches func(V) bool) int { return len(Where(list, matches)) }
+
+// Sum adds up a number of each element.
+func Sum[V any, N int | int64](list []V, number func(V) N) (sum N) {
+	for _, element := range list {
+		sum += number(element)
+	}
+	return sum
+}

@@ -64,3 +64,12 @@ func (c Checks) Says(got any, pattern string) {
 func (c Checks) Logged(text string) int {
 	return len(slices.DeleteFunc(c.lines.AllEntries(), func(e *logrus.Entry) bool { return !strings.Contains(e.Message, text) }))
 }
+
+// Reporter is what testing.TB and rapid.T have in common.
+type Reporter interface {
+	require.T
+	Cleanup(func())
+	Error(args ...any)
+	Fatal(args ...any)
+	Fatalf(format string, args ...any)
+}

@@ -1,0 +1,35 @@
+package rig
+
+import (
+	"slices"
+
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// Records parses the body of an answer to a pull or a pop.
+func Records(body []byte) (list []message.View) {
+	for len(body) > 0 {
+		v := Made(message.Parse(body))
+		list, body = append(list, v), body[v.Size:]
+	}
+	return list
+}
+
+// Body returns the body of a record as text.
+func Body(v message.View) string { return string(v.Body) }
+
+// Read returns a copy of the record that a unit refers to.
+func Read(s *store.Store, u store.Unit) message.View {
+	slice := Made(s.Record(u.CommitLogOffset, u.Size))
+	defer slice.Release()
+	return Made(message.Parse(slices.Clone(slice.Bytes)))
+}
+
+// End returns the offset after the last message of a queue, or 0 if the store lacks the queue.
+func End(s *store.Store, topicName string, queueID int32) int64 {
+	if q := s.Queue([]byte(topicName), queueID); q != nil {
+		return q.Max()
+	}
+	return 0
+}
