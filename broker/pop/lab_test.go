@@ -41,18 +41,10 @@ func TestMain(m *testing.M) {
 
 const startMs = 1_800_000_000_000
 
-// reporter is what testing.TB and rapid.T have in common.
-type reporter interface {
-	require.T
-	Error(args ...any)
-	Fatal(args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // lab is a pop service over a store on a memory disk, with a clock that the test turns.
 type lab struct {
 	stall    stall
-	t        reporter
+	t        rig.Reporter
 	disk     *region.Memory
 	clock    *clock.Virtual
 	store    *store.Store
@@ -73,7 +65,7 @@ type lab struct {
 	ownTree     bool        // tree is separate from the store's
 }
 
-func newLab(t reporter) *lab {
+func newLab(t rig.Reporter) *lab {
 	return &lab{t: t, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), journalFile: 64 << 10}
 }
 
@@ -127,10 +119,7 @@ func (l *lab) open() {
 }
 
 func (l *lab) end(topicName string, queueID int32) int64 {
-	if q := l.store.Queue([]byte(topicName), queueID); q != nil {
-		return q.Max()
-	}
-	return 0
+	return rig.End(l.store, topicName, queueID)
 }
 
 func (l *lab) close() {
@@ -257,9 +246,7 @@ func (l *lab) read(q *store.ConsumeQueue, h *handle) {
 	l.t.Helper()
 	u, ok := q.Unit(h.offset)
 	require.True(l.t, ok, "unit %d cannot be read", h.offset)
-	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
-	defer slice.Release()
-	v := rig.Made(message.Parse(slice.Bytes))
+	v := rig.Read(l.store, u)
 	h.body, h.props = string(v.Body), string(v.Properties)
 	h.times = max(h.times, v.ReconsumeTimes)
 }
@@ -289,9 +276,7 @@ func (l *lab) change(h handle, invisibleMs int64) (handle, bool) {
 // settle waits for due retries and returns the next deadline.
 func (l *lab) settle() int64 {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	return rig.Made(l.service.Settle(ctx))
+	return rig.Made(l.service.Settle(await.Deadline(l.t)))
 }
 
 // turn turns the clock.

@@ -18,8 +18,10 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -112,7 +114,7 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 				return schedule.TagsCode(topicName, props)
 			}
 			l.openUntilTheEnd()
-			props := properties(message.PropertyRealTopic, "T", message.PropertyRealQueueID, "2", message.PropertyDelay, "2")
+			props := headers.Properties(message.PropertyRealTopic, "T", message.PropertyRealQueueID, "2", message.PropertyDelay, "2")
 			rec := message.Record{Topic: message.TopicSchedule, QueueID: 1, Body: []byte("x"), Properties: props}
 			_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
 			require.NoError(t, err)
@@ -125,14 +127,14 @@ func TestService_RecordsOfTheRealBroker(t *testing.T) {
 func TestService_Kill_ParksNothingTwice(t *testing.T) {
 	l := parallelLab(t, func(l *lab) {
 		l.park = true
-		l.missing["Gone"] = true
+		l.topics.Remove("Gone")
 	})
 	for i := range 5 {
 		l.put("Gone", 1, strconv.Itoa(i))
 		l.put("T", 1, strconv.Itoa(i))
 	}
 	l.clock.Set(startMs + 1000)
-	parked := func() int64 { return l.countIn(message.TopicParked, 0) }
+	parked := func() int64 { return rig.End(l.store, message.TopicParked, 0) }
 	l.await("parking", func() bool { return parked() == 5 && l.count("T") == 5 })
 	l.close()
 	l.leave("")
@@ -187,7 +189,7 @@ func TestLevels_TagsCode(t *testing.T) {
 		"a level that was removed":    {message.TopicSchedule, 7, []string{message.PropertyDelay, "8"}, 105_000},
 		"an ordinary topic":           {"T", 1, []string{message.PropertyDueMs, "100700", "TAGS", "TagA"}, message.TagsHash([]byte("TagA"))},
 	} {
-		v := message.View{Topic: []byte(c.topic), QueueID: c.queueID, StoreTimestamp: 100_000, Properties: properties(c.props...)}
+		v := message.View{Topic: []byte(c.topic), QueueID: c.queueID, StoreTimestamp: 100_000, Properties: headers.Properties(c.props...)}
 		assert.Equal(t, levels.TagsCode(&v), c.want, name)
 	}
 }

@@ -207,16 +207,14 @@ func (l *lab) put(topicName string, level int, body string) {
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: props}
 	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 	require.NoError(l.t, err)
-	l.await("the group commit", func() bool { return l.countIn(rec.Topic, rec.QueueID) > rec.QueueOffset })
+	l.await("the group commit", func() bool { return rig.End(l.store, rec.Topic, rec.QueueID) > rec.QueueOffset })
 }
 
 func (l *lab) read(topicName string) (list []delivered) {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
-		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
-		v := rig.Made(message.Parse(slice.Bytes))
+		v := rig.Read(l.store, u)
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp})
-		slice.Release()
 	}
 	return list
 }

@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"net/netip"
-	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -25,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -43,30 +43,20 @@ func TestMain(m *testing.M) {
 
 const startMs = 1_800_000_000_000
 
-// reporter is what testing.TB and rapid.T have in common.
-type reporter interface {
-	Cleanup(func())
-	require.T
-	Error(args ...any)
-	Fatal(args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // lab is a schedule service over a store on a memory disk, its offsets in a temporary directory,
 // with a clock that the test turns.
 type lab struct {
-	t        reporter
+	t        rig.Reporter
 	dir      string
 	disk     *region.Memory
 	clock    *clock.Virtual
 	store    *store.Store
 	service  *schedule.Service
 	appender *appender.Appender
-	refuse   atomic.Pointer[string] // a topic whose puts are refused for a while
+	refuse   rig.BusyTopic // a topic whose puts are refused for a while
 	parked   atomic.Int64
-	missing  map[string]bool
-	known    map[string]*topic.Config // belongs to the driver
-	levels   schedule.Levels          // of table
+	topics   rig.AnyTopics
+	levels   schedule.Levels // of table
 	said     *test.Hook
 	health   *health.Registry
 
@@ -93,10 +83,9 @@ func (noTimers) Admit(rec *message.Record) error {
 	return nil
 }
 
-func newLabIn(t reporter, dir string) *lab {
-	return &lab{t: t, dir: dir, disk: region.NewMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
-		known: map[string]*topic.Config{}, table: "1s 3s 1d", fileSize: 256 << 10,
-		tagsCode: schedule.TagsCode, wireClock: clock.Real{}}
+func newLabIn(t rig.Reporter, dir string) *lab {
+	return &lab{t: t, dir: dir, disk: region.NewMemory(), clock: clock.NewVirtual(startMs),
+		table: "1s 3s 1d", fileSize: 256 << 10, tagsCode: schedule.TagsCode, wireClock: clock.Real{}}
 }
 
 func (l *lab) open() {
@@ -112,19 +101,14 @@ func (l *lab) open() {
 		StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		OnArrival: func(a store.Arrival) { l.service.Arrived(a) },
 	}))
-	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
-		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
-			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
-		}
-		return nil
-	}, schedule.NewHook(schedule.HookOptions{
+	l.appender = appender.New(l.store, l.refuse.Check, schedule.NewHook(schedule.HookOptions{
 		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, AnyTime: noTimers{}, Differences: differences,
 	}))
 	l.health = health.NewRegistry()
 	l.service = rig.Made(schedule.New(schedule.Options{
 		Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.clock, WireClock: l.wireClock, Store: l.store,
 		Appender: cmp.Or[due.Appender](l.door, l.appender),
-		Park:     l.theParker(log, differences), Topics: l, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
+		Park:     l.theParker(log, differences), Topics: &l.topics, Config: persist.At(l.dir + "/config"), SaveMs: 5, Window: l.window,
 		Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder, Stall: l.stall,
 	}))
 	require.NoError(l.t, l.store.Start())
@@ -158,17 +142,6 @@ func parallelLab(t *testing.T, settings ...func(*lab)) *lab {
 	return labWith(t, settings...)
 }
 
-// Get implements due.Topics.
-func (l *lab) Get(name []byte) *topic.Config {
-	if l.missing[string(name)] {
-		return nil
-	}
-	if l.known[string(name)] == nil {
-		l.known[string(name)] = &topic.Config{TopicName: string(name)}
-	}
-	return l.known[string(name)]
-}
-
 func (l *lab) theParker(log logrus.FieldLogger, differences *difference.Set) due.Parker {
 	if !l.park {
 		return l
@@ -182,29 +155,15 @@ func (l *lab) Park(*message.Record, string, string) error {
 	return nil
 }
 
-func properties(pairs ...string) (props []byte) {
-	for pair := range slices.Chunk(pairs, 2) {
-		props = message.PropertyAppend(props, pair[0], pair[1])
-	}
-	return props
-}
-
 func (l *lab) send(topicName string, level int) {
 	l.t.Helper()
-	props := properties(message.PropertyDelay, strconv.Itoa(level), message.PropertyTags, "TagA")
+	props := headers.Properties(message.PropertyDelay, strconv.Itoa(level), message.PropertyTags, "TagA")
 	rec := message.Record{Topic: topicName, QueueID: 2, Body: fmt.Appendf(nil, "level %d", level), Properties: props}
 	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 	require.NoError(l.t, err)
 }
 
-func (l *lab) count(topicName string) int64 { return l.countIn(topicName, 2) }
-
-func (l *lab) countIn(topicName string, queueID int32) int64 {
-	if q := l.store.Queue([]byte(topicName), queueID); q != nil {
-		return q.Max()
-	}
-	return 0
-}
+func (l *lab) count(topicName string) int64 { return rig.End(l.store, topicName, 2) }
 
 func (l *lab) await(what string, cond func() bool) {
 	l.t.Helper()
@@ -225,9 +184,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 
 	u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
 	assert.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "the hash of the tags")
-	slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
-	defer slice.Release()
-	v := rig.Made(message.Parse(slice.Bytes))
+	v := rig.Read(l.store, u)
 	for key, want := range map[string]string{"DELAY": "1", "REAL_TOPIC": "T", "REAL_QID": "2", "TAGS": "TagA"} {
 		got, _ := message.PropertyGet(v.Properties, key)
 		assert.Equal(t, string(got), want, "property %s", key)
@@ -254,7 +211,7 @@ func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	l := parallelLab(t)
-	l.missing["Gone"] = true
+	l.topics.Remove("Gone")
 	l.send("Gone", 1)
 	l.send("T", 1)
 	l.awaitAt(1000, "the message behind", 1)
@@ -268,7 +225,7 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 	l.clock.Set(startMs + 1000)
 	l.await("the first message", func() bool { return l.count("Lost") == 1 })
 	l.close()
-	l.missing["Lost"] = true
+	l.topics.Remove("Lost")
 	l.open()
 	l.clock.Set(startMs + 3000)
 	l.await("the second message", func() bool { return l.count("Lost") == 2 })
@@ -277,10 +234,10 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 
 func TestService_DeliversToAQueueThatIs(t *testing.T) {
 	l := parallelLab(t)
-	l.known["Smaller"] = &topic.Config{TopicName: "Smaller", ReadQueueNums: 2, WriteQueueNums: 2}
+	l.topics.Set(&topic.Config{TopicName: "Smaller", ReadQueueNums: 2, WriteQueueNums: 2})
 	l.send("Smaller", 1)
 	l.clock.Set(startMs + 1000)
-	l.await("the message of queue 2", func() bool { return l.countIn("Smaller", 0) == 1 })
+	l.await("the message of queue 2", func() bool { return rig.End(l.store, "Smaller", 0) == 1 })
 	assert.Equal(t, l.count("Smaller"), 0, "messages are where no consumer reads")
 }
 
@@ -316,7 +273,7 @@ func TestHook_ClampsAndRefuses(t *testing.T) {
 		"the level wins":       {[]string{"TIMER_DELAY_SEC", "5", "DELAY", "2"}, message.TopicSchedule, 1, 0},
 		"forged due and level": {[]string{message.PropertyDueMs, "1", "DELAY", "1"}, message.TopicSchedule, 0, 0},
 	} {
-		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: properties(c.props...)}
+		rec := message.Record{Topic: "T", Body: []byte("x"), Properties: headers.Properties(c.props...)}
 		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
 		if c.topic == "" {
 			assert.ErrorContains(t, err, fmt.Sprintf("code %d:", c.code), name)

@@ -22,9 +22,7 @@ import (
 // settle calls Settle and fails the test on a timeout.
 func (l *lab) settle() int64 {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	return rig.Made(l.service.Settle(ctx))
+	return rig.Made(l.service.Settle(await.Deadline(l.t)))
 }
 
 // TestService_Settle turns the clock and finds everything delivered when Settle returns, without

@@ -156,7 +156,7 @@ func manyGroups(t *testing.T, synced, inOrder bool) {
 
 func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	l := parallelLab(t)
-	l.missing["Gone"] = true
+	l.topics.Remove("Gone")
 	l.send("Gone", "a", delay(1000))
 	l.send("T", "b", delay(1000))
 	l.clock.Set(startMs + 1000)
@@ -176,7 +176,7 @@ func TestService_DeliversWhatWasAccepted(t *testing.T) {
 	l.wantDeliveredAndParked(1, 0)
 }
 
-func (l *lab) parked() int64 { return l.countIn(message.TopicParked, 0) }
+func (l *lab) parked() int64 { return rig.End(l.store, message.TopicParked, 0) }
 
 func (l *lab) wantDeliveredAndParked(delivered, parked int64) {
 	l.t.Helper()

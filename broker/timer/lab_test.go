@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 
@@ -21,7 +20,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
-	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
@@ -31,7 +29,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -50,15 +47,6 @@ func TestMain(m *testing.M) {
 
 const startMs = 1_800_000_000_000
 
-// reporter is what testing.TB and rapid.T have in common.
-type reporter interface {
-	Cleanup(func())
-	require.T
-	Error(args ...any)
-	Fatal(args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // walled is a virtual clock with a wall clock that the test sets.
 type walled struct {
 	*clock.Virtual
@@ -70,7 +58,7 @@ func (w *walled) WallMillis() int64 { return w.NowMillis() + w.ahead.Load() }
 
 // lab is a timer service over a store on a memory disk, with a clock that the test turns.
 type lab struct {
-	t        reporter
+	t        rig.Reporter
 	disk     *region.Memory
 	clock    *clock.Virtual
 	wall     *walled // nil without a separate wall clock
@@ -81,10 +69,8 @@ type lab struct {
 	said     *test.Hook
 	notices  *notice.Board
 
-	refuse  atomic.Pointer[string] // a topic whose puts are refused for a while
-	mu      sync.Mutex             // guards missing and known
-	missing map[string]bool
-	known   map[string]*topic.Config
+	refuse rig.BusyTopic // a topic whose puts are refused for a while
+	topics rig.AnyTopics
 
 	// Settings of the next open.
 	sync    bool // SYNC_FLUSH
@@ -109,9 +95,9 @@ type lab struct {
 	maxNames    int64 // timerMaxNames
 }
 
-func newLabIn(t reporter) *lab {
-	return &lab{t: t, disk: region.NewMappedMemory(), clock: clock.NewVirtual(startMs), missing: map[string]bool{},
-		known: map[string]*topic.Config{}, inOrder: true, saveMs: 20, flushMs: 10, maxDays: 3660, file: 4 << 20, largest: 64 << 10,
+func newLabIn(t rig.Reporter) *lab {
+	return &lab{t: t, disk: region.NewMappedMemory(), clock: clock.NewVirtual(startMs),
+		inOrder: true, saveMs: 20, flushMs: 10, maxDays: 3660, file: 4 << 20, largest: 64 << 10,
 		maxNames: maxNames}
 }
 
@@ -137,12 +123,7 @@ func (l *lab) open() {
 		Retention: store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: !l.pin},
 	}))
 	levels := rig.Made(schedule.ParseLevels(schedule.DefaultLevels))
-	l.appender = appender.New(l.store, func(r *message.Record, o appender.Origin) error {
-		if refused := l.refuse.Load(); o == appender.FromScheduler && refused != nil && r.Topic == *refused {
-			return &remoting.Error{Code: remoting.SystemBusy, Remark: "busy"}
-		}
-		return nil
-	}, schedule.NewHook(schedule.HookOptions{Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.time(), Differences: differences,
+	l.appender = appender.New(l.store, l.refuse.Check, schedule.NewHook(schedule.HookOptions{Levels: schedule.NewLevelTable(levels), Enabled: true, Clock: l.time(), Differences: differences,
 		AnyTime: timer.NewAdmission(timer.AdmissionOptions{
 			Enabled: !l.off, MaxDelayMs: l.maxDays * 86_400_000, PrecisionMs: 1000, CongestNum: 1 << 31, Virtual: l.virtual, Clock: l.time(), Differences: differences,
 			Service: func() *timer.Service { return l.service }, Notices: l.notices,
@@ -160,7 +141,7 @@ func (l *lab) open() {
 	l.health = health.NewRegistry()
 	l.service = rig.Made(timer.New(timer.Options{
 		Enabled: !l.off, PrecisionMs: 1000, Clock: l.time(), WireClock: clock.Real{}, Store: l.store, FS: files, Appender: door,
-		Park: parked, Topics: l, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
+		Park: parked, Topics: &l.topics, SaveMs: l.saveMs, Log: log, Health: l.health, Differences: differences, InOrder: l.inOrder,
 		Stall: l.stall, Metrics: l.metrics, Standby: l.standby, NamesMemory: l.namesMemory,
 	}))
 	require.NoError(l.t, l.store.Start())
@@ -201,19 +182,6 @@ func parallelLab(t *testing.T, settings ...func(*lab)) *lab {
 	return labWith(t, settings...)
 }
 
-// Get implements due.Topics.
-func (l *lab) Get(name []byte) *topic.Config {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.missing[string(name)] {
-		return nil
-	}
-	if l.known[string(name)] == nil {
-		l.known[string(name)] = &topic.Config{TopicName: string(name)}
-	}
-	return l.known[string(name)]
-}
-
 // property is a name and its value.
 type property [2]string
 
@@ -240,18 +208,11 @@ func (l *lab) trySend(topicName, body string, props ...property) (message.Record
 	if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
 		return rec, err
 	}
-	l.await("the group commit", func() bool { return l.countIn(rec.Topic, rec.QueueID) > rec.QueueOffset })
+	l.await("the group commit", func() bool { return rig.End(l.store, rec.Topic, rec.QueueID) > rec.QueueOffset })
 	return rec, nil
 }
 
-func (l *lab) count(topicName string) int64 { return l.countIn(topicName, 2) }
-
-func (l *lab) countIn(topicName string, queueID int32) int64 {
-	if q := l.store.Queue([]byte(topicName), queueID); q != nil {
-		return q.Max()
-	}
-	return 0
-}
+func (l *lab) count(topicName string) int64 { return rig.End(l.store, topicName, 2) }
 
 func (l *lab) await(what string, cond func() bool) {
 	l.t.Helper()
@@ -280,9 +241,7 @@ func (l *lab) errors() (text string) {
 // settle returns the result of Settle and fails the test on a timeout.
 func (l *lab) settle() int64 {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	return rig.Made(l.service.Settle(ctx))
+	return rig.Made(l.service.Settle(await.Deadline(l.t)))
 }
 
 func (l *lab) settleAt(ms int64) {
@@ -301,11 +260,9 @@ type delivered struct {
 func (l *lab) read(topicName string) (list []delivered) {
 	for offset := range l.count(topicName) {
 		u, _ := l.store.Queue([]byte(topicName), 2).Unit(offset)
-		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
-		v := rig.Made(message.Parse(slice.Bytes))
+		v := rig.Read(l.store, u)
 		source, _ := message.PropertyGet(v.Properties, message.PropertySource)
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp, string(source)})
-		slice.Release()
 	}
 	return list
 }

@@ -58,9 +58,7 @@ func TestService_Metrics(t *testing.T) {
 	l.send("Busy", "e", delay(1000))
 	l.send("Missing", "f", delay(1000))
 	l.settle()
-	l.mu.Lock()
-	l.missing["Missing"] = true
-	l.mu.Unlock()
+	l.topics.Remove("Missing")
 	expect := func(when string, want map[string]float64) {
 		t.Helper()
 		got := gather(t, registry)

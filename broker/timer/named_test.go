@@ -165,7 +165,7 @@ func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 
 func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
 	l := parallelLab(t)
-	l.missing["gone"] = true
+	l.topics.Remove("gone")
 	l.send("gone", "m", name("k"), repeats("@every 1s"))
 	l.send("T", "m", name("k"), repeats("@every 1s"))
 	l.refuse.Store(new("T"))
@@ -237,8 +237,7 @@ func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) 
 	l.expectBy(1050, "", 2)
 	l.must(l.service.EndNamed(t.Context(), "T", "k"))
 	l.expectBy(1050, "", 1)
-	_, err := l.service.Reschedule(t.Context(), run, startMs+3000)
-	l.must(err)
+	require.Value(l.service.Reschedule(t.Context(), run, startMs+3000))(l.t)
 	l.refuse.Store(nil)
 	l.expectBy(6000, "m+3000 ", 0)
 }

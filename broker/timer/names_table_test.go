@@ -246,10 +246,8 @@ func TestNames_SendsWait_WhileTheQueueIsBehind(t *testing.T) {
 	assert.True(t, l.service.NameReady("T", props, true), "a send has to join a crowd that waits")
 	assert.True(t, l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_DEDUP_KEY", "k"), false), "a send without a timer key has to wait")
 	assert.ErrorContains(t, l.service.AwaitName(rig.Ended(), "T", props), "code 2:")
-	ctx, cancel := await.Context()
-	defer cancel()
 	done := make(chan error)
-	go func() { done <- l.service.AwaitName(ctx, "T", props) }()
+	go func() { done <- l.service.AwaitName(await.Deadline(t), "T", props) }()
 	l.service.Start()
 	l.must(<-done)
 	l.expectBy(6000, "m+5000 ", 0)
@@ -270,9 +268,7 @@ func TestNames_SendsPass_AfterARestartWithNothingPending(t *testing.T) {
 	l.send("T", "m", delay(1000))
 	l.expectBy(2000, "m+1000 ", 0)
 	l.reopen()
-	ctx, cancel := await.Context()
-	defer cancel()
-	l.must(l.service.AwaitName(ctx, "T", []byte("WMQ_TIMER_KEY\x01k\x02WMQ_TIMER_KEEP\x01true\x02WMQ_REPEAT\x01@daily\x02")))
+	l.must(l.service.AwaitName(await.Deadline(t), "T", []byte("WMQ_TIMER_KEY\x01k\x02WMQ_TIMER_KEEP\x01true\x02WMQ_REPEAT\x01@daily\x02")))
 }
 
 func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -288,9 +289,8 @@ func (m *model) list(rt *rapid.T) {
 	}
 	at := rapid.IntRange(0, len(all)-1).Draw(rt, "after")
 	rest := slices.Collect(m.service.List(all[at].Due).After(all[at].Wall, all[at].CommitLogOffset).All())
-	if !slices.EqualFunc(rest, all[at+1:], func(a, b timer.PendingTimer) bool { return a.ID() == b.ID() }) {
-		rt.Fatalf("after message %d of %d, %d are listed", at, len(all), len(rest))
-	}
+	id := func(p timer.PendingTimer) timer.ID { return p.ID() }
+	require.EqualSlices(rt, lists.Map(rest, id), lists.Map(all[at+1:], id), "listed after message %d", at)
 }
 
 // rank orders the timelines for equal due times.

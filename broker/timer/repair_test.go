@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -115,9 +116,7 @@ func brokenSorted(t *testing.T, inOrder bool, broken []int) {
 	l.await("the hour is sorted", l.hasRun)
 	l.close()
 	if broken == nil {
-		for n := range 42 {
-			broken = append(broken, n)
-		}
+		broken = lists.Of(42, func(n int) int { return n })
 	}
 	l.breakRecords("run", broken...)
 	l.open()

@@ -27,8 +27,7 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 		require.Equal(t, l.settle(), math.MaxInt64)
 		require.Equal(t, l.count("T"), 1)
 		u, _ := l.store.Queue([]byte("T"), 2).Unit(0)
-		slice := rig.Made(l.store.Record(u.CommitLogOffset, u.Size))
-		v := rig.Made(message.Parse(slice.Bytes))
+		v := rig.Read(l.store, u)
 		for name, want := range map[string]string{
 			"TAGS": "TagA", "REAL_TOPIC": "T", "REAL_QID": "2", "TIMER_OUT_MS": "1800000001000", "TIMER_DELIVER_MS": "1800000001234",
 			message.PropertySource: fmt.Sprintf("%x:%d:0", l.store.Epoch(), rec.CommitLogOffset),
@@ -41,7 +40,6 @@ func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
 		if string(v.Body) != "a" || v.StoreTimestamp != startMs+1234 || u.TagsCode != message.TagsHash([]byte("TagA")) {
 			t.Errorf("%q, stored at %d, tagsCode %d", v.Body, v.StoreTimestamp, u.TagsCode)
 		}
-		slice.Release()
 	}
 }
 

@@ -270,8 +270,7 @@ func overduePair(t *testing.T) (master, standby *lab) {
 	master.send("T", "a", delay(hourMs))
 	master.expectBy(60_000, "", 1)
 	standby.catchUp(master)
-	_, err := master.service.MoveTo(t.Context(), master.idOf("a"), startMs+1500)
-	master.must(err)
+	require.Value(master.service.MoveTo(t.Context(), master.idOf("a"), startMs+1500))(master.t)
 	master.expectBy(61_000, "", 1)
 	return master, standby
 }
@@ -280,8 +279,7 @@ func TestStandby_OverdueMessageMovedAgain_FiresOnce(t *testing.T) {
 	t.Parallel()
 	for _, read := range []bool{false, true} {
 		master, standby := overduePair(t)
-		_, err := master.service.Reschedule(t.Context(), master.idOf("a"), startMs+70_000)
-		master.must(err)
+		require.Value(master.service.Reschedule(t.Context(), master.idOf("a"), startMs+70_000))(master.t)
 		if standby.copyLog(master, standby.store.LogEnd(), master.store.LogEnd()); read {
 			standby.settle()
 		}

@@ -1,6 +1,7 @@
 package repeat
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -31,9 +33,7 @@ func TestRule_Next(t *testing.T) {
 		r, err := Parse(rule)
 		want := strings.Fields(runs)
 		start, err2 := time.Parse(layout, want[0])
-		if err != nil || err2 != nil {
-			t.Fatal(err, err2)
-		}
+		require.NoError(t, errors.Join(err, err2))
 		at := start.UnixMilli()
 		for _, run := range want[1:] {
 			at, _ = r.Next(at, at)
@@ -142,10 +142,7 @@ func runsOf(t *testing.T, text, start string) string {
 		return "refused"
 	}
 	first, _ := r.Next(0, from.UnixMilli())
-	var runs []string
-	for _, at := range r.Upcoming(Position{Due: first}) {
-		runs = append(runs, time.UnixMilli(at).UTC().Format(minutes))
-	}
+	runs := lists.Map(r.Upcoming(Position{Due: first}), func(at int64) string { return time.UnixMilli(at).UTC().Format(minutes) })
 	return strings.Join(runs, " ")
 }
 
@@ -207,12 +204,9 @@ func TestPlainLine_RunsAsRobfigCronDoes(t *testing.T) {
 		after := time.UnixMilli(rapid.Int64Range(1.7e12, 4e12).Draw(rt, "after")).UTC()
 		theirs, err := plainParser.Parse(text)
 		ours, err2 := Parse(text)
-		if err != nil || err2 != nil {
-			rt.Fatal(err, err2)
-		}
-		if got, _ := ours.Next(0, after.UnixMilli()); got != theirs.Next(after).UnixMilli() {
-			rt.Fatalf("got %v, want %v", time.UnixMilli(got).UTC(), theirs.Next(after))
-		}
+		require.NoError(rt, errors.Join(err, err2))
+		got, _ := ours.Next(0, after.UnixMilli())
+		require.Equal(rt, got, theirs.Next(after).UnixMilli(), "the run after %v", after)
 	})
 }
 
