@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -235,9 +236,7 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 			}
 			return &remoting.Reply{Body: []byte("[" + kept + "]")}
 		}
-		var user remoting.ExtWriter
-		user.String("username", "deleted")
-		master.call(remoting.AuthDeleteUser, &user, nil)
+		master.call(remoting.AuthDeleteUser, headers.Fields("username", "deleted"), nil)
 		p.ship()
 		return &remoting.Reply{Body: []byte("[" + kept + `,{"username":"deleted","password":"p","userType":"Normal"}]`)}
 	}
@@ -360,10 +359,9 @@ func TestChanges_SettingsOfTheMachineStay(t *testing.T) {
 func TestChanges_CannotBeForged(t *testing.T) {
 	p := newGroup(t)
 	p.master.setQueues("T", 1, 1)
-	var ext remoting.ExtWriter
 	req := remoting.SendMessageRequest{Topic: []byte(message.TopicChanges), DefaultTopic: []byte(message.TopicAutoCreate)}
-	req.EncodeV2(&ext)
-	assert.Equal(t, p.master.ask(remoting.SendMessageV2, &ext, []byte("[]")).Code, remoting.NoPermission, "a send got code")
+	ext := headers.SendV2(&req)
+	assert.Equal(t, p.master.ask(remoting.SendMessageV2, ext, []byte("[]")).Code, remoting.NoPermission, "a send got code")
 	// A RocketMQ master would store that send.
 	rec := rig.Made(change.Record(startMs, []change.Made{{Kind: change.Topic, Name: "T"}}))
 	rec.BornHost = netip.MustParseAddrPort("127.0.0.1:4000")
@@ -401,10 +399,7 @@ func (l *lab) changeT(r *rand.Rand, held twoQueues) twoQueues {
 func (l *lab) wantQueues(held twoQueues) {
 	l.t.Helper()
 	for id, bodies := range held {
-		var end int64
-		if q := l.broker.Store().Queue([]byte("T"), int32(id)); q != nil {
-			end = q.Max()
-		}
+		end := rig.End(l.broker.Store(), "T", int32(id))
 		require.Equal(l.t, end, int64(len(bodies)), id)
 	}
 	l.want("T", slices.Concat(held[0], held[1])...)

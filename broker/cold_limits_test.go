@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -16,9 +17,7 @@ func (l *lab) wantColdThresholds(table string) {
 }
 
 func (l *lab) setReadMode(mode string) *remoting.Command {
-	var ext remoting.ExtWriter
-	ext.String("READ_AHEAD_MODE", mode)
-	return l.ask(remoting.SetCommitLogReadMode, &ext, nil)
+	return l.ask(remoting.SetCommitLogReadMode, headers.Fields("READ_AHEAD_MODE", mode), nil)
 }
 
 func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
@@ -38,7 +37,7 @@ func TestColdThresholds_SurviveAKillAndAFailover(t *testing.T) {
 }
 
 func TestColdThresholds_RefuseBadInput(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	for _, body := range []string{"A=1\nB=3M", "A=-1", "A;B=1", "A="} {
 		require.Equal(l.t, l.ask(remoting.UpdateColdDataFlowCtrConfig, &remoting.ExtWriter{}, []byte(body)).Code, remoting.InvalidParameter)
 	}

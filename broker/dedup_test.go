@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -85,7 +86,7 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 }
 
 func TestDedup_IsCounted(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	first := l.wantNew(l.offer("T", "first", dedupKey, "order 1"))
 	for i := range 40 {
 		l.wantDuplicate(l.offer("T", fmt.Sprint("again", i), dedupKey, "order 1"), first)
@@ -96,7 +97,7 @@ func TestDedup_IsCounted(t *testing.T) {
 }
 
 func TestDedup_LeavesNoTraceUnlessUsed(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	l.wantNew(l.offer("T", "m"))
 	l.wantNew(l.offer("T", "m"))
 	l.restart()
@@ -107,7 +108,7 @@ func TestDedup_LeavesNoTraceUnlessUsed(t *testing.T) {
 }
 
 func TestDedup_WindowAsTyped(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	for text, words := range map[string]string{"10": "want a duration", "8d": "1s to 7d", "0": "1s to 7d", "-5m": "1s to 7d", "5M": "min"} {
 		l.wantRefused(l.trySetting("+dedup.window="+text), remoting.SystemError, words)
 	}
@@ -126,9 +127,9 @@ func TestDedup_WindowAsTyped(t *testing.T) {
 }
 
 func TestDedup_RefusesWhatWouldNotWork(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	l.wantRefused(l.offer("T", "m", dedupKey, strings.Repeat("k", 31_000)), remoting.MessageIllegal, "bytes of properties")
-	l.wantRefused(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, propertiesOf(dedupKey, "k")), []byte("x")),
+	l.wantRefused(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, headers.Properties(dedupKey, "k")), []byte("x")),
 		remoting.MessageIllegal, "each of its messages")
 	// A refused send takes no key.
 	l.wantRefused(l.offer("T", "m", dedupKey, "k", "DELAY", "soon"), remoting.MessageIllegal, "DELAY")
@@ -145,14 +146,14 @@ func (l *lab) storedProperties() (props []byte) {
 }
 
 func TestDedup_AClientsRetries(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	l.setAttributes("+dedup.retries=True")
 	send := func(body string, props []byte) *remoting.Command {
 		return l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(body))
 	}
-	props := propertiesOf("UNIQ_KEY", idOf("1"), "TAGS", "A", "KEYS", "x")
+	props := headers.Properties("UNIQ_KEY", idOf("1"), "TAGS", "A", "KEYS", "x")
 	first := l.wantNew(send("a", props))
-	l.wantDuplicate(send("a", propertiesOf("KEYS", "x", "traceparent", "2", "TAGS", "A", "UNIQ_KEY", idOf("1"))), first)
+	l.wantDuplicate(send("a", headers.Properties("KEYS", "x", "traceparent", "2", "TAGS", "A", "UNIQ_KEY", idOf("1"))), first)
 	// A consumer sends the received message again, and then that one.
 	for range 2 {
 		received := l.storedProperties()
@@ -160,7 +161,7 @@ func TestDedup_AClientsRetries(t *testing.T) {
 		l.wantDuplicate(send("a", received), again)
 	}
 	l.wantNew(send("b", props)) // a reused Message
-	l.wantNew(send("a", propertiesOf("UNIQ_KEY", idOf("1"), "TAGS", "B", "KEYS", "x")))
+	l.wantNew(send("a", headers.Properties("UNIQ_KEY", idOf("1"), "TAGS", "B", "KEYS", "x")))
 	l.wantNew(send("a", nil))
 	l.wantNew(send("a", nil))
 	l.wantNew(l.offerBatch("c", "c", "d"))
@@ -169,7 +170,7 @@ func TestDedup_AClientsRetries(t *testing.T) {
 }
 
 func TestDedup_CopiesAreNoDuplicates(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	l.setAttributes("+dedup.retries=true")
 	first := l.wantNew(l.offer("T", "m", dedupKey, "k"))
 	received := l.storedProperties()
@@ -188,7 +189,7 @@ func TestDedup_CopiesAreNoDuplicates(t *testing.T) {
 }
 
 func TestDedup_PartsOfABatch(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	single := l.wantNew(l.offer("T", "aa", dedupKey, "1"))
 	reply := l.offerBatch("b:2", "c:1", "d", "e:2", "f:3")
 	l.holds("aa b d f")
@@ -206,7 +207,7 @@ func TestDedup_PartsOfABatch(t *testing.T) {
 }
 
 func TestDedup_Transactions(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
 	l.wantOpenTransaction(func() *remoting.Command { return p.trySend("T", idOf("b"), dedupKey, "k") })
@@ -240,7 +241,7 @@ func TestDedup_Transactions(t *testing.T) {
 
 // A rollback is oneway, so the next attempt of the same message can overtake it.
 func TestDedup_ALateRollbackSparesTheNextAttempt(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
 	l.kill() // the retry is recognized from the log too
@@ -254,7 +255,7 @@ func TestDedup_ALateRollbackSparesTheNextAttempt(t *testing.T) {
 }
 
 func TestDedup_ACheckRollsASharedTransactionBack(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	p := l.produce("P")
 	first := l.wantNew(p.trySend("T", idOf("a"), dedupKey, "k"))
 	l.wantDuplicate(p.trySend("T", idOf("a"), dedupKey, "k"), first)
@@ -270,9 +271,9 @@ func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
 		{"another body", "other", "true"}, {"no transaction", idOf("a"), "false"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			l := openLab(t)
+			l := labWithT(t)
 			l.produce("P").prepare("T", idOf("a"), dedupKey, "k")
-			props := propertiesOf(message.PropertyUniqKey, idOf("a"), dedupKey, "k",
+			props := headers.Properties(message.PropertyUniqKey, idOf("a"), dedupKey, "k",
 				message.PropertyProducerGroup, "P", message.PropertyTransactionPrepared, c.transactional)
 			l.wantOpenTransaction(func() *remoting.Command {
 				return l.ask(remoting.SendMessageV2, sendHeader("T", 0, props), []byte(c.body))
@@ -282,7 +283,7 @@ func TestDedup_OnlyTheSameHalfMessageSharesATransaction(t *testing.T) {
 }
 
 func TestDedup_ACancelIsNoDuplicateOfItsMessage(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	l.wantNew(l.offer("T", "a", dedupKey, "k", message.PropertyTimerKey, "order", "TIMER_DELAY_SEC", "60"))
 	cancel := []string{dedupKey, "k", message.PropertyTimerKey, "order", message.PropertyTimerCancel, "true"}
 	first := l.wantNew(l.offer("T", "b", cancel...))
@@ -345,7 +346,7 @@ func (*slaveAt) Slowest() int64            { return math.MaxInt64 }
 func (s *slaveAt) Confirm(end int64) int64 { return min(end, s.end.Load()) }
 
 func TestDedup_ADuplicateIsNoSaferThanItsFirst(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	slave := new(slaveAt)
 	l.broker.Store().Replicate(slave, 20)
 	first := l.offer("T", "a", dedupKey, "k")
@@ -389,7 +390,7 @@ func (l *lab) damageDedup(dir string) {
 }
 
 func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
-	l := openLab(t)
+	l := labWithT(t)
 	first := l.wantNew(l.offer("T", "a", dedupKey, "k"))
 	l.close()
 	l.damageDedup("dedup/keys")
@@ -426,36 +427,20 @@ func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {
 
 const dedupKey = message.PropertyDedupKey
 
-func openLab(t *testing.T) *lab {
-	l := parallelOpened(t)
-	l.setQueues("T", 2, 2)
-	return l
-}
-
 // idOf returns the UNIQ_KEY of the message with a body.
 func idOf(body string) string { return fmt.Sprintf("%032X", body) }
 
-func propertiesOf(named ...string) (props []byte) {
-	for pair := range slices.Chunk(named, 2) {
-		props = message.PropertyAppend(props, pair[0], pair[1])
-	}
-	return props
-}
-
 func sendHeader(topic string, queueID int32, props []byte) *remoting.ExtWriter {
-	ext := new(remoting.ExtWriter)
-	req := remoting.SendMessageRequest{
+	return headers.SendV2(&remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 2,
 		QueueID: queueID, Properties: props, MaxReconsumeTimes: -1,
-	}
-	req.EncodeV2(ext)
-	return ext
+	})
 }
 
 // offer sends a message with the ID of its body. Its queue follows from that too.
 func (l *lab) offer(topic, body string, named ...string) *remoting.Command {
 	l.t.Helper()
-	props := propertiesOf(append([]string{message.PropertyUniqKey, idOf(body)}, named...)...)
+	props := headers.Properties(append([]string{message.PropertyUniqKey, idOf(body)}, named...)...)
 	return l.ask(remoting.SendMessageV2, sendHeader(topic, int32(len(body)%2), props), []byte(body))
 }
 
@@ -465,7 +450,7 @@ func (l *lab) offerBatch(messages ...string) *remoting.Command {
 	var items []byte
 	for _, m := range messages {
 		body, key, _ := strings.Cut(m, ":")
-		props := propertiesOf(message.PropertyUniqKey, idOf(body), dedupKey, key)
+		props := headers.Properties(message.PropertyUniqKey, idOf(body), dedupKey, key)
 		items = append(items, make([]byte, 16)...)
 		items = append(binary.BigEndian.AppendUint32(items, uint32(len(body))), body...)
 		items = append(binary.BigEndian.AppendUint16(items, uint16(len(props))), props...)
@@ -474,15 +459,13 @@ func (l *lab) offerBatch(messages ...string) *remoting.Command {
 }
 
 func (l *lab) trySetting(attributes string) *remoting.Command {
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.CreateTopicRequest{Topic: "T", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6, Attributes: attributes})
-	return l.ask(remoting.UpdateAndCreateTopic, &ext, nil)
+	ext := headers.Of(&remoting.CreateTopicRequest{Topic: "T", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6, Attributes: attributes})
+	return l.ask(remoting.UpdateAndCreateTopic, ext, nil)
 }
 
 func (l *lab) setAttributes(attributes string) {
 	l.t.Helper()
-	reply := l.trySetting(attributes)
-	require.Equal(l.t, reply.Code, remoting.Success, "%s: %d %s", attributes, reply.Code, reply.Remark)
+	l.editTopic("T", attributes)
 }
 
 func fieldIn(reply *remoting.Command, name string) string {
@@ -500,9 +483,8 @@ func answerIn(reply *remoting.Command) (text string) {
 
 func (l *lab) wantNew(reply *remoting.Command) *remoting.Command {
 	l.t.Helper()
-	if reply.Code != remoting.Success || fieldIn(reply, remoting.FieldDuplicates) != "" {
-		l.t.Fatalf("code %d %s, %q duplicates; want a stored message", reply.Code, reply.Remark, fieldIn(reply, remoting.FieldDuplicates))
-	}
+	require.Equal(l.t, reply.Code, remoting.Success, reply.Remark)
+	require.Equal(l.t, fieldIn(reply, remoting.FieldDuplicates), "", "duplicates")
 	return reply
 }
 

@@ -14,6 +14,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -36,7 +38,7 @@ func (l *lab) pullFrom(group, topic string, at int64) *remoting.Command {
 // wantPulled compares the sorted bodies that a group gets from the start of queue 0.
 func (l *lab) wantPulled(group, topic, want string) {
 	l.t.Helper()
-	l.same(strings.Join(bodiesIn(l, l.pullFrom(group, topic, 0)), " "), want)
+	l.same(strings.Join(bodiesIn(l.pullFrom(group, topic, 0)), " "), want)
 }
 
 func (l *lab) wantExpiredCount(group string, want float64) {
@@ -305,11 +307,11 @@ func TestExpiry_InLiteTopicsAndLightQueues(t *testing.T) {
 	l.sendTimer("T", "a.3", lightname.PropertyLite, "a", "WMQ_TTL", "1s")
 	l.sendTimer("U", "old", lightname.PropertyNames, "%LMQ%q", "WMQ_TTL", "1s")
 	l.sendTimer("U", "new", lightname.PropertyNames, "%LMQ%q")
-	l.wantLiteLag("G", 3)
+	l.wantLagInT("G", 3)
 	l.advance(time.Second)
-	l.wantLiteLag("G", 1)
+	l.wantLagInT("G", 1)
 	c.ack(c.wantPop("a.2")...)
-	l.wantLiteLag("G", 0)
+	l.wantLagInT("G", 0)
 	c.wantPop("")
 	l.want("%DLQ%G", "a.1", "a.3")
 	l.lightHolds("%LMQ%q", "new")
@@ -319,7 +321,7 @@ func TestExpiry_InLiteTopicsAndLightQueues(t *testing.T) {
 func (l *lab) sendLives(lives ...string) *remoting.Command {
 	var items []byte
 	for _, life := range lives {
-		props := propertiesOf("WMQ_TTL", life)
+		props := headers.Properties("WMQ_TTL", life)
 		item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 1), 'm')
 		item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
 		binary.BigEndian.PutUint32(item, uint32(len(item)))
@@ -355,7 +357,7 @@ func TestExpiry_ALongBacklog(t *testing.T) {
 		next, _ := strconv.ParseInt(fieldIn(reply, "nextBeginOffset"), 10, 64)
 		reply = l.pullFrom("G", "T", next)
 	}
-	l.same(strings.Join(bodiesIn(l, reply), " "), "alive")
+	l.same(strings.Join(bodiesIn(reply), " "), "alive")
 	l.wantExpiredCount("G", batches*perBatch)
 	assert.AtMost(t, requests, 50) // a request for each scan would make 100
 }
@@ -374,13 +376,8 @@ func TestExpiry_MatchesAModel(t *testing.T) {
 		}
 		l.wantNew(l.sendLives(lives...))
 		l.advance(time.Duration(r.IntN(2000)) * time.Millisecond)
-		alive := func(from, to int64) (n int64) {
-			for _, end := range ends[from:to] {
-				if end > l.broker.NowMillis() {
-					n++
-				}
-			}
-			return n
+		alive := func(from, to int64) int64 {
+			return int64(lists.Count(ends[from:to], func(end int64) bool { return end > l.broker.NowMillis() }))
 		}
 		l.wantLagInT("G", alive(committed, int64(len(ends))))
 		reply := l.pullFrom("G", "T", committed)
@@ -390,7 +387,7 @@ func TestExpiry_MatchesAModel(t *testing.T) {
 				dead[at] = true
 			}
 		}
-		got, letters := int64(len(bodiesIn(l, reply))), l.stored(message.PrefixDLQ+"G")
+		got, letters := int64(len(bodiesIn(reply))), l.stored(message.PrefixDLQ+"G")
 		require.Equal(t, got, alive(committed, next))
 		require.Equal(t, letters, int64(len(dead)))
 		committed += r.Int64N(next - committed + 1)

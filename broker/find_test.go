@@ -16,11 +16,13 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // search is a trial whose searches by index are compared with a listing of all pending messages.
@@ -239,11 +241,8 @@ func TestFindPending_FindsDelayLevelsAndWhatTheyBecome(t *testing.T) {
 	assert.Len(t, s.find(s.lab, "order-1"), 2, "found")
 }
 
-func outlivedFiles(s *search) (names []string) {
-	for _, e := range rig.Made(s.disk.List("timer/outlived")) {
-		names = append(names, "timer/outlived/"+e.Name)
-	}
-	return names
+func outlivedFiles(s *search) []string {
+	return lists.Map(rig.Made(s.disk.List("timer/outlived")), func(e region.Entry) string { return "timer/outlived/" + e.Name })
 }
 
 func TestFindPending_HasNoTableUntilATimerOutlivesTheLog(t *testing.T) {
@@ -289,14 +288,14 @@ func TestQueries_FindATimerThatHasOutlivedTheLog(t *testing.T) {
 	s.sendTimer("T", "cancel", "UNIQ_KEY", "C", "TIMER_DEL_UNIQKEY", "U1", "TIMER_DELAY_SEC", "60")
 	s.find(s.lab, "U1")
 	query := func(key string, from int64) string {
-		return strings.Join(bodiesIn(s.lab, s.request(remoting.QueryMessage, &remoting.QueryMessageRequest{
+		return strings.Join(bodiesIn(s.request(remoting.QueryMessage, &remoting.QueryMessageRequest{
 			Topic: message.TopicTimer, Key: key, MaxNum: 32, BeginTimestamp: from, EndTimestamp: 1 << 60,
 		})), " ")
 	}
 	s.same(query("U1", 0), "cancel m")
 	s.same(query("order-1", 0), "m")
 	s.same(query("order-1", s.broker.NowMillis()+1), "")
-	s.same(strings.Join(bodiesIn(s.lab, s.request(remoting.ViewMessageByID, &remoting.ViewMessageRequest{Offset: offset})), " "), "m")
+	s.same(strings.Join(bodiesIn(s.request(remoting.ViewMessageByID, &remoting.ViewMessageRequest{Offset: offset})), " "), "m")
 }
 
 func TestListPending_SaysWhenNoIndexAnswers(t *testing.T) {

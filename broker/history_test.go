@@ -76,10 +76,6 @@ func (l *lab) lastMinute(key history.Key) history.Point {
 	return p
 }
 
-func (l *lab) commitFor(group string, at int64) {
-	l.must(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("T"), CommitOffset: at})
-}
-
 // progressOfG returns the answer from which commands and pages take the standing of G and the owners of its queues.
 func (l *lab) progressOfG() (standing history.Standing, body string) {
 	l.t.Helper()
@@ -107,7 +103,7 @@ func TestHistory_HasTheFiguresOfTheBrokerATopicAndAGroup(t *testing.T) {
 	} {
 		assert.Equal(t, l.lastMinute(key), want, key)
 	}
-	l.commitFor("G", 5)
+	l.commit("G", "T", 5)
 	l.passMinutes(1)
 	assert.Equal(t, l.lastMinute(ofG), history.Point{Pending: 1}, "a quiet minute")
 	_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))
@@ -119,7 +115,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l := openHistoryLab(t, true)
 	l.sendAll("T", "a", "b")
 	l.mustEditGroup("G")
-	l.commitFor("G", 0)
+	l.commit("G", "T", 0)
 	l.passMinutes(1)
 	l.send("T", 0, "c", 0)
 	l.advance(20 * time.Second)
@@ -128,7 +124,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l.open(0)
 	l.clock.Set(historyStartMs + 240_000)
 	l.send("T", 0, "d", 0)
-	l.commitFor("G", 2) // the oldest message is younger than the lag
+	l.commit("G", "T", 2) // the oldest message is younger than the lag
 	l.passMinutes(1)
 	l.broker.Kill()
 	l.passMinutes(1)
@@ -164,7 +160,7 @@ func TestHistory_OfADeletedTopicOrGroupIsGone(t *testing.T) {
 	for round := range 2 {
 		l.sendAll("T", []string{"a", "b", "c"}[round:]...)
 		l.mustEditGroup("G")
-		l.commitFor("G", 0)
+		l.commit("G", "T", 0)
 		l.passMinutes(1)
 		for _, key := range []history.Key{ofT, ofG} {
 			assert.Equal(t, (l.hourOf(key).Points[0].Lag == 0), (round == 1), round)
@@ -181,11 +177,11 @@ func TestHistory_ASlaveKeepsItsOwnForAFailover(t *testing.T) {
 	p := pairOf(t, master, slave)
 	master.sendAll("T", "a")
 	master.mustEditGroup("G")
-	master.commitFor("G", 0)
+	master.commit("G", "T", 0)
 	p.sync()
 	slave.passMinutes(1)
 	master.sendAll("T", "b", "c", "d")
-	master.commitFor("G", 2)
+	master.commit("G", "T", 2)
 	p.sync()
 	slave.passMinutes(1)
 	var in, out, lag float64
@@ -209,8 +205,8 @@ func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
 		"paused":             {client.Clustering, func(l *lab, _ *member) { l.mustEditGroup("G", "+paused=true") }, false},
 		"its member paused":  {client.Clustering, func(l *lab, m *member) { l.mustEditGroup("G", "+paused.member."+m.clientID+"=true") }, false},
 		"paced":              {client.Clustering, func(l *lab, _ *member) { l.mustEditGroup("G", "+max.receive.tps=1") }, false},
-		"caught up":          {client.Clustering, func(l *lab, _ *member) { l.commitFor("G", 2) }, false},
-		"broadcasts":         {client.Broadcasting, func(l *lab, _ *member) { l.commitFor("G", 0) }, false},
+		"caught up":          {client.Clustering, func(l *lab, _ *member) { l.commit("G", "T", 2) }, false},
+		"broadcasts":         {client.Broadcasting, func(l *lab, _ *member) { l.commit("G", "T", 0) }, false},
 		"works on a pop": {client.Clustering, func(l *lab, _ *member) {
 			l.must(remoting.PopMessage, &remoting.PopMessageRequest{
 				ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 2, InvisibleTime: 3_600_000,
@@ -228,7 +224,7 @@ func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
 			if flagged := standing.StandsStillMs() > 0; flagged != c.flagged || l.broker.Stillness("G") != standing.Stillness {
 				t.Errorf("%+v, %s", l.broker.Stillness("G"), body)
 			}
-			l.commitFor("G", 1)
+			l.commit("G", "T", 1)
 			standing, body = l.progressOfG()
 			assert.AtMost(t, standing.StandsStillMs(), 0, "after a commit: %s", body)
 		})
@@ -266,7 +262,7 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	l.open(historyStartMs)
 	l.sendAll("T", "a")
 	l.mustEditGroup("G")
-	l.commitFor("G", 0)
+	l.commit("G", "T", 0)
 	l.passMinutes(2)
 	h := l.hourOf(ofT)
 	assert.True(t, len(h.Points) <= 0 && h.Unrecorded[0].Cause == history.CauseOff, "%+v", h)

@@ -11,7 +11,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -24,8 +27,7 @@ func openedLab(t *testing.T) *lab {
 
 func (l *lab) must(code int32, header remoting.Header) {
 	l.t.Helper()
-	reply := l.request(code, header)
-	require.Equal(l.t, reply.Code, remoting.Success, "request %d: code %d: %s", code, reply.Code, reply.Remark)
+	l.call(code, headers.Of(header), nil)
 }
 
 func (l *lab) setQueues(topic string, read, write int32) {
@@ -43,20 +45,14 @@ func (l *lab) removeGroup(group string, cleanOffset bool) {
 	l.must(remoting.DeleteSubscriptionGroup, &remoting.DeleteSubscriptionGroupRequest{GroupName: group, CleanOffset: cleanOffset})
 }
 
-func bodiesIn(l *lab, reply *remoting.Command) (bodies []string) {
-	l.t.Helper()
-	for rest := reply.Body; len(rest) > 0; {
-		v := require.Value(message.Parse(rest))(l.t)
-		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
-	}
-	slices.Sort(bodies)
-	return bodies
+func bodiesIn(reply *remoting.Command) []string {
+	return slices.Sorted(slices.Values(lists.Map(rig.Records(reply.Body), rig.Body)))
 }
 
 // popAll pops from all queues for a minute and returns the sorted bodies.
 func (l *lab) popAll(group, topic string, order bool) string {
 	l.t.Helper()
-	return strings.Join(bodiesIn(l, l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+	return strings.Join(bodiesIn(l.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte(group), Topic: []byte(topic), QueueID: -1, MaxMsgNums: 32, InvisibleTime: 60_000, Order: order,
 	})), " ")
 }
@@ -64,10 +60,7 @@ func (l *lab) popAll(group, topic string, order bool) string {
 // pullRetries returns what a group reads in its retry topic.
 func (l *lab) pullRetries(group string) string {
 	l.t.Helper()
-	return strings.Join(bodiesIn(l, l.request(remoting.PullMessage, &remoting.PullMessageRequest{
-		ConsumerGroup: []byte(group), Topic: []byte(message.PrefixRetry + group), MaxMsgNums: 32,
-		SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
-	})), " ")
+	return strings.Join(bodiesIn(l.pullFrom(group, message.PrefixRetry+group, 0)), " ")
 }
 
 func (l *lab) same(got, want string) {
@@ -233,9 +226,7 @@ func TestRetries_FollowAGroupThatPullsWithoutAHeartbeat(t *testing.T) {
 
 func (l *lab) commit(group, topic string, at int64) {
 	l.t.Helper()
-	l.must(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
-		ConsumerGroup: []byte(group), Topic: []byte(topic), CommitOffset: at,
-	})
+	l.commitIn(group, topic, 0, at)
 }
 
 func TestShrink_StrandsAndRepeatsNothingThatWasUnderWay(t *testing.T) {

@@ -21,33 +21,21 @@ func opened(t *testing.T) *lab {
 	return l
 }
 
-// parallelOpened is opened for a test that runs beside others.
-func parallelOpened(t *testing.T) *lab {
-	t.Parallel()
-	return opened(t)
-}
-
 func (l *lab) busy() []inflight.Work {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	return rig.Made(l.broker.InFlight().Busy(ctx))
+	return rig.Made(l.broker.InFlight().Busy(await.Deadline(l.t)))
 }
 
 func (l *lab) consumed(group string) int64 {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	return rig.Made(l.broker.InFlight().Consumed(ctx, group))
+	return rig.Made(l.broker.InFlight().Consumed(await.Deadline(l.t), group))
 }
 
 // TestInFlight follows three messages from unread to pulled to committed.
 func TestInFlight(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendMany(3)
-	if work := l.busy(); work != nil {
-		t.Fatalf("nobody is online, and busy is %v", work)
-	}
+	require.DeepEqual(t, l.busy(), nil, "busy while nobody is online")
 	m := l.passively("G", "T")
 	defer m.leave()
 	work := l.busy()
@@ -96,7 +84,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := parallelOpened(t)
+			l := openedLab(t)
 			l.sendMany(3)
 			m := join(l)
 			defer m.leave()
@@ -108,7 +96,7 @@ func TestInFlight_NotWaitedFor(t *testing.T) {
 
 // A sent-back message is not a success, and its retry counts as a separate message.
 func TestInFlight_SentBack(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "x", 0)
 	m := l.passively("G", "T", "%RETRY%G")
 	defer m.leave()
@@ -120,9 +108,7 @@ func TestInFlight_SentBack(t *testing.T) {
 	m.finish("T", 0, 1)
 	await.Until(t, "nothing is in flight", func() bool { return l.busy() == nil })
 	require.Equal(t, l.consumed("G"), 0, "consumed")
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)))
+	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(await.Deadline(t))))
 	work := l.busy()
 	require.True(t, len(work) == 1 && work[0].Topic == "%RETRY%G", "when the retry is due %v", work)
 	m.consume("%RETRY%G", 0, 0)
@@ -133,7 +119,7 @@ func TestInFlight_SentBack(t *testing.T) {
 
 // After a rebalance, redelivered messages are counted once.
 func TestInFlight_Rebalance(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendMany(4)
 	first := l.passively("G", "T")
 	first.consume("T", 0, 0)
@@ -154,7 +140,7 @@ func TestInFlight_Rebalance(t *testing.T) {
 // Each broadcasting member is awaited. A Java client reports its backlog; a Go client is idle once it has received
 // everything.
 func TestInFlight_Broadcast(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "x", 0)
 	java := l.join("G", client.ConsumePassively, client.Broadcasting, "*", "T")
 	defer java.leave()
@@ -175,7 +161,7 @@ func TestInFlight_Broadcast(t *testing.T) {
 
 // A recreated topic starts with fresh state.
 func TestInFlight_DeletedTopic(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "x", 0)
 	m := l.passively("G", "T")
 	m.consume("T", 0, 0)
@@ -183,10 +169,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 	m.finish("T", 0, 1)
 	await.Until(t, "the end of the work", func() bool { return l.busy() == nil })
 	m.leave()
-	var ext remoting.ExtWriter
-	req := remoting.TopicRequest{Topic: "T"}
-	remoting.EncodeHeader(&ext, &req)
-	l.call(remoting.DeleteTopicInBroker, &ext, nil)
+	l.removeTopic("T")
 	l.send("T", 0, "y", 0)
 	m = l.passively("G", "T")
 	defer m.leave()
@@ -197,7 +180,7 @@ func TestInFlight_DeletedTopic(t *testing.T) {
 // A popped message blocks the clock until it is acknowledged, postponed or visible again. A redelivery blocks it
 // until it is popped.
 func TestInFlight_Pops(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendMany(4)
 	m := l.passively("G", "T")
 	busy := func(want string) {
@@ -215,9 +198,7 @@ func TestInFlight_Pops(t *testing.T) {
 	m.ack("T", 2, at)
 	m.putOff("T", 3, at, 30_000)
 	busy("")
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)))
+	require.NoError(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(await.Deadline(t))))
 	busy("group G, topic %RETRY%G_T, queue 0: done up to 0 of 1, no client pulls")
 	again := m.pop("T", 1)
 	busy(strings.Replace(holds+"1 message", "topic T", "topic %RETRY%G_T", 1))
@@ -230,7 +211,7 @@ func TestInFlight_Pops(t *testing.T) {
 
 // A disconnected member and its popped messages do not block the clock.
 func TestInFlight_PopsOfTheGone(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "x", 0)
 	first, second := l.passively("G", "T"), l.passively("G", "T")
 	defer second.leave()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -53,7 +54,7 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 			from := deliver(l)
 			l.advance(10 * time.Second)
 			inherited, _ := l.lastOf(from)
-			props := propertiesOf(inherited...)
+			props := headers.Properties(inherited...)
 			item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 5), "batch"...)
 			item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
 			l.sendTimer("T", "timer", append(inherited, "TIMER_DELAY_SEC", "60")...)

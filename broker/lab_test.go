@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"flag"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -40,17 +41,9 @@ func TestMain(m *testing.M) {
 
 const startMs = 1_900_000_000_000
 
-// reporter is what testing.TB and rapid.T have in common.
-type reporter interface {
-	Cleanup(func())
-	require.T
-	Fatal(args ...any)
-	Fatalf(format string, args ...any)
-}
-
 // lab is a broker on a virtual clock, with its store in memory and without sockets.
 type lab struct {
-	t         reporter
+	t         rig.Reporter
 	disk      *region.Memory // nil: the directory in config
 	clock     *clock.Virtual
 	broker    *broker.Broker
@@ -78,7 +71,7 @@ type steppedClock struct {
 
 func (c steppedClock) WallMillis() int64 { return c.NowMillis() + c.aheadMs }
 
-func newLab(t reporter) *lab {
+func newLab(t rig.Reporter) *lab {
 	log := testlog.Quiet()
 	l := &lab{t: t, disk: region.NewMappedMemory(), config: config.Default(), log: log}
 	// Only the test may write to the disk during a power cut.
@@ -165,17 +158,11 @@ func (l *lab) ask(code int32, ext *remoting.ExtWriter, body []byte) *remoting.Co
 // send stores a message; level 0 has no delay.
 func (l *lab) send(topic string, queueID int32, body string, level int) {
 	l.t.Helper()
-	var props []byte
+	var named []string
 	if level > 0 {
-		props = message.PropertyAppend(props, message.PropertyDelay, strconv.Itoa(level))
+		named = []string{message.PropertyDelay, strconv.Itoa(level)}
 	}
-	var ext remoting.ExtWriter
-	req := remoting.SendMessageRequest{
-		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 2,
-		QueueID: queueID, Properties: props,
-	}
-	req.EncodeV2(&ext)
-	l.call(remoting.SendMessageV2, &ext, []byte(body))
+	l.sendTo(topic, queueID, body, named...)
 }
 
 func (l *lab) sendMany(n int) {
@@ -187,10 +174,7 @@ func (l *lab) sendMany(n int) {
 // sendBack reports that a group failed to consume the message at a log offset.
 func (l *lab) sendBack(group string, commitLogOffset int64) {
 	l.t.Helper()
-	var ext remoting.ExtWriter
-	req := remoting.ConsumerSendMsgBackRequest{Offset: commitLogOffset, Group: group, MaxReconsumeTimes: -1}
-	remoting.EncodeHeader(&ext, &req)
-	l.call(remoting.ConsumerSendMsgBack, &ext, nil)
+	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: commitLogOffset, Group: group, MaxReconsumeTimes: -1})
 }
 
 // serve has the broker answer a request that comes by a connection.
@@ -209,9 +193,7 @@ func (l *lab) serve(conn remoting.Conn, language remoting.Language, code, opaque
 
 // received is the command of a frame that the broker sends in parts.
 func received(head []byte, parts [][]byte, release func()) (*remoting.Command, error) {
-	for _, part := range parts {
-		head = append(head, part...)
-	}
+	head = append(head, slices.Concat(parts...)...)
 	if release != nil {
 		release()
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -69,10 +70,8 @@ func TestLanes_ALongPollWithoutHeartbeatsIsAMember(t *testing.T) {
 					l.mustEditGroup("B_gray", "+paused=true")
 					l.sendTo("unread", 0, "m")
 				}
-				var ext remoting.ExtWriter
-				remoting.EncodeHeader(&ext, poll)
 				conn := l.newLiteConn()
-				l.serve(conn, remoting.LanguageJava, code, 1, &ext, nil)
+				l.serve(conn, remoting.LanguageJava, code, 1, headers.Of(poll), nil)
 				await.Until(t, "the poll is held", func() bool {
 					l.settle()
 					return l.gauge("wheelmq_longpoll_waiters", map[string]string{}) == 1
@@ -160,7 +159,7 @@ func (l *lab) wantPurged(beforeMs, want int64) {
 func (l *lab) wantKeptFor(group, want string) {
 	l.t.Helper()
 	reply := l.pullFrom(group, "T", l.broker.Store().Queue([]byte("T"), 0).Min())
-	l.same(fmt.Sprint(bodiesIn(l, reply)), "["+want+"]")
+	l.same(fmt.Sprint(bodiesIn(reply)), "["+want+"]")
 }
 
 func TestLanes_AHandOverKeepsTheAge(t *testing.T) {

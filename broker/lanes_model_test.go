@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -14,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -288,11 +288,10 @@ func (w *laneWorld) failOverWithinHandOver(name string) {
 	kept := w.rand.IntN(len(ends))
 	w.note("failover after %d of %d records", kept+1, len(ends))
 	for at := to.LogEnd(); at < ends[kept]; {
-		slice, err := from.ReadLog(at, int(ends[kept]-at))
-		require.NoError(w.t, err)
-		at, err = to.Append(at, slice.Bytes)
+		slice := require.Value(from.ReadLog(at, int(ends[kept]-at)))(w.t)
+		at = require.Value(to.Append(at, slice.Bytes))(w.t)
 		slice.Release()
-		require.NoError(w.t, errors.Join(err, to.Confirm(at)))
+		require.NoError(w.t, to.Confirm(at))
 	}
 	if w.rand.IntN(2) == 0 {
 		require.NoError(w.t, w.slave.broker.OffsetTable().Save())
@@ -360,7 +359,7 @@ func (w *laneWorld) pop(g *modelGroup, q modelQueue, most int32) {
 		ConsumerGroup: []byte(g.name), Topic: []byte(q.topic), QueueID: q.id, MaxMsgNums: most,
 		InvisibleTime: modelInvisible.Milliseconds(), Order: g.kind == "ordered",
 	})
-	for _, v := range w.master.parseAll(reply.Body) {
+	for _, v := range rig.Records(reply.Body) {
 		stored := w.master.recordAt(v.CommitLogOffset)
 		g.held = append(g.held, heldMessage{
 			modelQueue: modelQueue{string(stored.Topic), stored.QueueID}, body: string(v.Body), offset: v.QueueOffset,

@@ -3,7 +3,6 @@ package broker_test
 import (
 	"encoding/json"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -53,9 +54,7 @@ func (l *lab) consumeAll(group, topic, tags string) string {
 	for at := l.offsetOf(group, topic, 0); ; {
 		l.settle()
 		list, next := l.pullAt(group, topic, 0, at, 32, tags)
-		for _, v := range list {
-			bodies = append(bodies, string(v.Body))
-		}
+		bodies = append(bodies, lists.Map(list, rig.Body)...)
 		if next == at && at >= l.broker.Stored(topic) {
 			return strings.Join(bodies, " ")
 		}
@@ -246,7 +245,7 @@ func TestLanes_TopicsThatTheBaseReadsLater(t *testing.T) {
 	held := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte("B"), Topic: []byte("during"), MaxMsgNums: 32, InvisibleTime: 60_000, PollTime: 10 * await.Patience.Milliseconds(),
 	})
-	l.same(strings.Join(bodiesIn(l, held), " "), "plain")
+	l.same(strings.Join(bodiesIn(held), " "), "plain")
 	l.setLane("B", "gray", lane.Closed)
 	l.settle()
 	l.same(l.popAll("B", "during", false), "g")
@@ -267,7 +266,7 @@ func TestLanes_BeginAtTheOpening(t *testing.T) {
 		ConsumerGroup: []byte("B_gray"), Topic: []byte("U"), MaxMsgNums: 32, InvisibleTime: 60_000, InitMode: 1,
 		PollTime: await.Patience.Milliseconds(),
 	})
-	l.same(strings.Join(bodiesIn(l, reply), " "), "a b")
+	l.same(strings.Join(bodiesIn(reply), " "), "a b")
 }
 
 func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {
@@ -470,27 +469,14 @@ func (l *lab) sendTo(topic string, queueID int32, body string, named ...string) 
 	l.t.Helper()
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 2,
-		QueueID: queueID, Properties: propertiesOf(named...),
+		QueueID: queueID, Properties: headers.Properties(named...),
 	}
-	var ext remoting.ExtWriter
-	req.EncodeV2(&ext)
-	l.call(remoting.SendMessageV2, &ext, []byte(body))
-}
-
-func (l *lab) parseAll(body []byte) (list []message.View) {
-	l.t.Helper()
-	for len(body) > 0 {
-		v := rig.Made(message.Parse(body))
-		list, body = append(list, v), body[v.Size:]
-	}
-	return list
+	l.call(remoting.SendMessageV2, headers.SendV2(&req), []byte(body))
 }
 
 func (l *lab) recordAt(logOffset int64) message.View {
 	l.t.Helper()
-	slice := rig.Made(l.broker.Store().Record(logOffset, 0))
-	defer slice.Release()
-	return l.parseAll(slices.Clone(slice.Bytes))[0]
+	return rig.Read(l.broker.Store(), store.Unit{CommitLogOffset: logOffset})
 }
 
 // offsetOf returns where a group goes on in a queue.
@@ -518,7 +504,7 @@ func (l *lab) pullAt(group, topic string, queueID int32, at int64, most int32, t
 	}
 	var resp remoting.PullMessageResponse
 	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &resp))
-	return l.parseAll(reply.Body), resp.NextBeginOffset
+	return rig.Records(reply.Body), resp.NextBeginOffset
 }
 
 func (l *lab) commitIn(group, topic string, queueID int32, at int64) {

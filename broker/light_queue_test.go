@@ -15,6 +15,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -30,12 +32,6 @@ const (
 	gatewayPull = "CID_RMQ_SYS_LMQ_PULL"
 )
 
-func newLightLab(t *testing.T) *lab {
-	l := openedLab(t)
-	l.setQueues("T", 2, 2)
-	return l
-}
-
 // publish sends a message to T and to light queues.
 func (l *lab) publish(body string, queues ...string) {
 	l.t.Helper()
@@ -49,11 +45,7 @@ func (l *lab) pullLight(queue string, at int64) *remoting.Command {
 // lightHolds compares the bodies in a light queue.
 func (l *lab) lightHolds(queue, want string) {
 	l.t.Helper()
-	var bodies []string
-	for rest := l.pullLight(queue, 0).Body; len(rest) > 0; {
-		v := rig.Made(message.Parse(rest))
-		bodies, rest = append(bodies, string(v.Body)), rest[v.Size:]
-	}
+	bodies := lists.Map(rig.Records(l.pullLight(queue, 0).Body), rig.Body)
 	l.same(strings.Join(bodies, " "), want)
 }
 
@@ -68,7 +60,7 @@ func (l *lab) lightOffset(group, queue string) string {
 
 // What rocketmq-mqtt asks of a broker for a publication, a subscriber that catches up, and a wildcard.
 func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	l.publish("a1", queueA, queueAny)
 	l.publish("b1", "%LMQ%T%b%", queueAny)
 	l.publish("a2", queueA, queueAny)
@@ -96,7 +88,7 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 // A shared subscription of the gateway is a pop.
 func TestLightQueues_PopRetriesThroughAKill(t *testing.T) {
 	const queue = "%LMQ%$share%share%T%+%"
-	l := newLightLab(t)
+	l := labWithT(t)
 	l.publish("a", queue)
 	l.publish("b", queue)
 	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
@@ -120,7 +112,7 @@ func TestLightQueues_PopRetriesThroughAKill(t *testing.T) {
 }
 
 func TestLightQueues_ResendReachesTheQueueThatWasPopped(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	at := l.broker.Store().LogEnd()
 	l.publish("a", "%LMQ%unread", "%LMQ%first", "%LMQ%second")
 	resend := func(logOffset int64) {
@@ -143,7 +135,7 @@ func TestLightQueues_ResendReachesTheQueueThatWasPopped(t *testing.T) {
 
 // Every device polls queues that never get a message.
 func TestLightQueues_AReadCreatesNothing(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	read := func(device int) {
 		name := fmt.Sprintf("%%LMQ%%retry%%device%d%%", device)
 		require.Equal(l.t, l.pullLight(name, 0).Code, remoting.PullNotFound)
@@ -167,7 +159,7 @@ func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 }
 
 func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	l.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
 		Topic: "P", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6, Attributes: "+message.type=LITE",
 	})
@@ -200,7 +192,7 @@ func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
 
 // A message enters its light queues when consumers may have it, and only then.
 func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	into := func(body string, named ...string) {
 		l.wantNew(l.offer("T", body, append(named, lightname.PropertyNames, queueA)...))
 	}
@@ -213,7 +205,7 @@ func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
 	l.offer("T", "twice", message.PropertyDedupKey, "d", lightname.PropertyNames, queueA)
 	var batch []byte
 	for i, queue := range []string{queueA, queueAny, queueA} {
-		props := propertiesOf(lightname.PropertyNames, queue)
+		props := headers.Properties(lightname.PropertyNames, queue)
 		batch = append(batch, make([]byte, 16)...)
 		batch = fmt.Appendf(binary.BigEndian.AppendUint32(batch, 2), "b%d", i)
 		batch = append(binary.BigEndian.AppendUint16(batch, uint16(len(props))), props...)
@@ -230,7 +222,7 @@ func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
 }
 
 func TestLightOffsets_FollowAReset(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	l.publish("a", queueA)
 	l.publish("b", queueA)
 	l.pullLight(queueA, 0)
@@ -238,7 +230,7 @@ func TestLightOffsets_FollowAReset(t *testing.T) {
 	l.must(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{Topic: queueA, Group: gatewayPull, Offset: 1})
 	l.restart()
 	l.same(fieldIn(l.pullLight(queueA, 2), "nextBeginOffset"), "1")
-	l.same(strings.Join(bodiesIn(l, l.pullLight(queueA, 1)), " "), "b")
+	l.same(strings.Join(bodiesIn(l.pullLight(queueA, 1)), " "), "b")
 }
 
 // The offsets equal those of a model, through deletions, restarts, kills, new log files and a failover.
@@ -298,7 +290,7 @@ func TestLightOffsets_MatchAModel(t *testing.T) {
 
 // The offsets move on with the log, so they keep no old file, and outlive it.
 func TestLightOffsets_LeaveOldLogFiles(t *testing.T) {
-	l := newLightLab(t)
+	l := labWithT(t)
 	l.publish("a", queueA)
 	l.commit(deviceGroup, queueA, 1)
 	records := func() *store.ConsumeQueue { return l.broker.Store().Queue([]byte(message.TopicLightOffsets), 0) }

@@ -53,7 +53,7 @@ func TestLite_GoesOnAfterEveryEvent(t *testing.T) {
 				}
 				c.ack(c.wantPop(want)...)
 				w.ack(w.hold().wantAnswer("a.3")...)
-				r.wantLiteLag("G", 0)
+				r.wantLagInT("G", 0)
 				r.advance(time.Hour)
 				r.same(r.expiredUnread(), "1 0")
 			})

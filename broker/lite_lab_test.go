@@ -12,6 +12,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -108,15 +109,9 @@ func (c *liteConn) SendParts(head []byte, parts [][]byte, release func()) error 
 	return nil
 }
 
-func (c *liteConn) answer(t reporter) *remoting.Command {
+func (c *liteConn) answer(t rig.Reporter) *remoting.Command {
 	t.Helper()
-	select {
-	case reply := <-c.answers:
-		return reply
-	case <-time.After(await.Patience):
-		t.Fatal("no answer")
-		return nil
-	}
+	return await.Receive(t, "an answer", c.answers)
 }
 
 // liteClient is a consumer of the parent T.
@@ -133,11 +128,7 @@ func (l *lab) liteClient(group, id string) *liteClient {
 // begin sends a request without waiting for its answer.
 func (c *liteClient) begin(code int32, header remoting.Header, body []byte) {
 	c.t.Helper()
-	var ext remoting.ExtWriter
-	if header != nil {
-		remoting.EncodeHeader(&ext, header)
-	}
-	c.serve(c.conn, remoting.LanguageJava, code, 1, &ext, body)
+	c.serve(c.conn, remoting.LanguageJava, code, 1, headers.Of(header), body)
 }
 
 func (c *liteClient) do(code int32, header remoting.Header, body []byte) *remoting.Command {
@@ -229,14 +220,13 @@ func (c *liteClient) messagesOf(reply *remoting.Command) (list liteMessages) {
 		c.t.Fatalf("pop: code %d %s: %v", reply.Code, reply.Remark, err)
 	}
 	counts := strings.Split(string(head.OrderCountInfo), ";")
-	for rest := reply.Body; len(rest) > 0; {
-		v := rig.Made(message.Parse(rest))
+	for _, v := range rig.Records(reply.Body) {
 		lite, _ := message.PropertyGet(v.Properties, lightname.PropertyLite)
 		offset, _ := message.PropertyGet(v.Properties, lightname.PropertyOffsets)
 		m := liteMessage{body: string(v.Body), lite: string(lite), logOffset: v.CommitLogOffset, popTime: head.PopTime}
 		m.offset, _ = strconv.ParseInt(string(offset), 10, 64)
 		m.times, _ = strconv.Atoi(counts[len(list)])
-		list, rest = append(list, m), rest[v.Size:]
+		list = append(list, m)
 	}
 	return list
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -215,11 +216,10 @@ func (r *replay) frameOf(cmd *remoting.Command) *frame {
 		f.Body = string(cmd.Body)
 		return f
 	}
-	for rest := cmd.Body; len(rest) > 0; {
-		v := rig.Made(message.Parse(rest))
+	for _, v := range rig.Records(cmd.Body) {
 		record := frameRecord{Topic: string(v.Topic), Body: string(v.Body), LogOffset: v.CommitLogOffset, Properties: make(map[string]string)}
 		message.PropertyEach(v.Properties, func(name, value []byte) { record.Properties[string(name)] = string(value) })
-		f.Records, rest = append(f.Records, record), rest[v.Size:]
+		f.Records = append(f.Records, record)
 	}
 	return f
 }
@@ -316,9 +316,7 @@ func canonical(v any) string {
 		}
 		return "{" + strings.Join(items, " ") + "}"
 	case []any:
-		for _, item := range v {
-			items = append(items, canonical(item))
-		}
+		items = lists.Map(v, canonical)
 		slices.Sort(items)
 		return "[" + strings.Join(items, " ") + "]"
 	}

@@ -175,7 +175,7 @@ func TestLite_ASlowListenerKeepsItsMessage(t *testing.T) {
 	l.advance(5 * time.Hour)
 	c.wantPop("")
 	c.ack(m)
-	l.wantLiteLag("G", 0)
+	l.wantLagInT("G", 0)
 }
 
 func TestLite_ARepeatedAttemptGetsItsBatchAgain(t *testing.T) {
@@ -314,12 +314,12 @@ func TestLite_AResetWhileABatchIsOutActsAtOnce(t *testing.T) {
 		})
 		list := c.wantAnswer(step.want)
 		c.ack(old[2])
-		l.wantLiteLag("G", int64(len(list)))
+		l.wantLagInT("G", int64(len(list)))
 		if step.to == 2 {
 			c.ack(list...)
 		}
 	}
-	l.wantLiteLag("G", 0)
+	l.wantLagInT("G", 0)
 }
 
 func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
@@ -334,7 +334,7 @@ func TestLite_AResetOnTheParentMovesAllLiteTopics(t *testing.T) {
 	c.add("other").wantPop("")
 	reset.Timestamp = startMs + 500
 	l.must(remoting.InvokeBrokerToResetOffset, reset)
-	l.same(strings.Join(bodiesIn(l, c.do(remoting.PopLiteMessage, c.popHeader(32), nil)), " "), "a.1 b.0")
+	l.same(strings.Join(bodiesIn(c.do(remoting.PopLiteMessage, c.popHeader(32), nil)), " "), "a.1 b.0")
 	reset.QueueID, reset.Offset = 0, 0
 	require.Equal(l.t, l.request(remoting.InvokeBrokerToResetOffset, reset).Code, remoting.InvalidParameter)
 }
@@ -408,7 +408,7 @@ func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
 	c := r.liteClient("G", "c").add("a")
 	r.sendLite("a.0", "a.1")
 	c.ack(c.popLite(1)...)
-	r.wantLiteLag("G", 1)
+	r.wantLagInT("G", 1)
 	r.fillLog()
 	r.expire(r.lab)
 	await.Until(t, "the end of the lag", func() bool { return r.broker.Lag("G", "T") == 0 })
@@ -417,11 +417,6 @@ func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
 	r.same(r.expiredUnread(), "0 0")
 	r.advance(time.Millisecond)
 	r.same(r.expiredUnread(), "1 0")
-}
-
-func (l *lab) wantLiteLag(group string, want int64) {
-	l.t.Helper()
-	require.Equal(l.t, l.broker.Lag(group, "T"), want, "the lag of %s", group)
 }
 
 func TestLite_Lag(t *testing.T) {
@@ -507,8 +502,7 @@ func TestLite_InFlightTracking(t *testing.T) {
 	l.same(fmt.Sprint(len(l.busy())), "1")
 	list := c.wantPop("a.0")
 	l.same(fmt.Sprint(l.busy()[0].Popped), "1")
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(t)
 	assert.Equal(t, rig.Made(l.broker.Settle(ctx)), startMs+60_000)
 	c.ack(list...)
 	l.same(fmt.Sprint(len(l.busy()), l.consumed("G")), "0 1")

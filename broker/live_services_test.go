@@ -12,8 +12,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -102,21 +104,18 @@ func hourAfter(d time.Duration) string { return time.UnixMilli(startMs).Add(d).F
 // timerCode returns the answer to a send with one property.
 func (l *liveLab) timerCode(name, value string) int32 {
 	l.t.Helper()
-	var ext remoting.ExtWriter
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 1,
 		Properties: message.PropertyAppend(nil, name, value),
 	}
-	req.EncodeV2(&ext)
-	return l.ask(remoting.SendMessageV2, &ext, []byte("m")).Code
+	return l.ask(remoting.SendMessageV2, headers.SendV2(&req), []byte("m")).Code
 }
 
 // refusesPopsBeyond checks that a key limits the pops that wait.
 func (l *liveLab) refusesPopsBeyond(key string) {
 	l.change(key + "=1")
 	l.setQueues("T", 1, 1)
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.PopMessageRequest{
+	ext := headers.Of(&remoting.PopMessageRequest{
 		ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 1, InvisibleTime: 60_000, PollTime: 20_000,
 	})
 	const pops = 4
@@ -124,7 +123,7 @@ func (l *liveLab) refusesPopsBeyond(key string) {
 	c.answer = make(chan *remoting.Command, pops)
 	defer c.leave()
 	for range pops {
-		l.serve(c, remoting.LanguageJava, remoting.PopMessage, 1, &ext, nil)
+		l.serve(c, remoting.LanguageJava, remoting.PopMessage, 1, ext, nil)
 	}
 	l.until("a refusal", func() bool { return len(c.answer) > 0 })
 	require.Equal(l.t, (<-c.answer).Code, remoting.PollingFull)
@@ -267,13 +266,8 @@ var liveEffects = map[string]func(l *liveLab){
 		require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "100"), remoting.Success)
 		l.settle()
 		var id string
-		_, err := l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil })
-		require.NoError(l.t, err)
-		ctx, cancel := await.Context()
-		defer cancel()
-		if _, err := l.broker.Reschedule(ctx, id, startMs+101_000); !strings.Contains(fmt.Sprint(err), "100000 ms ahead") {
-			l.t.Fatalf("a move beyond the limit: %v", err)
-		}
+		require.Value(l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil }))(l.t)
+		require.ErrorContains(l.t, rig.Err(l.broker.Reschedule(await.Deadline(l.t), id, startMs+101_000)), "100000 ms ahead", "a move beyond the limit")
 	},
 	"timerCongestNumEachSlot": func(l *liveLab) {
 		l.change("timerCongestNumEachSlot=1")

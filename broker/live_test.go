@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -97,7 +98,7 @@ func TestLiveConfig_DelayLevels(t *testing.T) {
 
 // TestLiveConfig_TopicsAndPermission: routes and automatic creation follow.
 func TestLiveConfig_TopicsAndPermission(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	var told []string
 	l.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
 		told = append(told, fmt.Sprint(len(changed) > 0, deleted))
@@ -138,7 +139,7 @@ func TestLiveConfig_Transactions(t *testing.T) {
 
 // TestLiveConfig_Trace: producers are told at once whether to trace.
 func TestLiveConfig_Trace(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	p := l.produce("P")
 	for _, on := range []string{"true", "false", "true"} {
 		l.mustConfigure("traceOn=" + on)
@@ -151,18 +152,16 @@ func TestLiveConfig_Trace(t *testing.T) {
 // trySend sends a message to queue 0 of topic T, and returns the answer.
 func (l *lab) trySend(body string) *remoting.Command {
 	l.t.Helper()
-	var ext remoting.ExtWriter
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte("TBW102"), DefaultTopicQueueNums: 1,
 	}
-	req.EncodeV2(&ext)
-	return l.ask(remoting.SendMessageV2, &ext, []byte(body))
+	return l.ask(remoting.SendMessageV2, headers.SendV2(&req), []byte(body))
 }
 
 // maxMessageSize changes at once, within the log file size. Refusals name it, and accepted messages are still
 // delivered.
 func TestLiveConfig_MaxMessageSize(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	body := strings.Repeat("x", 2000)
 	l.send("T", 0, body, 1)
 	l.mustConfigure("maxMessageSize=1999")
@@ -172,24 +171,20 @@ func TestLiveConfig_MaxMessageSize(t *testing.T) {
 	l.advance(time.Second)
 	assert.Equal(t, len(l.bodies("T")), 2, "messages in T, want that of before, which was delayed, too")
 	l.mustConfigure("maxMessageSize=2000")
-	if reply := l.trySend(body); reply.Code != remoting.Success {
-		t.Errorf("raised: code %d: %s", reply.Code, reply.Remark)
-	}
+	assert.Equal(t, l.trySend(body).Code, remoting.Success, "after the limit was raised")
 	l.wantRefused(l.configure("maxMessageSize=8388608"), remoting.InvalidParameter, "mappedFileSizeCommitLog")
 }
 
 // popCode pops from queue 0 without waiting and returns the code of the answer.
 func (l *lab) popCode(group string, most int32) int32 {
 	l.t.Helper()
-	var ext remoting.ExtWriter
 	req := remoting.PopMessageRequest{ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000}
-	remoting.EncodeHeader(&ext, &req)
-	return l.ask(remoting.PopMessage, &ext, nil).Code
+	return l.ask(remoting.PopMessage, headers.Of(&req), nil).Code
 }
 
 // The threshold includes messages already in flight, and disabling it applies at once.
 func TestLiveConfig_PopThreshold(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendMany(4)
 	require.Equal(t, l.popCode("G", 2), remoting.Success, "code")
 	l.mustConfigure("enablePopMessageThreshold=true", "popInflightMessageThreshold=1")
@@ -202,7 +197,7 @@ func TestLiveConfig_PopThreshold(t *testing.T) {
 
 // A redelivery uses the current value of enableRetryTopicV2.
 func TestLiveConfig_RetryTopics(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	for _, step := range []struct{ v2, retry string }{{"false", "%RETRY%G_T"}, {"true", "%RETRY%G+T"}} {
 		l.mustConfigure("enableRetryTopicV2=" + step.v2)
 		l.send("T", 0, "v2="+step.v2, 0)
@@ -217,7 +212,7 @@ func TestLiveConfig_RetryTopics(t *testing.T) {
 
 // The default consume mode and server-side assignment change at once.
 func TestLiveConfig_Assignment(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "creates the topic", 0)
 	ask := func() string {
 		body := `{"clientId":"c","consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`

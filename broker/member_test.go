@@ -11,9 +11,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -131,17 +131,13 @@ func (m *member) pull(topic string, queueID int32, offset, commit int64) *remoti
 	if commit > 0 {
 		req.SysFlag, req.CommitOffset = req.SysFlag|pullCommit, commit
 	}
-	var ext remoting.ExtWriter
-	req.Encode(&ext)
-	return m.do(remoting.PullMessage, &ext, nil)
+	return m.do(remoting.PullMessage, headers.Of(&req), nil)
 }
 
 // pop pops messages and returns their pop time.
 func (m *member) pop(topic string, n int32) (popTime int64) {
 	req := remoting.PopMessageRequest{ConsumerGroup: []byte(m.group), Topic: []byte(topic), QueueID: -1, MaxMsgNums: n, InvisibleTime: 60_000}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &req)
-	reply := m.do(remoting.PopMessage, &ext, nil)
+	reply := m.do(remoting.PopMessage, headers.Of(&req), nil)
 	var head remoting.PopMessageResponse
 	require.NoError(m.l.t, remoting.DecodeHeader(&reply.Ext, &head))
 	require.Equal(m.l.t, count(reply.Body), int64(n))
@@ -151,9 +147,7 @@ func (m *member) pop(topic string, n int32) (popTime int64) {
 // ack acknowledges a message of queue 0 of a stored topic.
 func (m *member) ack(topic string, offset, popTime int64) {
 	req := remoting.AckMessageRequest{ConsumerGroup: []byte(m.group), Topic: []byte(topic), Offset: offset, ExtraInfo: handle(popTime, offset)}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &req)
-	reply := m.do(remoting.AckMessage, &ext, nil)
+	reply := m.do(remoting.AckMessage, headers.Of(&req), nil)
 	require.Equal(m.l.t, reply.Code, remoting.Success, "ack: %+v", reply)
 }
 
@@ -162,9 +156,7 @@ func (m *member) putOff(topic string, offset, popTime, invisibleMs int64) {
 	req := remoting.ChangeInvisibleTimeRequest{
 		ConsumerGroup: []byte(m.group), Topic: []byte(topic), Offset: offset, ExtraInfo: handle(popTime, offset), InvisibleTime: invisibleMs,
 	}
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &req)
-	reply := m.do(remoting.ChangeMessageInvisibleTime, &ext, nil)
+	reply := m.do(remoting.ChangeMessageInvisibleTime, headers.Of(&req), nil)
 	require.Equal(m.l.t, reply.Code, remoting.Success, "change: %+v", reply)
 }
 
@@ -188,17 +180,7 @@ func (m *member) took(topic string, queueID int32) int64 {
 
 func place(topic string, queueID int32) string { return fmt.Sprintf("%s-%d", topic, queueID) }
 
-func count(body []byte) (n int64) {
-	for len(body) > 0 {
-		v, err := message.Parse(body)
-		if err != nil {
-			panic(err)
-		}
-		body = body[v.Size:]
-		n++
-	}
-	return n
-}
+func count(body []byte) int64 { return int64(len(rig.Records(body))) }
 
 // Call answers GET_CONSUMER_RUNNING_INFO as the Java client does: with objects as keys.
 func (m *member) Call(_ context.Context, code int32, _ *remoting.ExtWriter, _ []byte) (*remoting.Command, error) {
@@ -263,11 +245,9 @@ func TestMembersOverARestart(t *testing.T) {
 // members asks for a group's client IDs.
 func (l *lab) members(group string) []string {
 	l.t.Helper()
-	var ext remoting.ExtWriter
 	req := remoting.GetConsumerListByGroupRequest{ConsumerGroup: group}
-	remoting.EncodeHeader(&ext, &req)
 	var body remoting.ConsumerListBody
-	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, &ext, nil).Body, &body))
+	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumerListByGroup, headers.Of(&req), nil).Body, &body))
 	return body.ConsumerIDList
 }
 
@@ -281,12 +261,10 @@ func TestPullAfterARestart(t *testing.T) {
 	l.openUntilTheEnd()
 	for _, version := range []int64{1, 0} { // as Java clients name it, and as the Go client does
 		o := &orderly{m: &sharing{lab: l, t: t}, conn: &wireConn{id: 1<<40 + l.conns.Add(1)}}
-		var ext remoting.ExtWriter
 		req := remoting.PullMessageRequest{
 			ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 32, SubVersion: version, ExpressionType: []byte("TAG"),
 		}
-		req.Encode(&ext)
-		if reply := o.do(remoting.PullMessage, &ext, nil); reply.Code != remoting.Success || count(reply.Body) != 1 {
+		if reply := o.do(remoting.PullMessage, headers.Of(&req), nil); reply.Code != remoting.Success || count(reply.Body) != 1 {
 			t.Errorf("version %d: code %d: %s, %d messages", version, reply.Code, reply.Remark, count(reply.Body))
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -63,7 +64,7 @@ func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
 	await.Until(t, "a held answer to a stored send", func() bool {
 		before := l.stored(message.TopicTimer)
 		ex.Begin(p)
-		frame := remoting.AppendRequest(nil, remoting.SendMessageV2, 1, 0, sendHeader("T", 0, propertiesOf(named("late")...)), []byte("m"))
+		frame := remoting.AppendRequest(nil, remoting.SendMessageV2, 1, 0, sendHeader("T", 0, headers.Properties(named("late")...)), []byte("m"))
 		require.NoError(t, remoting.Decode(frame, &ex.Req))
 		l.broker.Router().Serve(&ex)
 		require.True(t, ex.Deferred(), "the sender is not slowed")

@@ -2,15 +2,16 @@ package broker_test
 
 import (
 	"encoding/json"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -153,22 +154,15 @@ func (o *orderly) renew() {
 }
 
 func (o *orderly) queues() []int32 {
-	var ids []int32
-	for id := range o.holds {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
+	return slices.Sorted(maps.Keys(o.holds))
 }
 
 // rebalance allocates queues like AllocateMessageQueueAveragely, then unlocks and locks accordingly.
 func (o *orderly) rebalance() {
 	o.lastRebalance = o.m.now()
-	var ext remoting.ExtWriter
 	list := remoting.GetConsumerListByGroupRequest{ConsumerGroup: o.m.group}
-	remoting.EncodeHeader(&ext, &list)
 	var members remoting.ConsumerListBody
-	require.NoError(o.m.t, json.Unmarshal(o.must(remoting.GetConsumerListByGroup, &ext, nil).Body, &members))
+	require.NoError(o.m.t, json.Unmarshal(o.must(remoting.GetConsumerListByGroup, headers.Of(&list), nil).Body, &members))
 	slices.Sort(members.ConsumerIDList)
 	own := allocate(o.m.queueCount(), len(members.ConsumerIDList), slices.Index(members.ConsumerIDList, o.id))
 	for _, id := range o.queues() {
@@ -212,19 +206,15 @@ func (o *orderly) giveBack(id int32) {
 }
 
 func (o *orderly) commit(id int32) {
-	var ext remoting.ExtWriter
 	req := remoting.UpdateConsumerOffsetRequest{
 		ConsumerGroup: []byte(o.m.group), Topic: []byte(o.m.topic), QueueID: id, CommitOffset: o.holds[id].done,
 	}
-	remoting.EncodeHeader(&ext, &req)
-	o.must(remoting.UpdateConsumerOffset, &ext, nil)
+	o.must(remoting.UpdateConsumerOffset, headers.Of(&req), nil)
 }
 
 func (o *orderly) committed(id int32) int64 {
-	var ext remoting.ExtWriter
 	req := remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte(o.m.group), Topic: []byte(o.m.topic), QueueID: id, SetZeroIfNotFound: true}
-	remoting.EncodeHeader(&ext, &req)
-	reply := o.do(remoting.QueryConsumerOffset, &ext, nil)
+	reply := o.do(remoting.QueryConsumerOffset, headers.Of(&req), nil)
 	var head remoting.QueryConsumerOffsetResponse
 	if reply.Code != remoting.Success {
 		return 0
@@ -253,19 +243,15 @@ func (o *orderly) work(id int32) {
 	if o.conn == nil {
 		return
 	}
-	var ext remoting.ExtWriter
 	req := remoting.PullMessageRequest{
 		ConsumerGroup: []byte(o.m.group), Topic: []byte(o.m.topic), QueueID: id, QueueOffset: h.next, MaxMsgNums: 4,
 		SubVersion: 1, ExpressionType: []byte("TAG"),
 	}
-	req.Encode(&ext)
-	reply := o.do(remoting.PullMessage, &ext, nil)
+	reply := o.do(remoting.PullMessage, headers.Of(&req), nil)
 	var head remoting.PullMessageResponse
 	require.NoError(o.m.t, remoting.DecodeHeader(&reply.Ext, &head))
-	for body := reply.Body; len(body) > 0; {
-		v := rig.Made(message.Parse(body))
+	for _, v := range rig.Records(reply.Body) {
 		h.inHand = append(h.inHand, v.QueueOffset)
-		body = body[v.Size:]
 	}
 	h.next = head.NextBeginOffset
 }

@@ -10,7 +10,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -21,18 +20,13 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 	l.config.FlushCommitLogThoroughInterval, l.config.FileReservedTime = 50, 1
 	l.open(startMs)
 	l.send("gone", 0, "x", 3)
-	ext := remoting.ExtWriter{}
-	req := remoting.DeleteTopicRequest{Topic: "gone"}
-	remoting.EncodeHeader(&ext, &req)
-	l.call(remoting.DeleteTopicInBroker, &ext, nil)
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, 2*time.Hour)))
+	l.removeTopic("gone")
+	l.advance(2 * time.Hour)
 	require.Equal(t, l.parked(), "0 x", "parked")
 	for range 5 {
 		l.send("other", 0, strings.Repeat("y", 4<<20), 0)
 	}
-	require.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, 2*time.Hour)))
+	l.advance(2 * time.Hour)
 	await.Until(t, "the parked message is stored again", func() bool {
 		l.call(remoting.DeleteExpiredCommitLog, nil, nil)
 		return l.parked() == "1 x"

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -15,19 +16,17 @@ import (
 // pop pops from queue 0 and returns the answer's header.
 func (l *lab) pop(group string, most int32, order bool) (head remoting.PopMessageResponse) {
 	l.t.Helper()
-	var ext remoting.ExtWriter
 	req := remoting.PopMessageRequest{
 		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
 	}
-	remoting.EncodeHeader(&ext, &req)
-	reply := l.call(remoting.PopMessage, &ext, nil)
+	reply := l.call(remoting.PopMessage, headers.Of(&req), nil)
 	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head))
 	return head
 }
 
 // TestPop_Lag checks the lag, in-flight and ready metrics of pop groups.
 func TestPop_Lag(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendMany(5)
 	for group, order := range map[string]bool{"free": false, "ordered": true} {
 		head := l.pop(group, 3, order)

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -96,27 +97,21 @@ func (p *producer) trySend(topic, key string, properties ...string) *remoting.Co
 	props := message.PropertyAppend(nil, message.PropertyTransactionPrepared, "true")
 	props = message.PropertyAppend(props, message.PropertyProducerGroup, p.group)
 	props = message.PropertyAppend(props, message.PropertyUniqKey, key)
-	for i := 0; i < len(properties); i += 2 {
-		props = message.PropertyAppend(props, properties[i], properties[i+1])
-	}
-	var ext remoting.ExtWriter
+	props = append(props, headers.Properties(properties...)...)
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte(p.group), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 1,
 		SysFlag: message.SysFlagPrepared, BornTimestamp: p.l.broker.NowMillis(), Properties: props,
 	}
-	req.EncodeV2(&ext)
-	return p.do(remoting.SendMessageV2, &ext, []byte(key))
+	return p.do(remoting.SendMessageV2, headers.SendV2(&req), []byte(key))
 }
 
 // end commits or rolls back, as an answer to a check or not.
 func (p *producer) end(h half, how int32, checked bool) *remoting.Command {
-	var ext remoting.ExtWriter
 	req := remoting.EndTransactionRequest{
 		ProducerGroup: p.group, TranStateTableOffset: h.queueOffset, CommitLogOffset: h.commitLogOffset, CommitOrRollback: how,
 		FromTransactionCheck: checked, MsgID: h.key, TransactionID: h.key,
 	}
-	remoting.EncodeHeader(&ext, &req)
-	return p.do(remoting.EndTransaction, &ext, nil)
+	return p.do(remoting.EndTransaction, headers.Of(&req), nil)
 }
 
 func (p *producer) commit(h half) {

@@ -68,10 +68,7 @@ func (r *trial) passLog(d time.Duration) {
 func (l *lab) pullAll(topic string, visit func(v *message.View)) {
 	l.t.Helper()
 	for at, code := int64(0), remoting.Success; code != remoting.PullNotFound; {
-		reply := l.request(remoting.PullMessage, &remoting.PullMessageRequest{
-			ConsumerGroup: []byte("reader"), Topic: []byte(topic), QueueOffset: at, MaxMsgNums: 32,
-			SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
-		})
+		reply := l.pullFrom("reader", topic, at)
 		var head remoting.PullMessageResponse
 		require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head), "pull: code %d %s", reply.Code, reply.Remark)
 		at, code = head.NextBeginOffset, reply.Code
@@ -378,7 +375,7 @@ func (l *lab) popForAYear(group string, order bool) (bodies string, handle []byt
 	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: 32, InvisibleTime: (365 * day).Milliseconds(), Order: order,
 	})
-	return strings.Join(bodiesIn(l, reply), " "),
+	return strings.Join(bodiesIn(reply), " "),
 		fmt.Appendf(nil, "0 %s 1 %s 0 broker-a 0 0", fieldIn(reply, "popTime"), fieldIn(reply, "reviveQid"))
 }
 
@@ -457,7 +454,7 @@ func TestPurge_FreesALiteTopicWhoseBatchIsOut(t *testing.T) {
 	await.Until(t, "the lite topic goes on", func() bool { return c.popLite(32).String() == "a.3" })
 	c.hide(held[0], time.Minute, false)
 	c.ack(held...)
-	l.wantLiteLag("G", 1)
+	l.wantLagInT("G", 1)
 }
 
 func TestReserve_LogsWhatAShorterTimeDeletesFirst(t *testing.T) {

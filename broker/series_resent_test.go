@@ -22,9 +22,7 @@ func (l *lab) declare(body, rule string, more ...string) {
 
 func (l *lab) changeSeries(c timer.NamedChange) {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.Value(l.broker.NamedTimers().ChangeNamed(ctx, "T", "A", c))(l.t)
+	require.Value(l.broker.NamedTimers().ChangeNamed(await.Deadline(l.t), "T", "A", c))(l.t)
 }
 
 // Each case acts a minute after the first match, while the run waits for its spread.

@@ -168,9 +168,7 @@ func TestServices_TellTheVirtualClockWhenTheyAreDue(t *testing.T) {
 		t.Run(s.name, func(t *testing.T) {
 			r := newTrial(t, s, false)
 			r.leave()
-			ctx, cancel := await.Context()
-			defer cancel()
-			assert.Equal(t, rig.Made(r.broker.Settle(ctx)), r.due)
+			assert.Equal(t, rig.Made(r.broker.Settle(await.Deadline(t))), r.due)
 		})
 	}
 }
@@ -231,9 +229,8 @@ func TestServices_AnArrivalAllocatesNothing(t *testing.T) {
 	l.assemble(startMs)
 	defer l.close()
 	for _, topic := range []string{"T", message.TopicSchedule, message.TopicTimer, message.TopicTransHalf} {
-		if n := testing.AllocsPerRun(100, func() { l.broker.Arrived(store.Arrival{Topic: topic}) }); n > 0 {
-			t.Errorf("%v allocations for a record in %s", n, topic)
-		}
+		allocations := testing.AllocsPerRun(100, func() { l.broker.Arrived(store.Arrival{Topic: topic}) })
+		assert.Equal(t, allocations, 0, "allocations for a record in %s", topic)
 	}
 }
 
@@ -309,7 +306,7 @@ func (r *trial) take() string {
 	if r.sample.release != nil {
 		r.sample.release(r)
 	}
-	return strings.Join(bodiesIn(r.lab, r.request(remoting.PopMessage, &remoting.PopMessageRequest{
+	return strings.Join(bodiesIn(r.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte("G"), Topic: []byte("T"), QueueID: -1, MaxMsgNums: 32, InvisibleTime: (24 * time.Hour).Milliseconds(),
 	})), " ")
 }
@@ -376,19 +373,16 @@ func (r *trial) redriveWhenDue() {
 
 // restoreBackup goes on with a backup of the running broker, restored to a new directory.
 func (r *trial) restoreBackup() {
-	must, dir := r.pair.must, r.pair.t.TempDir()
-	snapshot, err := r.broker.Snapshot()
-	must(err)
+	dir := r.pair.t.TempDir()
+	snapshot := rig.Made(r.broker.Snapshot())
 	var stream bytes.Buffer
-	err = snapshot.Send(&stream, nil)
+	err := snapshot.Send(&stream, nil)
 	snapshot.Close()
-	must(err)
-	saved, err := backup.Create(filepath.Join(dir, "backup"))
-	must(err)
+	require.NoError(r.t, err)
+	saved := rig.Made(backup.Create(filepath.Join(dir, "backup")))
 	defer saved.Close()
-	_, err = saved.Receive(&stream)
-	must(err)
-	must(saved.Restore(filepath.Join(dir, "store")))
+	rig.Made(saved.Receive(&stream))
+	require.NoError(r.t, saved.Restore(filepath.Join(dir, "store")))
 	r.close()
 	r.config.StorePathRootDir = filepath.Join(dir, "store")
 	r.open(0)

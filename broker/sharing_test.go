@@ -9,8 +9,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -18,7 +20,7 @@ import (
 // its predecessor.
 type sharing struct {
 	*lab
-	t            reporter
+	t            rig.Reporter
 	clock        *clock.Virtual
 	topic, group string
 	members      []*orderly
@@ -33,10 +35,9 @@ func newSharing(rt *rapid.T, queues int) *sharing {
 	m := &sharing{lab: newLab(rt), t: rt, clock: clock.NewVirtual(startMs), topic: "T", group: "G"}
 	m.wireClock = m.clock
 	m.open(startMs)
-	var ext remoting.ExtWriter
-	req := remoting.CreateTopicRequest{Topic: m.topic, ReadQueueNums: int32(queues), WriteQueueNums: int32(queues), Perm: 6, TopicFilterType: "SINGLE_TAG"}
-	remoting.EncodeHeader(&ext, &req)
-	m.call(remoting.UpdateAndCreateTopic, &ext, nil)
+	m.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
+		Topic: m.topic, ReadQueueNums: int32(queues), WriteQueueNums: int32(queues), Perm: 6, TopicFilterType: "SINGLE_TAG",
+	})
 	m.sent, m.first = make([]int64, queues), make([]int64, queues)
 	return m
 }
@@ -75,9 +76,7 @@ func (m *sharing) check(*rapid.T) {
 
 // consumed verifies that no message is skipped; repeats are allowed.
 func (m *sharing) consumed(o *orderly, id int32, offset int64) {
-	if offset > m.first[id] {
-		m.t.Fatalf("%s consumes message %d of queue %d, and nobody has consumed %d", o.id, offset, id, m.first[id])
-	}
+	require.AtMost(m.t, offset, m.first[id], "%s skips a message of queue %d that nobody has consumed", o.id, id)
 	m.first[id] = max(m.first[id], offset+1)
 }
 
@@ -114,9 +113,7 @@ func alive(o *orderly) bool { return !o.frozen && o.conn != nil }
 // wantTold: every member that is connected has been told of a change.
 func (m *sharing) wantTold(what string) {
 	for _, o := range m.members {
-		if o.conn != nil && !o.conn.notified.Load() {
-			m.t.Fatalf("%s, and %s is not told", what, o.id)
-		}
+		require.True(m.t, o.conn == nil || o.conn.notified.Load(), "%s, and %s is not told", what, o.id)
 	}
 }
 
@@ -145,10 +142,8 @@ func (m *sharing) leave(rt *rapid.T) {
 	}
 	m.remove(o)
 	if rapid.Bool().Draw(rt, "unregister") {
-		var ext remoting.ExtWriter
 		req := remoting.UnregisterClientRequest{ClientID: o.id, ConsumerGroup: m.group}
-		remoting.EncodeHeader(&ext, &req)
-		o.must(remoting.UnregisterClient, &ext, nil)
+		o.must(remoting.UnregisterClient, headers.Of(&req), nil)
 		m.wantTold(o.id + " unregistered")
 		m.broker.ConnClosed(o.conn)
 		return

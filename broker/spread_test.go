@@ -20,7 +20,7 @@ import (
 
 // labWithT returns a running lab with the topic T.
 func labWithT(t *testing.T) *lab {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.setQueues("T", 2, 2)
 	return l
 }
@@ -75,9 +75,8 @@ func TestSpread_MovesEveryRunOfASeriesAlike(t *testing.T) {
 	l.same(l.delivered("T"), want)
 
 	changed, err := l.broker.NamedTimers().ChangeNamed(t.Context(), "T", "A", timer.NamedChange{Rule: new("@every 1h")})
-	if due := by + 180_000 + 3_600_000 + by; err != nil || changed.DueMs != startMs+due {
-		t.Fatalf("after a new rule it is due at +%d (%v), want +%d", changed.DueMs-startMs, err, due)
-	}
+	require.NoError(t, err)
+	require.Equal(t, changed.DueMs-startMs, by+180_000+3_600_000+by, "the due time after a new rule")
 }
 
 func TestSpread_RefusesInWords(t *testing.T) {
@@ -110,9 +109,7 @@ func TestSpread_AJobLevelsAPeakAsItsPreviewSays(t *testing.T) {
 	}
 	job, err := l.broker.Jobs().Submit(t.Context(), change, "")
 	await.Until(t, "the end of the job", func() bool { return err != nil || l.broker.Jobs().Jobs()[0].State == bulk.Done })
-	if err != nil {
-		t.Fatal(job, err)
-	}
+	require.NoError(t, err, job)
 	after := make([]int64, len(c.After))
 	require.NoError(t, rig.Err(l.broker.EachPending(0, func(p broker.Pending) error {
 		after[(p.Due-c.FromMs)/c.StepMs]++

@@ -17,9 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -90,11 +91,6 @@ func (l *lab) relay(req *remoting.Command) *remoting.Command {
 	return l.ask(req.Code, &ext, req.Body)
 }
 
-func (p *pair) must(err error) {
-	p.t.Helper()
-	require.NoError(p.t, err)
-}
-
 func (p *pair) reopenFor(err error) {
 	p.t.Helper()
 	if !errors.Is(err, store.ErrReopen) {
@@ -110,11 +106,10 @@ func (p *pair) ship() {
 	p.t.Helper()
 	from, to := p.master.broker.Store(), p.slave.broker.Store()
 	for at := to.LogEnd(); at < from.LogEnd(); {
-		slice, err := from.ReadLog(at, 1<<20)
-		require.NoError(p.t, err)
-		at, err = to.Append(at, slice.Bytes)
+		slice := require.Value(from.ReadLog(at, 1<<20))(p.t)
+		at = require.Value(to.Append(at, slice.Bytes))(p.t)
 		slice.Release()
-		require.NoError(p.t, errors.Join(err, to.Confirm(at)))
+		require.NoError(p.t, to.Confirm(at))
 	}
 }
 
@@ -129,12 +124,10 @@ func (p *pair) during(do func(*slavesync.Client)) {
 	p.t.Helper()
 	require.NoError(p.t, p.master.broker.Save()) // no op record comes later
 	p.ship()
-	ctx, cancel := await.Context()
-	defer cancel()
 	c := p.slave.broker.SlaveSync()
 	c.Follow(p.addr)
 	defer c.Follow("")
-	require.NoError(p.t, c.Sync(ctx))
+	require.NoError(p.t, c.Sync(await.Deadline(p.t)))
 	do(c)
 }
 
@@ -156,9 +149,7 @@ func (p *pair) failover() *lab {
 
 func (l *lab) request(code int32, header remoting.Header) *remoting.Command {
 	l.t.Helper()
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, header)
-	return l.ask(code, &ext, nil)
+	return l.ask(code, headers.Of(header), nil)
 }
 
 // receipt is a popped message.
@@ -173,13 +164,12 @@ func (l *lab) receive(group string, most int32, order bool) (list []receipt) {
 	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
 		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
 	})
-	for rest := reply.Body; len(rest) > 0; {
-		v := rig.Made(message.Parse(rest))
+	for _, v := range rig.Records(reply.Body) {
 		r := receipt{group, "T", string(v.Body), v.QueueOffset, l.broker.NowMillis()}
 		if v.ReconsumeTimes > 0 && !order {
 			r.topic = pop.RetryTopic(group, "T", false)
 		}
-		list, rest = append(list, r), rest[v.Size:]
+		list = append(list, r)
 	}
 	return list
 }
@@ -196,9 +186,7 @@ func (l *lab) acknowledge(list ...receipt) {
 func (l *lab) wantReceived(group string, order bool, bodies ...string) []receipt {
 	l.t.Helper()
 	list := l.receive(group, 32, order)
-	if !slices.EqualFunc(list, bodies, func(r receipt, body string) bool { return r.body == body }) {
-		l.t.Fatalf("group %s popped %v, want %q", group, list, bodies)
-	}
+	require.EqualSlices(l.t, lists.Map(list, func(r receipt) string { return r.body }), bodies, "group %s popped", group)
 	return list
 }
 
@@ -347,9 +335,8 @@ func (m *failoverModel) finish() {
 	for _, name := range []string{"D", "X"} {
 		assert.EqualSlices(m.t, slices.Sorted(slices.Values(m.master.bodies(name))), m.sent[name], "topic %s", name)
 	}
-	if want := 2 * len(m.sent["T"]); len(m.acked) != want || m.master.broker.OpenTransactions() != 0 {
-		m.t.Errorf("%d of %d pops are done, %d transactions open", len(m.acked), want, m.master.broker.OpenTransactions())
-	}
+	assert.Equal(m.t, len(m.acked), 2*len(m.sent["T"]), "pops that are done")
+	assert.Equal(m.t, m.master.broker.OpenTransactions(), 0, "open transactions")
 }
 
 // A new master writes no op record for a commit below its oldest open transaction. A replica that reads the log later

@@ -52,7 +52,7 @@ func missingMembers(path string, got, want any) (list []string) {
 }
 
 func TestSlaveSync_AnswersLikeRocketMQ(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendAll("HaT", "x")
 	requests, answers := recordedSync(t)
 	for code, req := range requests {

@@ -242,7 +242,7 @@ func (r *slowReplica) Confirm(end int64) int64 { return min(end, r.has.Load()) }
 
 // The broker's own records wait for the replicas beyond any timeout, and nothing counts them as stored meanwhile.
 func TestMaster_OwnRecordsWait(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.sendAll("T", "failed")
 	h := l.produce("P").prepare("X", "half")
 	s, replica := l.broker.Store(), new(slowReplica)
@@ -325,9 +325,9 @@ func TestStandby_Subscriptions(t *testing.T) {
 	reply := p.failover().request(remoting.PullMessage, &remoting.PullMessageRequest{
 		ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 32, SubVersion: 7,
 	})
-	if v, err := message.Parse(reply.Body); err != nil || string(v.Body) != "wanted" {
-		t.Errorf("pulled %q: %v, %s", v.Body, err, reply.Remark)
-	}
+	v, err := message.Parse(reply.Body)
+	assert.NoError(t, err, reply.Remark)
+	assert.Equal(t, string(v.Body), "wanted")
 }
 
 func TestState_IsWholeWhenAnOlderReleaseMayReadIt(t *testing.T) {

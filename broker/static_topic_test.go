@@ -5,7 +5,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,17 +28,13 @@ func TestStaticTopic_PrunesEmptySegments(t *testing.T) {
 		TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: "T", BrokerName: self},
 		HostedQueues:          map[int32][]remoting.QueueSegment{used: moved(self, 0), empty: moved(self, 1), unreachable: moved("gone", 2)},
 	}, false))
-	var ext remoting.ExtWriter
-	remoting.EncodeHeader(&ext, &remoting.SendMessageRequest{Topic: []byte("T")})
-	if reply, err := l.broker.Call(t.Context(), remoting.SendMessage, &ext, []byte("x")); err != nil || reply.Code != remoting.Success {
-		t.Fatal(reply, err)
-	}
+	ext := headers.Of(&remoting.SendMessageRequest{Topic: []byte("T")})
+	l.call(remoting.SendMessage, ext, []byte("x"))
 	segments := func(id int32) int { return len(topics.Mappings()["T"].HostedQueues[id]) }
 	await.Until(t, "the empty segment is pruned", func() bool {
 		wire.Set(wire.NowMillis() + 300_000)
 		return segments(empty) == 1
 	})
-	if segments(used) != 2 || segments(unreachable) != 2 {
-		t.Errorf("pruned too much: %+v", topics.Mappings()["T"].HostedQueues)
-	}
+	assert.Equal(t, segments(used), 2, "segments that are used")
+	assert.Equal(t, segments(unreachable), 2, "segments that cannot be reached")
 }

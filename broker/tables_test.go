@@ -85,9 +85,7 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 			l := parallelLab(t)
 			l.open(startMs)
 			l.send("Deleted", 0, "x", 0)
-			var ext remoting.ExtWriter
-			remoting.EncodeHeader(&ext, &remoting.DeleteTopicRequest{Topic: "Deleted"})
-			l.call(remoting.DeleteTopicInBroker, &ext, nil)
+			l.removeTopic("Deleted")
 			l.send("First", 1, "x", 0)
 			l.send("Last", 1, "y", 0)
 			l.close()

@@ -17,23 +17,12 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // sendTimer stores a message with properties, by name and value in turn.
 func (l *lab) sendTimer(topic, body string, named ...string) {
 	l.t.Helper()
-	var props []byte
-	for i := 0; i < len(named); i += 2 {
-		props = message.PropertyAppend(props, named[i], named[i+1])
-	}
-	var ext remoting.ExtWriter
-	req := remoting.SendMessageRequest{
-		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 2,
-		Properties: props,
-	}
-	req.EncodeV2(&ext)
-	l.call(remoting.SendMessageV2, &ext, []byte(body))
+	l.sendTo(topic, 0, body, named...)
 }
 
 func (l *lab) delivered(topic string) string {
@@ -50,10 +39,7 @@ func (l *lab) pending() string {
 	l.t.Helper()
 	var got []string
 	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
-		rec, err := p.Read()
-		if err != nil {
-			return err
-		}
+		rec := rig.Made(p.Read())
 		got = append(got, fmt.Sprintf("%s/%s level %d +%d", rec.Topic, rec.Body, p.Level, p.Due-startMs))
 		return nil
 	})
@@ -78,8 +64,7 @@ func TestVirtualTime_Timers(t *testing.T) {
 	if next, n := l.broker.Due(); next != startMs+1 || n != 5 {
 		t.Errorf("%d pend, the first due at +%d", n, next-startMs)
 	}
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(t)
 	m, err := l.broker.VirtualTime().Advance(ctx, time.Hour)
 	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 3}))
 	require.NoError(t, err)
@@ -108,18 +93,16 @@ func TestCountPending_SweepsWhatAListingWouldSort(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		counts, err := control.CountPending(t.Context(), from, f, step)
 		runtime.ReadMemStats(&after)
-		if err != nil || len(counts) == 0 {
-			t.Fatal(counts, err)
-		}
+		require.NoError(t, err)
+		require.NotEqual(t, len(counts), 0, "counts")
 		return counts, after.TotalAlloc - before.TotalAlloc
 	}
 	listing, now := struct{ control.PendingSource }{l.broker}, l.clock.NowMillis()
 	for _, f := range []control.PendingFilter{{}, {Topic: "U"}, {FromMs: now + 97_000, ToMs: now + 37_060_000}} {
 		for _, step := range []time.Duration{0, time.Hour} {
 			swept, _ := count(l.broker, f, step)
-			if listed, _ := count(listing, f, step); !slices.Equal(swept, listed) {
-				t.Errorf("%+v: got %v, want %v", f, swept, listed)
-			}
+			listed, _ := count(listing, f, step)
+			assert.EqualSlices(t, swept, listed, f)
 		}
 	}
 	least := func(from control.PendingSource) uint64 {
@@ -130,7 +113,5 @@ func TestCountPending_SweepsWhatAListingWouldSort(t *testing.T) {
 		}
 		return slices.Min(bytes)
 	}
-	if swept, listed := least(l.broker), least(listing); swept > listed/3 {
-		t.Errorf("the count takes %d bytes, and a listing %d", swept, listed)
-	}
+	assert.AtMost(t, least(l.broker), least(listing)/3, "the bytes of a count, against a third of a listing's")
 }

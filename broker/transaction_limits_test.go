@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -55,11 +56,7 @@ func TestTransaction_ProgressIsTheBrokers(t *testing.T) {
 		remoting.InvokeBrokerToResetOffset: {"group", own, "topic", message.TopicTransHalf, "timestamp", "-1", "isForce", "true"},
 		remoting.CloneGroupOffset:          {"srcGroup", "G", "destGroup", own, "topic", message.TopicTransHalf, "offline", "true"},
 	} {
-		var ext remoting.ExtWriter
-		for i := 0; i < len(fields); i += 2 {
-			ext.String(fields[i], fields[i+1])
-		}
-		reply := p.do(code, &ext, nil)
+		reply := p.do(code, headers.Fields(fields...), nil)
 		assert.Equal(t, reply.Code, remoting.NoPermission, "request %d: code %d, %s", code, reply.Code, reply.Remark)
 	}
 	require.NoError(t, l.broker.Save())
@@ -78,9 +75,7 @@ func TestTransaction_EndsOnce(t *testing.T) {
 		l.advance(1500 * time.Millisecond)
 		var wg sync.WaitGroup
 		wg.Go(func() {
-			ctx, cancel := await.Context()
-			defer cancel()
-			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, time.Second)))
+			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(await.Deadline(t), time.Second)))
 		})
 		for _, h := range halves {
 			p.end(h, message.SysFlagCommit, true)
@@ -132,7 +127,7 @@ func TestTransaction_GivenUpWithSpace(t *testing.T) {
 
 // The test restores the byte itself, as a repair from a replica does.
 func TestTransaction_DamagedHalfStaysOpen(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	h := l.produce("P").prepare("T", "damaged")
 	flip := func() {
 		log := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0))
@@ -190,9 +185,8 @@ var checkTargets = map[string]func(l *lab, other *producer) *producer{
 		return other
 	},
 	"unregistered but connected": func(l *lab, other *producer) *producer {
-		var ext remoting.ExtWriter
-		remoting.EncodeHeader(&ext, &remoting.UnregisterClientRequest{ClientID: "sender", ProducerGroup: "P"})
-		l.connect("P", 1).sendHalf().do(remoting.UnregisterClient, &ext, nil)
+		ext := headers.Of(&remoting.UnregisterClientRequest{ClientID: "sender", ProducerGroup: "P"})
+		l.connect("P", 1).sendHalf().do(remoting.UnregisterClient, ext, nil)
 		return other
 	},
 	"never registers": func(l *lab, other *producer) *producer {

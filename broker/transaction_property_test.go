@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"math/rand/v2"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -130,12 +131,7 @@ func (m *deals) answer(rt *rapid.T) {
 }
 
 func (m *deals) forget(body string) {
-	for i, b := range m.open {
-		if b == body {
-			m.open = append(m.open[:i], m.open[i+1:]...)
-			return
-		}
-	}
+	m.open = slices.DeleteFunc(m.open, func(b string) bool { return b == body })
 }
 
 func (m *deals) save(rt *rapid.T) {

@@ -34,9 +34,7 @@ func (l *lab) want(topic string, bodies ...string) {
 
 func (l *lab) advance(d time.Duration) {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.NoError(l.t, rig.Err(l.broker.VirtualTime().Advance(ctx, d)))
+	require.NoError(l.t, rig.Err(l.broker.VirtualTime().Advance(await.Deadline(l.t), d)))
 }
 
 // kill restarts the broker after a simulated kill. Under the race detector it is a clean restart.
@@ -258,9 +256,7 @@ func TestTransaction_Expires(t *testing.T) {
 	l.advance(time.Millisecond)
 	l.want(message.TopicTransCheckMax, "K")
 	assert.Len(t, p.questions(), 0, "asked")
-	ctx, cancel := await.Context()
-	defer cancel()
-	assert.ErrorIs(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(ctx)), virtualtime.ErrNothingPending, "something pends")
+	assert.ErrorIs(t, rig.Err(l.broker.VirtualTime().AdvanceToNext(await.Deadline(t))), virtualtime.ErrNothingPending, "something pends")
 }
 
 // TestTransaction_Delays begins a delay with the commit, unless the instant is absolute.

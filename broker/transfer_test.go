@@ -103,7 +103,7 @@ func TestCounts_IncludeWhatIsAcknowledgedButNotEnqueued(t *testing.T) {
 }
 
 func TestTransfer_CountsWhatIsInTransitAfterTheDrainIsCalledOff(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.setQueues("T", 1, 1)
 	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")
 	var refused atomic.Bool

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -41,11 +42,6 @@ func newBusyLab(t *testing.T, dir string) *busyLab {
 	return l
 }
 
-func (l *busyLab) check(err error) {
-	l.t.Helper()
-	require.NoError(l.t, err)
-}
-
 func (l *busyLab) useEveryFeature() {
 	l.editTopic("audit", "+reserve.time=90d")
 	l.sendTo("audit", 0, "carried", message.PropertyKeys, "k")
@@ -66,7 +62,7 @@ func (l *busyLab) useEveryFeature() {
 	l.half = producer.prepare("T", "half")
 	producer.leave()
 	l.settle()
-	l.check(l.broker.Save())
+	require.NoError(l.t, l.broker.Save())
 }
 
 // outliveLog lets the first log file expire.
@@ -74,7 +70,7 @@ func (l *busyLab) outliveLog() {
 	l.fillLog()
 	l.advance(2 * time.Hour)
 	await.Until(l.t, "retention", func() bool {
-		l.check(l.broker.Save())
+		require.NoError(l.t, l.broker.Save())
 		l.broker.Store().DeleteExpired()
 		return l.broker.Store().MinCommitLogOffset() > 0
 	})
@@ -85,7 +81,7 @@ func (l *busyLab) offerEveryKind(judge func(*remoting.Command)) {
 		{message.PropertyKeys, "k"}, {dedupKey, "k"}, {"WMQ_TTL", "1h"}, {"WMQ_LANE", "gray"}, {"DELAY", "5"},
 		{"TIMER_DELAY_SEC", "600"}, {"TIMER_DELAY_SEC", "600", "WMQ_TIMER_KEY", "k"}, {"WMQ_REPEAT", "@every 3h", "WMQ_TIMER_KEY", "r"},
 	} {
-		judge(l.ask(remoting.SendMessageV2, sendHeader("T", 0, propertiesOf(named...)), []byte("m")))
+		judge(l.ask(remoting.SendMessageV2, sendHeader("T", 0, headers.Properties(named...)), []byte("m")))
 	}
 	judge(l.offer("chat", "m", lightname.PropertyLite, "room"))
 }
@@ -138,7 +134,7 @@ func (l *busyLab) files(pattern string) (names []string) {
 func (l *busyLab) cut(pattern string, size int64) {
 	for _, name := range l.files(pattern) {
 		if err := os.Truncate(name, size); !os.IsNotExist(err) {
-			l.check(err)
+			require.NoError(l.t, err)
 		}
 	}
 }
@@ -191,7 +187,7 @@ func TestUnreadablePage_TheLoopsOfADrainingBrokerLeaveTheProcessAlive(t *testing
 	l := newBusyLab(t, t.TempDir())
 	l.open(startMs)
 	l.useEveryFeature()
-	l.check(l.broker.OrderDrain())
+	require.NoError(l.t, l.broker.OrderDrain())
 	l.wireClock = clock.NewVirtual(clock.Real{}.NowMillis())
 	l.restart()
 	defer l.broker.Close() // would hang on a lock that a fault has left held
@@ -215,10 +211,10 @@ func TestUnreadablePage_AConsumerGetsAnErrorAndSkipsNothing(t *testing.T) {
 	l.send("T", 0, body, 0)
 	name := l.files("commitlog/*")[0]
 	whole := rig.Made(os.ReadFile(name))
-	l.check(os.Truncate(name, 16<<10))
+	require.NoError(l.t, os.Truncate(name, 16<<10))
 	l.wantRefused(l.pullFrom("G", "T", 0), remoting.SystemError, "commitlog/")
 	require.Equal(l.t, l.popCode("G", 1), remoting.SystemError)
-	l.check(os.WriteFile(name, whole, 0o600))
+	require.NoError(l.t, os.WriteFile(name, whole, 0o600))
 	l.same(l.popAll("G", "T", false), body)
 }
 
@@ -229,7 +225,7 @@ func TestUnreadablePage_ThePopJournalMovesToANewFile(t *testing.T) {
 	l.send("T", 0, "a", 0)
 	l.same(l.popAll("G", "T", false), "a")
 	first := l.files("pop/0*")[0]
-	l.check(os.Truncate(first, 0))
+	require.NoError(l.t, os.Truncate(first, 0))
 	l.send("T", 0, "b", 0)
 	l.acknowledge(l.wantReceived("G", false, "b")...)
 	await.Until(t, "the removal of the cut file", func() bool {
@@ -250,12 +246,12 @@ func TestUnreadablePage_APoppedMessageReturnsWithTheDisk(t *testing.T) {
 			l.openUntilTheEnd()
 			l.send("T", 0, "m", 0)
 			l.same(l.popAll("G", "T", false), "m")
-			l.check(l.broker.Save())
+			require.NoError(l.t, l.broker.Save())
 			name := l.files(pattern)[0]
 			whole := rig.Made(os.ReadFile(name))
-			l.check(os.Truncate(name, 0))
+			require.NoError(l.t, os.Truncate(name, 0))
 			l.advance(time.Minute)
-			l.check(os.WriteFile(name, whole, 0o600))
+			require.NoError(l.t, os.WriteFile(name, whole, 0o600))
 			l.advance(time.Minute)
 			l.same(l.popAll("G", "T", false), "m")
 		})
@@ -273,7 +269,7 @@ func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
 	producer.leave()
 	l.fillLog()
 	l.settle()
-	l.check(l.broker.Save())
+	require.NoError(l.t, l.broker.Save())
 	l.cut("consumequeue/"+message.TopicTransHalf+"/0/*", 0)
 	s := l.broker.Store()
 	unread, _ := s.Walk(s.Queue([]byte(message.TopicTransHalf), 0), 0, s.LogEnd(), nil)

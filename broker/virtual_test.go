@@ -28,12 +28,11 @@ func (l *lab) stored(topic string) (n int64) { return l.broker.Stored(topic) }
 
 // Advance delivers each message on the way at its due time, and no later one.
 func TestVirtualTime_Advance(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	l.send("T", 0, "2h", 18)
 	l.send("T", 0, "1s", 1)
 	l.send("T", 0, "1m", 5)
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(t)
 	e := l.broker.VirtualTime()
 	m, err := e.Advance(ctx, time.Hour+time.Microsecond)
 	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 2}))
@@ -59,12 +58,11 @@ func TestVirtualTime_Advance(t *testing.T) {
 
 // TestVirtualTime_Until stops at the limit, at the condition, and at its error.
 func TestVirtualTime_Until(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	for level := range 18 {
 		l.send("T", 0, "x", level+1)
 	}
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(t)
 	e := l.broker.VirtualTime()
 	has := func(n int64) virtualtime.Condition { return func() (bool, error) { return l.stored("T") >= n, nil } }
 	if m, err := e.AdvanceUntil(ctx, has(3), time.Hour); err != nil || m.Now != startMs+10_000 || m.Steps != 3 {
@@ -87,7 +85,7 @@ func TestVirtualTime_Until(t *testing.T) {
 
 // A busy consumer causes an error that names it.
 func TestVirtualTime_Busy(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	m := l.passively("G", "T")
 	defer m.leave()
 	l.send("T", 0, "x", 0)
@@ -110,9 +108,7 @@ func TestVirtualTime_Busy(t *testing.T) {
 		return err
 	})
 	// Advance does not wait.
-	full, cancelFull := await.Context()
-	defer cancelFull()
-	assert.Equal(t, rig.Made(e.Advance(full, time.Second)).Delivered, 1, "advance")
+	assert.Equal(t, rig.Made(e.Advance(await.Deadline(t), time.Second)).Delivered, 1, "advance")
 }
 
 // endsWith retries with growing timeouts until the error names the cause.
@@ -132,7 +128,7 @@ func (l *lab) endsWith(why string, attempt func(ctx context.Context) error) (err
 
 // Auto-skip advances only while it is on and consumers are idle.
 func TestVirtualTime_AutoSkip(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	e := l.broker.VirtualTime()
 	l.send("T", 0, "before", 18)
 	e.SetAutoSkip(true)
@@ -145,9 +141,7 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	await.Until(t, "the consumption", func() bool { return m.took("T", 0) == 2 })
 	l.send("T", 1, "to be overtaken", 1)
 	// A waiting auto-skip must not block other callers.
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.Equal(t, rig.Made(e.Advance(ctx, time.Millisecond)).Now, startMs+2*7_200_000+1, "advance")
+	require.Equal(t, rig.Made(e.Advance(await.Deadline(t), time.Millisecond)).Now, startMs+2*7_200_000+1, "advance")
 	require.Equal(t, l.stored("T"), 2, "the clock overtook a consumer")
 	m.finish("T", 0, 2)
 	await.Until(t, "the next delivery", func() bool { return l.stored("T") == 3 })
@@ -162,20 +156,16 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 
 func (l *lab) settle() {
 	l.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
-	require.NoError(l.t, rig.Err(l.broker.Settle(ctx)))
+	require.NoError(l.t, rig.Err(l.broker.Settle(await.Deadline(l.t))))
 }
 
 // Concurrent advances add up.
 func TestVirtualTime_TakesTurns(t *testing.T) {
-	l := parallelOpened(t)
+	l := openedLab(t)
 	var wg sync.WaitGroup
 	for range 8 {
 		wg.Go(func() {
-			ctx, cancel := await.Context()
-			defer cancel()
-			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(ctx, time.Second)))
+			assert.NoError(t, rig.Err(l.broker.VirtualTime().Advance(await.Deadline(t), time.Second)))
 		})
 	}
 	wg.Wait()
@@ -213,8 +203,7 @@ func TestVirtualTime_SyncFlush(t *testing.T) {
 	l.send("T", 0, "x", 0)
 	var at int64
 	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error { at = v.CommitLogOffset; return nil }))
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(t)
 	for range 20 {
 		// It is answered before it is durable, as by RocketMQ.
 		l.sendBack("G", at)
@@ -331,20 +320,16 @@ func (m *model) fail(rt *rapid.T) {
 
 func (m *model) advance(rt *rapid.T) {
 	d := rapid.SampledFrom([]int64{0, 1, 999, 1000, 4000, 5000, 10_000, 29_999, 60_000, 3_600_000, 7_200_000}).Draw(rt, "ms")
-	ctx, cancel := await.Context()
-	defer cancel()
 	from, before := m.now, len(m.delivered)
 	m.due(m.now + d)
-	got := rig.Made(m.broker.VirtualTime().Advance(ctx, time.Duration(d)*time.Millisecond))
+	got := rig.Made(m.broker.VirtualTime().Advance(await.Deadline(rt), time.Duration(d)*time.Millisecond))
 	if got.From != from || got.Now != m.now || got.Delivered != int64(len(m.delivered)-before) {
 		rt.Fatalf("advance by %d ms: %+v, want from %d to %d with %d messages", d, got, from, m.now, len(m.delivered)-before)
 	}
 }
 
 func (m *model) toNext(rt *rapid.T) {
-	ctx, cancel := await.Context()
-	defer cancel()
-	_, err := m.broker.VirtualTime().AdvanceToNext(ctx)
+	_, err := m.broker.VirtualTime().AdvanceToNext(await.Deadline(rt))
 	if len(m.pending) == 0 {
 		require.ErrorIs(rt, err, virtualtime.ErrNothingPending, "nothing is pending")
 		return

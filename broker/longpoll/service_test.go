@@ -1,10 +1,8 @@
 package longpoll_test
 
 import (
-	"fmt"
 	"strconv"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
@@ -28,12 +26,7 @@ func (a answer) Resume(reason longpoll.Reason) { a <- reason }
 
 func (a answer) want(t *testing.T, want longpoll.Reason) {
 	t.Helper()
-	select {
-	case got := <-a:
-		require.Equal(t, got, want, "resumed for reason")
-	case <-time.After(await.Patience):
-		t.Fatalf("not resumed, want reason %d", want)
-	}
+	require.Equal(t, await.Receive(t, "it is resumed", a), want, "resumed for reason")
 }
 
 func (a answer) wantHeld(t *testing.T) {
@@ -90,13 +83,13 @@ func TestDeadlinesAreMetInOrder(t *testing.T) {
 	s := start(t, wire)
 	late := pull(s, 0, 0, 3000)
 	soon := pull(s, 0, 0, 1000)
-	waitArmed(t, wire, 1000)
+	await.Armed(t, wire, 1000)
 	wire.Set(999)
 	soon.wantHeld(t)
 	wire.Set(1000)
 	soon.want(t, longpoll.TimedOut)
 	late.wantHeld(t)
-	waitArmed(t, wire, 3000)
+	await.Armed(t, wire, 3000)
 	wire.Set(5000)
 	late.want(t, longpoll.TimedOut)
 	assert.Equal(t, s.Waiting(), 0, "wait")
@@ -164,14 +157,6 @@ func TestStopHolding_SendsEveryoneAway(t *testing.T) {
 	late := pull(s, 0, 0, 1000)
 	late.want(t, longpoll.Stopping)
 	assert.Equal(t, s.Waiting(), 0, "held")
-}
-
-func waitArmed(t *testing.T, wire *clock.Virtual, at int64) {
-	t.Helper()
-	await.Until(t, fmt.Sprintf("a timer is armed for %d", at), func() bool {
-		next, armed := wire.Next()
-		return armed && next == at
-	})
 }
 
 // pull parks a waiter.

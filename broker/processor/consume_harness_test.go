@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -128,11 +129,7 @@ func (m groups) Forbids(name, _ []byte) bool {
 }
 
 func (m groups) All() []*subscription.Config {
-	list := make([]*subscription.Config, 0, len(m))
-	for _, name := range slices.Sorted(maps.Keys(m)) {
-		list = append(list, m[name])
-	}
-	return list
+	return lists.Map(slices.Sorted(maps.Keys(m)), func(name string) *subscription.Config { return m[name] })
 }
 
 func group(name string) *subscription.Config {

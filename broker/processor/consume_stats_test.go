@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -118,9 +119,8 @@ func TestConsumeTimeSpan(t *testing.T) {
 	span := func() map[string]any {
 		t.Helper()
 		var body struct{ ConsumeTimeSpanSet []map[string]any }
-		if err := json.Unmarshal(l.admin(remoting.QueryConsumeTimeSpan, ext{"topic": "T", "group": "g"}).Body, &body); err != nil || len(body.ConsumeTimeSpanSet) != 2 {
-			t.Fatal(body, err)
-		}
+		require.NoError(t, json.Unmarshal(l.admin(remoting.QueryConsumeTimeSpan, ext{"topic": "T", "group": "g"}).Body, &body))
+		require.Len(t, body.ConsumeTimeSpanSet, 2)
 		if empty := body.ConsumeTimeSpanSet[1]; empty["minTimeStamp"] != -1.0 || empty["maxTimeStamp"] != -1.0 || empty["consumeTimeStamp"] != -1.0 || empty["delayTime"] != 0.0 {
 			t.Errorf("an empty queue: %v", empty)
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -72,10 +71,9 @@ func (l *coldLab) take(at int64, change ext) (next int64, atOnce bool) {
 		reply = answered(l.t, l.conn)
 	}
 	require.Equal(l.t, reply.Code, remoting.Success, "the pull at %d is answered with code %d: %s", at, reply.Code, reply.Remark)
-	for rest := reply.Body; len(rest) > 0; {
-		v := rig.Made(message.Parse(rest))
+	for _, v := range rig.Records(reply.Body) {
 		require.AtLeast(l.t, v.QueueOffset, at, "the message after %d", at-1)
-		at, rest = v.QueueOffset+1, rest[v.Size:]
+		at = v.QueueOffset + 1
 	}
 	next = rig.Made(strconv.ParseInt(field(reply, "nextBeginOffset"), 10, 64))
 	return next, atOnce

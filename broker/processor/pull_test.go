@@ -302,10 +302,7 @@ func TestHeldPullTimesOutOnTime(t *testing.T) {
 	l.put("T", 0, "a", "x")
 	l.pull(idle, 1, held(3, "*"))
 	l.pull(passed, 0, ext{"queueId": "1", "sysFlag": "6", "suspendTimeoutMillis": "5000", "subscription": "b"})
-	await.Until(t, "the first deadline", func() bool {
-		at, armed := l.wire.Next()
-		return armed && at == 1_003_000
-	})
+	await.Armed(t, l.wire, 1_003_000)
 	l.wire.Set(1_002_999)
 	require.Len(t, idle.take(), 0, "answered before its time")
 	l.wire.Set(1_003_000)
@@ -319,10 +316,7 @@ func TestShortPollingIsASecond(t *testing.T) {
 	l := parallelLab(t, func(o *processor.PullOptions) { o.LongPolling = false })
 	c := &conn{id: 1}
 	l.pull(c, 0, held(15, "*"))
-	await.Until(t, "the deadline", func() bool {
-		at, armed := l.wire.Next()
-		return armed && at == 1_001_000
-	})
+	await.Armed(t, l.wire, 1_001_000)
 	l.wire.Set(1_001_000)
 	wantPulled(t, answered(t, c), remoting.PullNotFound, "NO_MATCHED_LOGIC_QUEUE", 0, 0, 0)
 }

@@ -62,10 +62,7 @@ func (l *replyLab) reply(t *testing.T, props, body string) *remoting.Command {
 }
 
 func (l *replyLab) storedReplies() int64 {
-	if q := l.store.Queue([]byte("C_REPLY_TOPIC"), 0); q != nil {
-		return q.Max()
-	}
-	return 0
+	return rig.End(l.store, "C_REPLY_TOPIC", 0)
 }
 
 func TestReply(t *testing.T) {

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -88,11 +89,7 @@ func sendHeader(topicName string, queueID int, props string) ext {
 }
 
 func properties(pairs ...string) string {
-	var b []byte
-	for i := 0; i < len(pairs); i += 2 {
-		b = message.PropertyAppend(b, pairs[i], pairs[i+1])
-	}
-	return string(b)
+	return string(headers.Properties(pairs...))
 }
 
 // stored reads the record of a queue.

@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -122,9 +123,7 @@ func (n *nameServer) stop() {
 	if n.ns == nil {
 		return
 	}
-	ctx, cancel := await.Context()
-	defer cancel()
-	assert.NoError(n.t, n.sock.Close(ctx))
+	assert.NoError(n.t, n.sock.Close(await.Deadline(n.t)))
 	assert.NoError(n.t, n.ns.Close())
 	n.ns = nil
 }
@@ -145,13 +144,10 @@ func (n *nameServer) broker() remoting.Conn {
 
 func (n *nameServer) route(name string) string {
 	n.t.Helper()
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(n.t)
 	c := rig.Made(client.Dial(ctx, n.addr()))
 	defer c.Close()
-	var ext remoting.ExtWriter
-	ext.String("topic", name)
-	reply, err := c.Call(ctx, remoting.GetRouteInfoByTopic, &ext, nil)
+	reply, err := c.Call(ctx, remoting.GetRouteInfoByTopic, headers.Fields("topic", name), nil)
 	if err != nil {
 		return ""
 	}
@@ -340,13 +336,9 @@ func TestRegister_TableLargerThanAFrame(t *testing.T) {
 	setQueues(2)
 	registers(2, 6)
 
-	operator, err := client.Dial(t.Context(), n.addr())
-	require.NoError(t, err)
+	operator := require.Value(client.Dial(t.Context(), n.addr()))(t)
 	defer operator.Close()
-	var ext remoting.ExtWriter
-	ext.String("brokerName", "broker-a")
-	_, err = operator.Call(t.Context(), remoting.WipeWritePermOfBroker, &ext, nil)
-	require.NoError(t, err)
+	require.Value(operator.Call(t.Context(), remoting.WipeWritePermOfBroker, headers.Fields("brokerName", "broker-a"), nil))(t)
 	registers(2, 4) // a renewal keeps what the operator has set
 	for _, part := range n.registrations() {
 		assert.AtLeast(t, len(part), 2, "a name server takes the part %v for an increment", part)

@@ -1,7 +1,6 @@
 package stats_test
 
 import (
-	"fmt"
 	"runtime"
 	"strings"
 	"testing"
@@ -24,7 +23,7 @@ func open(t testing.TB, wire *clock.Virtual) *stats.Service {
 	s := rig.Made(stats.New(stats.Options{WireClock: wire, Cluster: "C", Metrics: prometheus.NewRegistry()}))
 	s.Start()
 	t.Cleanup(func() { _ = s.Close() })
-	waitArmed(t, wire, wire.NowMillis()+1000)
+	await.Armed(t, wire, wire.NowMillis()+1000)
 	return s
 }
 
@@ -34,16 +33,8 @@ func run(t *testing.T, wire *clock.Virtual, seconds int) {
 	for range seconds {
 		next := wire.NowMillis() + 1000
 		wire.Set(next)
-		waitArmed(t, wire, next+1000)
+		await.Armed(t, wire, next+1000)
 	}
-}
-
-func waitArmed(t testing.TB, wire *clock.Virtual, at int64) {
-	t.Helper()
-	await.Until(t, fmt.Sprintf("a timer is armed for %d", at), func() bool {
-		next, armed := wire.Next()
-		return armed && next == at
-	})
 }
 
 func TestUnknownStatistics(t *testing.T) {

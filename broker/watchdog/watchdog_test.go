@@ -83,13 +83,8 @@ func open(t *testing.T) *lab {
 		}
 		_ = dog.Wait()
 	})
-	l.armed(startMs + 500)
+	await.Armed(l, l.wire, startMs+500)
 	return l
-}
-
-func (l *lab) armed(at int64) {
-	l.Helper()
-	await.Until(l, "the next look", func() bool { next, armed := l.wire.Next(); return armed && next == at })
 }
 
 // pass advances the wire clock by polling intervals and calls each before every step.
@@ -104,7 +99,7 @@ func (l *lab) pass(ms int64, each func()) {
 		}
 		now := l.wire.NowMillis() + 500
 		l.wire.Set(now)
-		l.armed(now + 500)
+		await.Armed(l, l.wire, now+500)
 	}
 }
 
@@ -214,7 +209,7 @@ func TestPauseOfTheProcess_IsLogged(t *testing.T) {
 		await.Until(l, "the poll ends", func() bool { return !l.dog.Looking() })
 		now := l.wire.NowMillis() + 500 + pausedMs
 		l.wire.Set(now)
-		l.armed(now + 500)
+		await.Armed(l, l.wire, now+500)
 		require.Equal(t, l.says(logrus.WarnLevel), warnings, "warnings after a pause of %d ms", pausedMs)
 	}
 	got := l.log.LastEntry().Data["pausedMs"]

@@ -7,19 +7,11 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
-
-// properties encodes names and values in turn.
-func properties(pairs ...string) []byte {
-	var props []byte
-	for i := 0; i < len(pairs); i += 2 {
-		props = message.PropertyAppend(props, pairs[i], pairs[i+1])
-	}
-	return props
-}
 
 // The verdicts are those of the official filter, to which test/sqlfilter holds this package.
 func TestEvaluate(t *testing.T) {
@@ -69,7 +61,7 @@ func TestEvaluate(t *testing.T) {
 		{"a = 1 whatever 'follows", [5]sql.Verdict{y, f, e, e, n}},
 		{"/* one */ a -- two\n = '1'", [5]sql.Verdict{y, f, f, f, n}},
 	}
-	messages := [5][]byte{properties("a", "1"), properties("a", "10"), properties("a", "abc"), properties("a", "3.5"), properties("c", "1")}
+	messages := [5][]byte{headers.Properties("a", "1"), headers.Properties("a", "10"), headers.Properties("a", "abc"), headers.Properties("a", "3.5"), headers.Properties("c", "1")}
 	for _, tt := range tests {
 		compiled, err := sql.Compile(tt.expression)
 		if err != nil {
@@ -111,7 +103,7 @@ func TestTextsAreRead(t *testing.T) {
 		e, err := sql.Compile(tt.expression)
 		if err != nil {
 			t.Error(err)
-		} else if got := e.Evaluate(properties("a", tt.a)); got != tt.want {
+		} else if got := e.Evaluate(headers.Properties("a", tt.a)); got != tt.want {
 			t.Errorf("%s of %q is %v, want %v", tt.expression, tt.a, got, tt.want)
 		}
 	}
@@ -163,8 +155,8 @@ func TestCompile_Refuses(t *testing.T) {
 func TestCompile_LongChainsAreNotDeep(t *testing.T) {
 	t.Parallel()
 	e := rig.Made(sql.Compile("a = 0" + strings.Repeat(" OR a = 1 AND a = 1", 20_000)))
-	assert.True(t, e.Match(properties("a", "1")), "a chain of 40,000 conditions is evaluated wrongly")
-	assert.False(t, e.Match(properties("a", "2")), "a chain of 40,000 conditions is evaluated wrongly")
+	assert.True(t, e.Match(headers.Properties("a", "1")), "a chain of 40,000 conditions is evaluated wrongly")
+	assert.False(t, e.Match(headers.Properties("a", "2")), "a chain of 40,000 conditions is evaluated wrongly")
 }
 
 func TestEvaluate_ManyProperties(t *testing.T) {
@@ -177,11 +169,11 @@ func TestEvaluate_ManyProperties(t *testing.T) {
 		props = message.PropertyAppend(props, name, "1")
 	}
 	assert.True(t, e.Match(props), "does not match")
-	assert.Equal(t, e.Evaluate(properties("l", "2")), sql.False, "values of another message are seen")
+	assert.Equal(t, e.Evaluate(headers.Properties("l", "2")), sql.False, "values of another message are seen")
 }
 
 // stored is what a record of a Java client has, beside two properties of its own.
-var stored = properties("MSG_REGION", "DefaultRegion", "UNIQ_KEY", "7F00000100002A139A1500C4B0640000", "CLUSTER", "DefaultCluster",
+var stored = headers.Properties("MSG_REGION", "DefaultRegion", "UNIQ_KEY", "7F00000100002A139A1500C4B0640000", "CLUSTER", "DefaultCluster",
 	"region", "eu-west", "price", "17", "WAIT", "true", "TRACE_ON", "true", "TAGS", "orders")
 
 var benched = []struct{ name, expression string }{
@@ -196,12 +188,9 @@ var benched = []struct{ name, expression string }{
 
 func TestEvaluateAllocatesNothing(t *testing.T) {
 	for _, bb := range benched {
-		e, err := sql.Compile(bb.expression)
-		require.NoError(t, err)
+		e := require.Value(sql.Compile(bb.expression))(t)
 		e.Match(stored)
-		if n := testing.AllocsPerRun(100, func() { e.Match(stored) }); n >= 1 {
-			t.Errorf("%s: %v allocations", bb.name, n)
-		}
+		assert.Equal(t, testing.AllocsPerRun(100, func() { e.Match(stored) }), 0, "%s: allocations", bb.name)
 	}
 }
 
@@ -212,7 +201,7 @@ func FuzzCompile(f *testing.F) {
 		"", "a > 2 AND b = 'x'", "a BETWEEN 1 AND 5 OR NOT (b IS NULL)", "a IN ('x', 'it''s')", "price NOT CONTAINS '1' -- c\n", "/* c */ TRUE = a",
 		"-a < .5e3 AND +b <> 10L", "a NOT BETWEEN b AND 0x1 trailing 'text", "a > '", "((((a", "\x00é",
 	} {
-		f.Add(text, string(properties("a", "1", "b", "x", "price", "3.5")))
+		f.Add(text, string(headers.Properties("a", "1", "b", "x", "price", "3.5")))
 	}
 	f.Fuzz(func(t *testing.T, text, props string) {
 		e, err := sql.Compile(text)

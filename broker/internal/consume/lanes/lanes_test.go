@@ -35,6 +35,11 @@ func open(r *rig.Rig) *Service {
 	return s
 }
 
+func newLane(t *testing.T) (*rig.Rig, *Service) {
+	r := rig.New(t)
+	return r, open(r)
+}
+
 func (s *Service) closeLane(r *rig.Rig) {
 	r.Group("L", "+lane.state=closed")
 	s.changed.Store("L", nil)
@@ -65,8 +70,7 @@ func TestHandOver_CopiesEachMessageOnceWhateverTheStoreRefuses(t *testing.T) {
 }
 
 func TestHandOver_WaitsForARepairAndParksWhatCannotGo(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	damage := r.Damage(r.Put("T", "damaged", "WMQ_LANE=x"), true)
 	r.Put("T", "m", "WMQ_LANE=x")
 	s.closeLane(r)
@@ -83,8 +87,7 @@ func TestHandOver_WaitsForARepairAndParksWhatCannotGo(t *testing.T) {
 }
 
 func TestRows_CountOnlyIfTheyAreDurableAndWhole(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	r.Put(message.TopicLanes, `{"group":"L","spans":1}`, "")
 	r.Says(s.work(), "is damaged")
 	r.Is(s.OpenTopics("L"), "[T]")
@@ -108,8 +111,7 @@ func TestRows_CountOnlyIfTheyAreDurableAndWhole(t *testing.T) {
 }
 
 func TestIdleTime_BeginsAnewWithAnOpeningAReadAndANewMaster(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	for i, renew := range []func(){func() { s.Reading("L", "T") }, s.lead, nil} {
 		r.Group("L", "+lane.state=open", "+lane.idle=1m")
 		r.Must(s.Changed("L"))
@@ -263,8 +265,7 @@ func TestRows_FollowTheAttributesAtANewMasterAndPinTheOldest(t *testing.T) {
 }
 
 func TestHandOver_DropsWhereARetryHasWaitedAndRaisesOnlyPastCopies(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	const stored = "%RETRY%L+T"
 	r.Put(stored, "m", "K=v RETRY_TOPIC=T ORIGIN_GROUP=L DELAY=3 POP_CK=1 TRAN_MSG=true __WMQ_SRC=1")
 	r.Offsets.Pulled([]byte("L"), []byte(stored), 0, 1)
@@ -283,8 +284,7 @@ func TestHandOver_DropsWhereARetryHasWaitedAndRaisesOnlyPastCopies(t *testing.T)
 }
 
 func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	beat := &client.Beat{ClientID: "c", Consumers: []client.Consumer{{Group: "L", MessageModel: client.Broadcasting}}}
 	s.opts.Clients.Heartbeat(rig.Exchange(remoting.Command{}).Conn, beat)
 	s.edit(r, "L", "+lane.idle=1s")
@@ -305,8 +305,7 @@ func TestRecovery_CountsACopyForItsOwnLaneAndSpan(t *testing.T) {
 }
 
 func TestClose_EndsAlthoughAHeldTopicIsDeletedAndOutlastsARelease(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	s.Decider("L", "T").Decide(marked(r, "T", "m"))
 	s.edit(r, "L", "-lane.of", "-lane.name")
 	s.edit(r, "L", "+lane.of=G", "+lane.name=x", "+lane.state=closed")
@@ -319,8 +318,7 @@ func TestClose_EndsAlthoughAHeldTopicIsDeletedAndOutlastsARelease(t *testing.T) 
 }
 
 func TestLoop_TriesAFailedHandOverAgain(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	s.edit(r, "L", "+lane.state=closed")
 	marked(r, "%RETRY%L", "m")
 	r.Store.Seal(rig.ErrFailed)
@@ -346,8 +344,7 @@ func TestHandOver_ParksAMessageOnceWhateverTheStoreRefuses(t *testing.T) {
 }
 
 func TestRows_AreAwaitedWhileTheyAreRepaired(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	damage := r.Damage(r.Put(message.TopicLanes, `{"group":"L"}`, ""), true)
 	m := marked(r, "T", "m")
 	r.Says(s.work(), "being repaired")
@@ -360,8 +357,7 @@ func TestRows_AreAwaitedWhileTheyAreRepaired(t *testing.T) {
 }
 
 func TestRow_DoesNotGrowWithItsOpenings(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	first := marked(r, "T", "m")
 	for range 3 * archiveSpans {
 		s.edit(r, "L", "+lane.state=closed")
@@ -379,8 +375,7 @@ func TestRow_DoesNotGrowWithItsOpenings(t *testing.T) {
 }
 
 func TestLane_ThatWasNeverOpenHereHandsOverItsRetries(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	marked(r, "%RETRY%M", "consumed")
 	r.Offsets.Commit([]byte("M"), []byte("%RETRY%M"), 0, 1)
 	s.edit(r, "M", "+lane.of=G", "+lane.name=x", "+lane.state=closed")
@@ -444,8 +439,7 @@ func TestHandOver_CoversEachLaneAndTopicAfterARestart(t *testing.T) {
 }
 
 func TestHandOver_GoesOnAfterAFullPassAndRenewsOldRows(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	s.edit(r, "M", "+lane.of=G", "+lane.name=y")
 	for range 11 {
 		s.Decider("L", "T").Decide(marked(r, "T", strings.Repeat("x", maxBytes/10)))
@@ -463,8 +457,7 @@ func TestHandOver_GoesOnAfterAFullPassAndRenewsOldRows(t *testing.T) {
 }
 
 func TestTopics_AreAwaitedAndClaimedUntilTheyAreListed(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	r.Is(s.Decider("L", "V").Decide(marked(r, "V", "m")), decide.Stop)
 	r.Is(s.Awaited(), "map[L:[V]]")
 	r.Offsets.Commit([]byte("G"), []byte("U"), 0, 0)
@@ -478,8 +471,7 @@ func TestTopics_AreAwaitedAndClaimedUntilTheyAreListed(t *testing.T) {
 }
 
 func TestLane_PassesToAnotherGroupWhichANewMasterReleasesAfterAWait(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	s.closeLane(r)
 	s.edit(r, "A", "+lane.of=G", "+lane.name=x")
 	assert.AtMost(t, s.rowOf("L").last().To, s.rowOf("A").last().From)
@@ -493,8 +485,7 @@ func TestLane_PassesToAnotherGroupWhichANewMasterReleasesAfterAWait(t *testing.T
 }
 
 func TestHandOver_KeepsTheOrderOfTwoOpeningsAndSparesATopicMadeAnew(t *testing.T) {
-	r := rig.New(t)
-	s := open(r)
+	r, s := newLane(t)
 	s.Decider("L", "T").Decide(marked(r, "T", "a"))
 	s.edit(r, "L", "+lane.state=closed")
 	s.edit(r, "L", "+lane.state=open")
