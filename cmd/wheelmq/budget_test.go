@@ -13,6 +13,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -24,11 +26,7 @@ func (l *groupsLab) request(addr string, code int32, body string, fields ...stri
 	l.Helper()
 	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(l.Context(), addr))(l)
 	defer conn.Close()
-	var ext remoting.ExtWriter
-	for field := range slices.Chunk(fields, 2) {
-		ext.String(field[0], field[1])
-	}
-	return require.Value(conn.Exchange(l.Context(), code, &ext, []byte(body)))(l)
+	return require.Value(conn.Exchange(l.Context(), code, headers.Fields(fields...), []byte(body)))(l)
 }
 
 // sendCompressed sends a small body that expands to size bytes.
@@ -108,10 +106,9 @@ func TestTail_MergesMoreThanItHolds(t *testing.T) {
 	l, _ := newLabOfOne(t)
 	l.expect(0, "", "topics create -q 12 wide")
 	l.await("topics wide", "broker-a")
-	var want []string
-	for i := range 14 {
-		want = append(want, printed[admin.Sent](l, fmt.Sprintf("send wide %s --timeout 1m --queue %d", strings.Repeat("x", 3<<20), i*5%12)).MsgID)
-	}
+	want := lists.Of(14, func(i int) string {
+		return printed[admin.Sent](l, fmt.Sprintf("send wide %s --timeout 1m --queue %d", strings.Repeat("x", 3<<20), i*5%12)).MsgID
+	})
 	var got []string
 	for line := range strings.Lines(succeeds(t, strings.Fields("tail wide --last 13 --timeout 1m"+l.at)...)) {
 		got = append(got, strings.SplitN(line, " ", 4)[2])

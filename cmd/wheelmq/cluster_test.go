@@ -98,9 +98,8 @@ func (c *trio) expect(code int, text string, args ...string) []byte {
 // roles waits for a healthy group of three.
 func (c *trio) roles() (master, slave *admin.Replica) {
 	var t admin.Topology
-	if err := json.Unmarshal(c.expect(0, `"copies": 3`, "cluster", "--json"), &t); err != nil || len(t.Controllers) != 3 {
-		c.Fatal(t, err)
-	}
+	require.NoError(c, json.Unmarshal(c.expect(0, `"copies": 3`, "cluster", "--json"), &t))
+	require.Len(c, t.Controllers, 3)
 	list := t.Groups[0].Replicas
 	i := slices.IndexFunc(list, func(r *admin.Replica) bool { return r.Writable })
 	return list[i], list[(i+1)%3]

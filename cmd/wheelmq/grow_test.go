@@ -10,6 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -22,11 +24,7 @@ func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting
 	t.Helper()
 	conn := require.Value(d.Dial(t.Context(), s.ready.Broker))(t)
 	defer conn.Close()
-	var ext remoting.ExtWriter
-	if h != nil {
-		remoting.EncodeHeader(&ext, h)
-	}
-	return string(require.Value(conn.Call(t.Context(), code, &ext, []byte(body)))(t).Body)
+	return string(require.Value(conn.Call(t.Context(), code, headers.Of(h), []byte(body)))(t).Body)
 }
 
 func TestGrow(t *testing.T) {
@@ -75,10 +73,9 @@ func TestGrow_SendsTopicsInLists(t *testing.T) {
 	fixture.Large(t)
 	const topics = 2100
 	l, a := newLabOfOne(t)
-	var list []string
-	for i := range topics {
-		list = append(list, fmt.Sprintf(`{"topicName":"t%d","perm":6,"attributes":{"+message.type":"DELAY"}}`, i))
-	}
+	list := lists.Of(topics, func(i int) string {
+		return fmt.Sprintf(`{"topicName":"t%d","perm":6,"attributes":{"+message.type":"DELAY"}}`, i)
+	})
 	callBroker(t, client.Dialer{}, a, remoting.UpdateAndCreateTopicList, nil, `{"topicConfigList":[`+strings.Join(list, ",")+`]}`)
 	b := l.join("broker-b", "--test-api")
 	old := l.join("broker-c", "--test-api")

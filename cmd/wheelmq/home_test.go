@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 )
 
 // TestRocketMQSetUps prints the configuration that a command line yields among files. ~ stands for the home directory,
@@ -59,9 +59,7 @@ func TestRocketMQSetUps(t *testing.T) {
 			home := t.TempDir()
 			expand := strings.NewReplacer("~", home).Replace
 			for name, content := range c.files {
-				path := filepath.Join(home, name)
-				require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
-				require.NoError(t, os.WriteFile(path, []byte(expand(content)), 0o600))
+				fixture.Write(t, filepath.Join(home, name), expand(content))
 			}
 			t.Chdir(home)
 			t.Setenv("HOME", home)

@@ -194,9 +194,8 @@ func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
 	named := func(topic string) (timer control.NamedTimer) {
 		var page control.NamedPage
-		if err := json.Unmarshal([]byte(output(t, "timers named list --json --topic "+topic+at)), &page); err != nil || len(page.Timers) != 1 {
-			t.Fatal(page, err)
-		}
+		require.NoError(t, json.Unmarshal([]byte(output(t, "timers named list --json --topic "+topic+at)), &page))
+		require.Len(t, page.Timers, 1)
 		return page.Timers[0]
 	}
 	expect(t, 0, "", "send orders x --in 2h -p WMQ_TIMER_KEY=report -p WMQ_REPEAT=@hourly -p WMQ_REPEAT_TIMES=3 --spread 30m"+at)
@@ -266,7 +265,6 @@ func TestTail_WaitsForANewTopic(t *testing.T) {
 	expect(t, 0, "", "send fresh first"+at)
 	assert.True(t, lines.Scan(), "the output has ended")
 	assert.True(t, strings.HasSuffix(lines.Text(), "first"), "it prints %q", lines.Text())
-	if err := tail.Process.Signal(os.Interrupt); err != nil || tail.Wait() != nil {
-		t.Errorf("the signal ends it with %v, %v", err, tail.ProcessState)
-	}
+	require.NoError(t, tail.Process.Signal(os.Interrupt))
+	assert.NoError(t, tail.Wait(), "after the signal")
 }

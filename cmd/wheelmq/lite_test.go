@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/shard"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -72,11 +73,7 @@ func (l *liteLab) member(broker int, group string, names ...string) *liteMember 
 
 func (m *liteMember) call(code int32, header remoting.Header, body []byte) *remoting.Command {
 	m.Helper()
-	var ext remoting.ExtWriter
-	if header != nil {
-		remoting.EncodeHeader(&ext, header)
-	}
-	return require.Value(m.conn.Call(m.Context(), code, &ext, body))(m)
+	return require.Value(m.conn.Call(m.Context(), code, headers.Of(header), body))(m)
 }
 
 func (m *liteMember) subscribe(names ...string) {
@@ -335,9 +332,8 @@ func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 	waiting := l.send("chat-2", "x --in 1h")
 	l.await("why "+waiting.MsgID, "lite topic: chat-2 of chats")
 
-	var ext remoting.ExtWriter
-	ext.String("topic", lightname.OfLite("chats", "chat-1"))
-	require.Value(m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, &ext, nil))(t)
+	ext := headers.Fields("topic", lightname.OfLite("chats", "chat-1"))
+	require.Value(m.conn.Call(t.Context(), remoting.DeleteTopicInBroker, ext, nil))(t)
 	want(0, explain.Expired, "its lite topic has expired")
 	l.send("chat-1", "anew")
 	want(0, explain.Expired, "its lite topic has expired")

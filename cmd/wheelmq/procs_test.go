@@ -12,9 +12,8 @@ func TestEventLoops_LeavesPsForTimers(t *testing.T) {
 	before := runtime.GOMAXPROCS(0)
 	defer runtime.GOMAXPROCS(before)
 	t.Setenv("GOMAXPROCS", "")
-	if loops := eventLoops(); loops != before || runtime.GOMAXPROCS(0) != before+spareProcs {
-		t.Errorf("%d loops on %d Ps, want %d on %d", loops, runtime.GOMAXPROCS(0), before, before+spareProcs)
-	}
+	assert.Equal(t, eventLoops(), before, "event loops")
+	assert.Equal(t, runtime.GOMAXPROCS(0), before+spareProcs, "Ps")
 	t.Setenv("GOMAXPROCS", "7")
 	runtime.GOMAXPROCS(7)
 	assert.Equal(t, eventLoops(), 7, "GOMAXPROCS=7")

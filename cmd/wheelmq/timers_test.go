@@ -38,8 +38,7 @@ func TestTimers(t *testing.T) {
 		`{"topic":"bills","text":"b","keys":"kb","properties":{"TIMER_DELAY_SEC":"7200"}}`,
 		`{"topic":"bills","text":"l","delayLevel":18}`,
 	} {
-		request, err := http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body))
-		require.NoError(t, err)
+		request := require.Value(http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body)))(t)
 		request.Header.Set("Authorization", "Bearer "+token)
 		reply := require.Value(http.DefaultClient.Do(request))(t)
 		require.NoError(t, reply.Body.Close())

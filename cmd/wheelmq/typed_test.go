@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -110,11 +111,10 @@ func joinAsTroublemaker(t *testing.T, broker string) {
 		heartbeat := fmt.Sprintf(`{"clientID":"%s","consumerDataSet":[{"groupName":"%s","consumeType":"CONSUME_PASSIVELY",`+
 			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"%[1]s"}]}]}`,
 			inJSON(troublemaker), inJSON(group))
-		var commit remoting.ExtWriter
-		remoting.EncodeHeader(&commit, &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")})
+		commit := headers.Of(&remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")})
 		// The broker may refuse the hostile group.
 		for _, code := range []int32{remoting.HeartBeat, remoting.UpdateConsumerOffset} {
-			require.Value(conn.Exchange(t.Context(), code, &commit, []byte(heartbeat)))(t)
+			require.Value(conn.Exchange(t.Context(), code, commit, []byte(heartbeat)))(t)
 		}
 	}
 }

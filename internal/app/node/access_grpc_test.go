@@ -178,7 +178,5 @@ func TestAccess_ProxyWithoutCredentials(t *testing.T) {
 
 	refused := startGuarded(t, node.Config{}, protection...).startProxy(protection[:2]...)
 	refused.wantRPC("user", "SendMessage", send, signedBy("root"))
-	if refused.logged("needs innerClientAuthenticationCredentials") == 0 {
-		t.Error("the log does not say why a protected broker withholds its users")
-	}
+	assert.AtLeast(t, refused.logged("needs innerClientAuthenticationCredentials"), 1, "lines on why a protected broker withholds its users")
 }

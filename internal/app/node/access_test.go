@@ -64,9 +64,8 @@ func tryGuarded(t *testing.T, cfg node.Config, set ...string) (g guarded, err er
 		return g, err
 	}
 	t.Cleanup(func() {
-		if err := g.Close(context.Background()); err != nil || g.logged(password) > 0 {
-			t.Errorf("close: %v; %d log lines with a password", err, g.logged(password))
-		}
+		assert.NoError(t, g.Close(context.Background()))
+		assert.Equal(t, g.logged(password), 0, "log lines with a password")
 	})
 	return g, nil
 }
@@ -89,8 +88,7 @@ func (g guarded) callAt(addr, user string, code int32, fields, body string) *rem
 	if user != "" {
 		d.AccessKey, d.Key = user, signature.NewKey(password)
 	}
-	ctx, cancel := await.Context()
-	defer cancel()
+	ctx := await.Deadline(g.t)
 	conn := require.Value(d.Dial(ctx, addr))(g.t)
 	defer conn.Close()
 	return require.Value(conn.Exchange(ctx, code, extOf(fields), []byte(body)))(g.t)
@@ -171,9 +169,8 @@ func TestAccess_ChangesActAtOnceAndRefusalsShow(t *testing.T) {
 		g.want(16, "app", remoting.SendMessageV2, sendFields("T"), "x")
 	}
 	_, figures := ask(g.HTTPAddr(), "/metrics")
-	if n := g.logged("acl grant 'app' Pub 'Topic:T'"); n != 1 || !strings.Contains(figures, `_refused_total{reason="no_permission"} 3`) {
-		t.Errorf("want 3 refusals counted and 1 logged, got %d logged", n)
-	}
+	assert.Equal(t, g.logged("acl grant 'app' Pub 'Topic:T'"), 1, "logged refusals")
+	assert.Contains(t, figures, `_refused_total{reason="no_permission"} 3`)
 }
 
 func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {

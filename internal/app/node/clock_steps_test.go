@@ -40,9 +40,8 @@ type wallClient struct {
 func (c *wallClient) wantWithin(what string, got, since int64) {
 	c.t.Helper()
 	const rounding = 2
-	if now := c.wall.millis(); got < since-rounding || got > now+rounding {
-		c.t.Fatalf("%s is %v from the wall clock", what, time.Duration(got-now)*time.Millisecond)
-	}
+	require.AtLeast(c.t, got, since-rounding, "%s, by the wall clock", what)
+	require.AtMost(c.t, got, c.wall.millis()+rounding, "%s, by the wall clock", what)
 }
 
 func (c *wallClient) call(code int32, body string, fields ...string) *remoting.Command {

@@ -47,9 +47,8 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		rows := strings.Count(o.page("/console/topic?topic=T"+query), `"excerpt">order order`)
 		runtime.ReadMemStats(&after)
-		if allocated := after.TotalAlloc - before.TotalAlloc; rows != messages || allocated > uint64(rows+1)*bodyBytes/2 {
-			t.Errorf("%q: %d rows took %d bytes", query, rows, allocated)
-		}
+		assert.Equal(t, rows, messages, "%q: rows", query)
+		assert.AtMost(t, after.TotalAlloc-before.TotalAlloc, uint64(rows+1)*bodyBytes/2, "%q: allocated bytes", query)
 	}
 	assert.Equal(t, strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`), control.MaxPageBytes/bodyBytes+1)
 

@@ -67,9 +67,8 @@ func TestConsole_UnprotectedServesOnlyItsOwnPagesOnThisMachine(t *testing.T) {
 	}
 	g.visit(visit{"GET send?topic=T&body=x", "", "", 200})
 	g.visit(visit{consoleSend, "", "Origin: http://localhost", 303})
-	if stored, logged := g.Control().Stored("T"), g.logged("send?topic=T"); stored != 1 || logged != 1 {
-		t.Errorf("%d messages and %d log lines, want one of each", stored, logged)
-	}
+	assert.Equal(t, g.Control().Stored("T"), 1, "messages")
+	assert.Equal(t, g.logged("send?topic=T"), 1, "log lines")
 }
 
 func TestConsole_Token(t *testing.T) {

@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -21,8 +22,9 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -49,15 +51,6 @@ func flipNear(t *testing.T, dir, body string, distance int) {
 // toMagic leads from a body to its record's magic.
 const toMagic = -84
 
-func recordsOf(t *testing.T, b []byte) (list []message.View) {
-	t.Helper()
-	for len(b) > 0 {
-		v := require.Value(message.Parse(b))(t)
-		list, b = append(list, v), b[v.Size:]
-	}
-	return list
-}
-
 func (g guarded) ask(code int32, fields string) *remoting.Command {
 	g.t.Helper()
 	return g.callAt(g.BrokerAddr(), "root", code, fields, "")
@@ -70,9 +63,7 @@ func (g guarded) pulled(topic string) (bodies []string) {
 	await.Until(g.t, "the end of the queue", func() bool {
 		reply := g.ask(remoting.PullMessage, "consumerGroup=G queueId=0 maxMsgNums=32 sysFlag=4 commitOffset=0 "+
 			"suspendTimeoutMillis=0 subscription=* subVersion=0 topic="+topic+" queueOffset="+at)
-		for _, v := range recordsOf(g.t, reply.Body) {
-			bodies = append(bodies, string(v.Body))
-		}
+		bodies = append(bodies, lists.Map(rig.Records(reply.Body), rig.Body)...)
 		next, _ := reply.Ext.Get("nextBeginOffset")
 		at = string(next)
 		return reply.Code != 0 && reply.Code != remoting.PullRetryImmediately && reply.Code != remoting.PullOffsetMoved
@@ -321,7 +312,7 @@ func flipRandom(t *testing.T, rng *rand.Rand, dir, name string, flips int) {
 // readSample reads in every way that a client can, and returns how many of the messages arrive.
 func readSample(t *testing.T, g guarded) (arrived int) {
 	check := func(how string, b []byte, fits func(body string) bool) {
-		for _, v := range recordsOf(t, b) {
+		for _, v := range rig.Records(b) {
 			assert.True(t, fits(string(v.Body)), "%s yields the body %q", how, v.Body)
 		}
 	}
@@ -338,7 +329,7 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 		is := func(body string) bool { return body == want }
 		check("a key", g.ask(remoting.QueryMessage, "topic=Plain maxNum=8 beginTimestamp=0 endTimestamp=9000000000000 key="+want).Body, is)
 		pull := strings.Replace(pullAt, "topic=T", "topic=Plain", 1) + strconv.Itoa(n)
-		for _, v := range recordsOf(t, g.ask(remoting.PullMessage, pull).Body) {
+		for _, v := range rig.Records(g.ask(remoting.PullMessage, pull).Body) {
 			assert.Equal(t, string(v.Body), sampleBody("Plain", int(v.QueueOffset)), "offset %d", n)
 			assert.AtLeast(t, v.QueueOffset, int64(n))
 			check("an id", g.ask(remoting.ViewMessageByID, fmt.Sprint("offset=", v.CommitLogOffset)).Body,
@@ -362,10 +353,7 @@ func readSample(t *testing.T, g guarded) (arrived int) {
 func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 	t.Parallel()
 	sample := writeSample(t)
-	rounds := 1
-	if text := os.Getenv("WHEELMQ_DAMAGE_ROUNDS"); text != "" {
-		rounds = require.Value(strconv.Atoi(text))(t)
-	}
+	rounds := require.Value(strconv.Atoi(cmp.Or(os.Getenv("WHEELMQ_DAMAGE_ROUNDS"), "1")))(t)
 	for _, kind := range []struct {
 		name         string
 		seeds, flips int

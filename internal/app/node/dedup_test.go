@@ -115,8 +115,7 @@ func TestDedup_ATransactionIsEndedWhereItWasSent(t *testing.T) {
 }
 
 func TestDedup_KeysCountWhenAGroupComesOrIsDrained(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	want, ids := putOnce(20, "v1", a)
 	delayed := a.put("delayed", dedupKey, "d", "TIMER_DELAY_SEC", "3600")
 	b := l.add()

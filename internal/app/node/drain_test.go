@@ -66,8 +66,7 @@ func dueTimes(at ...*group) map[string]control.Pending {
 }
 
 func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	a.put("level", "DELAY", "17")
 	a.put("timer", "TIMER_DELAY_SEC", "3600")
 	a.put("far", "TIMER_DELAY_SEC", "200000")
@@ -126,8 +125,7 @@ func TestDrain_MovesEveryKindOfMessage(t *testing.T) {
 }
 
 func TestDrain_KeepsASeriesRunning(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	a.put("tick", "WMQ_TIMER_KEY", "k", "WMQ_REPEAT", "@every 1s")
 	await.Until(t, "a run", func() bool { return len(a.stored("T")) > 0 })
 	b := l.add()
@@ -184,10 +182,7 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 func TestDrain_RecallsFollowTheirMessages(t *testing.T) {
 	l := startGroups(t, 3)
 	a, b, c := l.all[0], l.all[1], l.all[2]
-	var handles []string
-	for i := range 6 {
-		handles = append(handles, fieldOf(a.put(fmt.Sprint(i), "TIMER_DELAY_SEC", "3600"), "recallHandle"))
-	}
+	handles := lists.Of(6, func(i int) string { return fieldOf(a.put(fmt.Sprint(i), "TIMER_DELAY_SEC", "3600"), "recallHandle") })
 	recall := func(at *group, i int) {
 		t.Helper()
 		at.want(0, "root", remoting.RecallMessage, "producerGroup=P topic=T recallHandle="+handles[i], "")
@@ -240,8 +235,7 @@ func interrupt(t *testing.T, target func() *group, total int, faults ...func()) 
 }
 
 func TestDrain_MovesEachMessageOnceThroughKills(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	bodies := a.putMany(20_000)
 	b := l.add()
 	a.drain("{}")
@@ -285,10 +279,8 @@ func drainTogether(t *testing.T, a, b *group) {
 		for i, g := range []*group{a, b} {
 			conn := g.dial("root")
 			asking.Go(func() {
-				ctx, cancel := await.Context()
-				defer cancel()
 				var err error
-				replies[i], err = conn.Exchange(ctx, remoting.DrainBroker, nil, []byte("{}"))
+				replies[i], err = conn.Exchange(await.Deadline(t), remoting.DrainBroker, nil, []byte("{}"))
 				assert.NoError(t, err)
 			})
 		}

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -48,6 +49,11 @@ func startGroups(t *testing.T, n int, set ...string) *groups {
 		l.add()
 	}
 	return l
+}
+
+func startOneGroup(t *testing.T) (*groups, *group) {
+	l := startGroups(t, 1)
+	return l, l.all[0]
 }
 
 func startTwoGroups(t *testing.T, set ...string) (l *groups, a, b *group) {
@@ -104,12 +110,8 @@ func (l *groups) header(topic, body string, props ...string) *remoting.ExtWriter
 		ProducerGroup: []byte("P"), Topic: []byte(topic), DefaultTopic: []byte("TBW102"), QueueID: int32(l.born.Load() % 2),
 		BornTimestamp: l.born.Add(1), MaxReconsumeTimes: -1, Properties: message.PropertyAppend(nil, message.PropertyUniqKey, "ID-"+body),
 	}
-	for pair := range slices.Chunk(props, 2) {
-		h.Properties = message.PropertyAppend(h.Properties, pair[0], pair[1])
-	}
-	ext := new(remoting.ExtWriter)
-	h.EncodeV2(ext)
-	return ext
+	h.Properties = append(h.Properties, headers.Properties(props...)...)
+	return headers.SendV2(&h)
 }
 
 func (g *group) try(topic, body string, props ...string) *remoting.Command {

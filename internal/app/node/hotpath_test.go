@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -26,11 +27,7 @@ type hotLoad struct {
 }
 
 func (l *hotLoad) add(code int32, fields map[string]string, body []byte) {
-	var ext remoting.ExtWriter
-	for key, value := range fields {
-		ext.String(key, value)
-	}
-	l.frames = remoting.AppendRequest(l.frames, code, int32(l.sent), 0, &ext, body)
+	l.frames = remoting.AppendRequest(l.frames, code, int32(l.sent), 0, headers.Map(fields), body)
 	l.sent++
 }
 

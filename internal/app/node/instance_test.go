@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -59,15 +60,10 @@ func dial(t testing.TB, addr string) *client.Conn {
 
 func call(t *testing.T, addr string, code int32, fields map[string]string, body string) *remoting.Command {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
-	defer cancel()
+	ctx := await.Deadline(t)
 	c := require.Value(client.Dial(ctx, addr))(t)
 	defer c.Close()
-	var ext remoting.ExtWriter
-	for key, value := range fields {
-		ext.String(key, value)
-	}
-	return require.Value(c.Call(ctx, code, &ext, []byte(body)))(t)
+	return require.Value(c.Call(ctx, code, headers.Map(fields), []byte(body)))(t)
 }
 
 func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {

@@ -219,8 +219,7 @@ func TestKeys_WithUsersAndTLS(t *testing.T) {
 }
 
 func TestKeys_OfALoneGroupWriteNoState(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	putKeys(3, "v1", a)
 	require.NoError(t, l.nameServer.Close(t.Context()))
 	a.kill()
@@ -267,8 +266,7 @@ func TestKeys_ASendWithoutADelayFollowsItsQueueInADrain(t *testing.T) {
 }
 
 func TestMovedKeys_AreFoundByCommitsAndRecalls(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	series := []string{"WMQ_TIMER_KEY", "series", "WMQ_REPEAT", "@every 6h", "WMQ_TIMER_KEEP", "true"}
 	a.put("old", series...)
 	due := a.named()["series"].Due
@@ -297,8 +295,7 @@ func TestMovedKeys_AreFoundByCommitsAndRecalls(t *testing.T) {
 }
 
 func TestMovedKeys_AnUndoLeavesWhatWasCancelledAtTheNewHome(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	putKeys(3, "v1", a)
 	job := a.finishJob(a.startSlowJob(cancelT))
 	b := l.add()
@@ -316,8 +313,7 @@ func TestMovedKeys_AnUndoLeavesWhatWasCancelledAtTheNewHome(t *testing.T) {
 }
 
 func TestMovedKeys_AnUndoIgnoresAnEarlierUseUnderAClockThatIsAhead(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	a.stop()
 	a.wall = func() time.Time { return time.Now().Add(time.Minute) }
 	a.start()
@@ -388,8 +384,7 @@ func TestKeys_ASeriesIsKeptThroughAnyGroup(t *testing.T) {
 }
 
 func TestKeys_FollowAGroupThatComesOrTurnsReadOnly(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	putKeys(40, "v1", a)
 	b := l.add()
 	// These sends find their keys at the old home, or on their way.

@@ -54,8 +54,7 @@ func (g *group) awaitProblem(text string) {
 }
 
 func TestMoves_WaitForARunningJobAndAreCountedByAStoppedOne(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	a.putMany(300)
 	a.createTopic("Other", 6)
 	a.try("Other", "other", "TIMER_DELAY_SEC", "3600")
@@ -123,8 +122,7 @@ func TestMoves_AreCountedByIDAndByAnUndo(t *testing.T) {
 }
 
 func TestMoves_OfKeysThatAreNeededAtOnceAreCounted(t *testing.T) {
-	l := startGroups(t, 1)
-	a := l.all[0]
+	l, a := startOneGroup(t)
 	putKeys(200, "v1", a)
 	j := a.startSlowJob(cancelT)
 	b := l.add()

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -207,13 +208,8 @@ func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 	defer client.Close()
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
 	view := require.Value((&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), ""))(t)
-	requests := func() (n int) {
-		for _, e := range i.Control().Exchanges() {
-			if e.Code == remoting.Operate {
-				n++
-			}
-		}
-		return n
+	requests := func() int {
+		return lists.Count(i.Control().Exchanges(), func(e control.Exchange) bool { return e.Code == remoting.Operate })
 	}
 	begin := func(ctx context.Context, name string) (steer, result chan error) {
 		steer, result = make(chan error), make(chan error, 1)

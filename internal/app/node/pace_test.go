@@ -313,8 +313,7 @@ func TestPace_OnASlaveAndAfterAFailover(t *testing.T) {
 }
 
 func TestLimit_LetsASlaveServeWithoutItsMaster(t *testing.T) {
-	l := startGroups(t, 1)
-	master := l.all[0]
+	l, master := startOneGroup(t)
 	require.NoError(t, master.Control().CreateGroup(t.Context(), "G", 16))
 	master.setGroup("max.receive.tps=1000")
 	master.fill(400)
@@ -472,11 +471,8 @@ func (p *poller) popInOrder() *poller {
 	})
 }
 
-func sum(pollers ...*poller) (n int) {
-	for _, p := range pollers {
-		n += int(p.got.Load())
-	}
-	return n
+func sum(pollers ...*poller) int {
+	return lists.Sum(pollers, func(p *poller) int { return int(p.got.Load()) })
 }
 
 // awaitGot waits until pollers have least messages, and then allows at most most.

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -34,9 +35,6 @@ func TestRecall_IsAllowedUnlessSomebodySaysNo(t *testing.T) {
 func recall(t *testing.T, addr string) error {
 	t.Helper()
 	c := dial(t, addr)
-	var ext remoting.ExtWriter
-	ext.String("topic", "NOPE")
-	ext.String("recallHandle", "x")
-	_, err := c.Call(t.Context(), remoting.RecallMessage, &ext, nil)
+	_, err := c.Call(t.Context(), remoting.RecallMessage, headers.Fields("topic", "NOPE", "recallHandle", "x"), nil)
 	return err
 }

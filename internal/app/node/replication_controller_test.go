@@ -226,9 +226,8 @@ func TestController_RefusesToRunAloneByMistake(t *testing.T) {
 		_, err := tryGuarded(t, node.Config{}, "enableControllerInNamesrv=true", "controllerStorePath="+t.TempDir(), mistake)
 		require.ErrorContains(t, err, "would elect masters alone")
 	}
-	if startMember(t, "controllerDLegerPeers=n1-"+a).logged("without enableControllerInNamesrv") != 1 {
-		t.Error("no warning that the listed controller does not run")
-	}
+	listed := startMember(t, "controllerDLegerPeers=n1-"+a)
+	assert.Equal(t, listed.logged("without enableControllerInNamesrv"), 1, "warnings that the listed controller does not run")
 }
 
 func TestMaster_NamesTheIDOfAReplacedStore(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"os"
@@ -21,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -128,9 +130,7 @@ func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {
 		conn.Represent(remoting.LanguageGo, func(*remoting.Command) {})
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than a slave holds it
 		defer cancel()
-		if reply, err := conn.Exchange(ctx, remoting.ConsumerSendMsgBack, extOf(sendBackFirst), nil); err == nil {
-			t.Errorf("the answer %d passes for a success", reply.Code)
-		}
+		assert.Error(t, rig.Err(conn.Exchange(ctx, remoting.ConsumerSendMsgBack, extOf(sendBackFirst), nil)), "any answer passes for a success")
 		m.want(remoting.ServiceNotAvailable, "", remoting.ConsumerSendMsgBack, sendBackFirst, "")
 	}
 	master.store().Seal(errors.New("handing over"))
@@ -191,26 +191,20 @@ func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 	m := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease, "grpcPort=-1")
 	m.awaitWritable()
 	m.send("first")
-	ctx, cancel := await.Context()
-	defer cancel()
-	routes, err := client.Dial(ctx, m.NameServerAddr())
-	require.NoError(t, err)
+	ctx := await.Deadline(t)
+	routes := require.Value(client.Dial(ctx, m.NameServerAddr()))(t)
 	defer routes.Close()
-	_, err = routes.Call(ctx, remoting.GetRouteInfoByTopic, extOf("topic=T"), nil)
-	require.NoError(t, err)
+	require.Value(routes.Call(ctx, remoting.GetRouteInfoByTopic, extOf("topic=T"), nil))(t)
 	grpcConn := require.Value(net.Dial("tcp", m.GRPCAddr()))(t)
 	defer grpcConn.Close()
-	_, err = grpcConn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00"))
-	require.NoError(t, err)
+	require.Value(grpcConn.Write([]byte("PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\x00\x00\x00\x04\x00\x00\x00\x00\x00")))(t)
 
 	cable.silent.Store(true)
 	m.want(remoting.PullNotFound, "", remoting.PullMessage, "consumerGroup=G topic=T queueId=0 queueOffset=1 maxMsgNums=1 "+
 		"sysFlag=6 commitOffset=0 suspendTimeoutMillis=3600000 subVersion=0 subscription=*", "")
 	await.Until(t, "the name server to disconnect", func() bool { return routes.Err() != nil })
 	await.Until(t, "the proxy to disconnect", func() bool { return m.logged("disconnecting its gRPC clients") > 0 })
-	for buf := make([]byte, 1024); err == nil; {
-		_, err = grpcConn.Read(buf)
-	}
+	_, _ = io.Copy(io.Discard, grpcConn) // until the connection ends
 	if got := m.routeAnswer(); got.Code != remoting.SystemError || !strings.Contains(got.Remark, "ask another name server") {
 		t.Errorf("the route is answered with %d %q", got.Code, got.Remark)
 	}

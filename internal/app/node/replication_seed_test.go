@@ -47,8 +47,7 @@ func (m *member) forget() {
 	for m.store().LogEnd()/size == end/size {
 		m.want(0, "root", remoting.SendMessageV2, sendFields("Filler"), strings.Repeat("x", 60_000))
 	}
-	_, err := m.Control().Pending(m.t.Context()) // enqueues the timers
-	require.NoError(m.t, err)
+	require.Value(m.Control().Pending(m.t.Context()))(m.t) // enqueues the timers
 	m.stop()
 	for start := int64(0); start <= end; start += size {
 		require.NoError(m.t, os.RemoveAll(filepath.Join(m.dir, store.CommitLogDir, fmt.Sprintf("%020d", start))))

@@ -271,9 +271,8 @@ func TestProxy_ReachesTheMaster(t *testing.T) {
 		require.NoError(t, next[0].promote(false))
 		next[1].awaitFollowing(next[0])
 		for _, m := range next {
-			if want = append(want, "x"); !m.sendsByGRPC() {
-				t.Fatalf("the proxy of the %s refuses", m.status().Role)
-			}
+			want = append(want, "x")
+			require.True(t, m.sendsByGRPC(), "the proxy of the %s refuses", m.status().Role)
 		}
 		next[1].awaitBodies(want...)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/disk/rocksdb"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -45,7 +46,7 @@ func TestCopies_EachQueueComesFromItsLongerCopy(t *testing.T) {
 func TestCopies_OldLightFilesHideNoQueueOfRocksDB(t *testing.T) {
 	opts := options(t, recorded(t, "rocksdb-and-files"))
 	_, unit := unitEntry(0)
-	put(t, opts.From+"/consumequeue/%LMQ%early/0"+firstLogFile, string(unit[:store.UnitSize])+strings.Repeat("\x00", 1980))
+	fixture.Write(t, opts.From+"/consumequeue/%LMQ%early/0"+firstLogFile, string(unit[:store.UnitSize])+strings.Repeat("\x00", 1980))
 	assert.Equal(t, mustImport(t, opts).LightQueues, 5, "light queues")
 }
 
@@ -70,13 +71,13 @@ func TestCopies_EachTableComesFromItsNewestCopy(t *testing.T) {
 					t.Errorf("%d topics, %d groups and %d offsets, want %d, %d and %d", r.Topics, r.Groups, r.Offsets, topics, groups, offsets)
 				}
 			}
-			put(t, from+"/"+offsetsFile, old+`"offsetTable":{"Orders@G":{0:1}}}`)
+			fixture.Write(t, from+"/"+offsetsFile, old+`"offsetTable":{"Orders@G":{0:1}}}`)
 			want(whole.Topics, whole.Groups, whole.Offsets)
-			put(t, from+"/"+groupsFile, newest+`"subscriptionGroupTable":{"G":{"groupName":"G"}}}`)
+			fixture.Write(t, from+"/"+groupsFile, newest+`"subscriptionGroupTable":{"G":{"groupName":"G"}}}`)
 			wantRefusal(t, options(t, from), "cannot tell which consumer offsets are current")
-			put(t, from+"/"+offsetsFile, newest+`"offsetTable":{"Orders@G":{0:1}}}`)
+			fixture.Write(t, from+"/"+offsetsFile, newest+`"offsetTable":{"Orders@G":{0:1}}}`)
 			want(whole.Topics, 1, 1)
-			put(t, from+"/"+topicsFile, newest)
+			fixture.Write(t, from+"/"+topicsFile, newest)
 			wantRefusal(t, options(t, from), "cannot tell whether "+topicsFile)
 		})
 	}
@@ -116,11 +117,11 @@ func TestCopies_OffsetsOfSeveralQueuesAndFiles(t *testing.T) {
 	const row, zeros = v2Offsets + v2RowKind + "\x00\x01G\x01\x00\x01T\x01\x00\x00\x00", "\x00\x00\x00\x00\x00\x00\x00"
 	j := newJob(t.Context(), options(t, t.TempDir()))
 	require.NoError(t, rocksdb.Write(region.OS{Root: j.From}, v2Dir, map[string]string{row + "\x00": zeros + "\x07", row + "\x02": zeros + "\x09"}))
-	put(t, j.From+"/"+offsetsFile, `{"offsetTable":{"T@G":{2:9}}}`) // an export
+	fixture.Write(t, j.From+"/"+offsetsFile, `{"offsetTable":{"T@G":{2:9}}}`) // an export
 	require.NoError(t, inTurn(j.findTables, j.convertTables))
 	assert.Contains(t, contents(t, j.to.Root)[offsetsFile], `"T@G":{"0":7,"2":9}`)
 	assert.Equal(t, contents(t, j.to.Root)[lightOffsetsFile], "")
-	put(t, j.From+"/"+lightOffsetsFile+".bak", `{"dataVersion":{"timestamp":1}}`)
+	fixture.Write(t, j.From+"/"+lightOffsetsFile+".bak", `{"dataVersion":{"timestamp":1}}`)
 	require.NoError(t, j.findTables())
 	assert.Equal(t, j.tables[offsetTable].place, lightOffsetsFile+".bak")
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -41,12 +42,6 @@ func recorded(t testing.TB, name string) string {
 	home := t.TempDir()
 	require.NoError(t, os.CopyFS(home, files))
 	return filepath.Join(home, "store")
-}
-
-func put(t *testing.T, name, content string) {
-	t.Helper()
-	require.NoError(t, os.MkdirAll(filepath.Dir(name), 0o755))
-	require.NoError(t, os.WriteFile(name, []byte(content), 0o644))
 }
 
 func contents(t *testing.T, dir string) map[string]string {
@@ -221,7 +216,7 @@ func TestPlainStoreIsCopied(t *testing.T) {
 	require.NoError(t, os.Rename(filepath.Join(first.To, store.CommitLogDir), elsewhere))
 	require.NoError(t, os.Symlink(elsewhere, filepath.Join(first.To, store.CommitLogDir)))
 	second := options(t, first.To)
-	put(t, filepath.Join(second.To, "lost+found", "#1"), "")
+	fixture.Write(t, filepath.Join(second.To, "lost+found", "#1"), "")
 	report := mustImport(t, second)
 	want["lost+found/#1"] = ""
 	require.NoError(t, os.Remove(filepath.Join(second.To, store.ImportFile)))
@@ -232,7 +227,7 @@ func TestPlainStoreIsCopied(t *testing.T) {
 func TestNewestTablesCount(t *testing.T) {
 	for timestamp, topics := range map[string]int64{"1": 21, "99999999999999": 1} {
 		opts := options(t, recorded(t, "rocksdb"))
-		put(t, filepath.Join(opts.From, topicsFile),
+		fixture.Write(t, filepath.Join(opts.From, topicsFile),
 			`{"dataVersion":{"timestamp":`+timestamp+`},"topicConfigTable":{"T":{"topicName":"T"}}}`)
 		if r := mustImport(t, opts); r.Topics != topics || !strings.Contains(r.Notes[0], "several ways") {
 			t.Errorf("topics.json of %s: %d topics, want %d; %q", timestamp, r.Topics, topics, r.Notes)
@@ -243,7 +238,7 @@ func TestNewestTablesCount(t *testing.T) {
 func TestNewestQueuesCount(t *testing.T) {
 	opts := options(t, recorded(t, "rocksdb"))
 	_, unit := unitEntry(0)
-	put(t, filepath.Join(opts.From, "consumequeue/Stale/0")+firstLogFile, string(unit[:store.UnitSize]))
+	fixture.Write(t, filepath.Join(opts.From, "consumequeue/Stale/0")+firstLogFile, string(unit[:store.UnitSize]))
 	mustImport(t, opts)
 	assert.True(t, mustOpen(t, opts.To).Queue([]byte("Stale"), 0) == nil, "a queue from before the switch to RocksDB is back")
 }
@@ -251,7 +246,7 @@ func TestNewestQueuesCount(t *testing.T) {
 func TestRefusals(t *testing.T) {
 	type change = func(t *testing.T, opts *Options)
 	adding := func(name string) change {
-		return func(t *testing.T, o *Options) { put(t, filepath.Join(o.From, name), "content") }
+		return func(t *testing.T, o *Options) { fixture.Write(t, filepath.Join(o.From, name), "content") }
 	}
 	removing := func(pattern string) change {
 		return func(t *testing.T, o *Options) {
@@ -276,7 +271,7 @@ func TestRefusals(t *testing.T) {
 		{"rocksdbstore is damaged", "rocksdb", removing("rocksdbstore/CURRENT")},
 		{"timercheck is missing", "rocksdb", removing("config/timercheck")},
 		{"the file before it is damaged", "dledger", func(t *testing.T, o *Options) {
-			put(t, o.From+"/dledger-n0/data"+firstLogFile, string(make([]byte, 131072)))
+			fixture.Write(t, o.From+"/dledger-n0/data"+firstLogFile, string(make([]byte, 131072)))
 		}},
 		{"is not a store", "dledger", func(_ *testing.T, o *Options) { o.From += "/config" }},
 		{"lies in", "dledger", func(_ *testing.T, o *Options) { o.To = o.From + "/a/b" }},
@@ -335,7 +330,7 @@ func changeBody(t *testing.T, opts *Options) {
 	name := opts.From + "/dledger-n0/data/" + numberedName(131072)
 	log := require.Value(os.ReadFile(name))(t)
 	copy(log[500:], "ZZZZ")
-	put(t, name, string(log))
+	fixture.Write(t, name, string(log))
 }
 
 func TestAcceptedDamageIsNoted(t *testing.T) {
@@ -343,10 +338,10 @@ func TestAcceptedDamageIsNoted(t *testing.T) {
 	opts.AcceptDamage = true
 	old := time.Unix(1e9, 0)
 	require.NoError(t, os.Chtimes(opts.From+"/dledger-n0/data"+firstLogFile, old, old))
-	put(t, opts.From+"/dledger-n1/checkpoint", "") // no member without a log
-	put(t, opts.From+"/dledger-notes", "")
+	fixture.Write(t, opts.From+"/dledger-n1/checkpoint", "") // no member without a log
+	fixture.Write(t, opts.From+"/dledger-notes", "")
 	changeBody(t, &opts)
-	put(t, opts.From+"/dledger-n0/checkpoint", "committedIndex=321")
+	fixture.Write(t, opts.From+"/dledger-n0/checkpoint", "committedIndex=321")
 	report := require.Value(Run(t.Context(), opts))(t)
 	assert.Contains(t, strings.Join(report.Notes, "\n"), "the original is damaged", "the notes are %q", report.Notes)
 	assert.Contains(t, report.Notes[0], "1 DLedger entry is not known to be committed")
@@ -362,7 +357,7 @@ func TestTopicMadeAnewIsNoDamage(t *testing.T) {
 
 func TestFilledTargetStays(t *testing.T) {
 	opts := options(t, recorded(t, "dledger"))
-	put(t, filepath.Join(opts.To, "mine"), "content")
+	fixture.Write(t, filepath.Join(opts.To, "mine"), "content")
 	wantRefusal(t, opts, "is not empty (it has mine)")
 	assert.Equal(t, len(contents(t, opts.To)), 1)
 }
@@ -437,8 +432,7 @@ func TestReportAndFiles(t *testing.T) {
 	users := opts.From + "/config/users"
 	require.NoError(t, errors.Join(os.Chmod(users, 0o700), os.Chmod(users+"/CURRENT", 0o600), os.Chtimes(users+"/CURRENT", old, old)))
 	var text strings.Builder
-	_, err := mustImport(t, opts).WriteTo(&text)
-	require.NoError(t, err)
+	require.Value(mustImport(t, opts).WriteTo(&text))(t)
 	assert.Contains(t, text.String(), `RocksDB pop state (kvStore)
 stored     327 messages
 tables     7 topics, 2 groups, 2 offsets, 1 user
@@ -482,12 +476,11 @@ func TestPoppedMessagesAreHeldOnlyBehindTheOffset(t *testing.T) {
 		{`{}`, 0, 0, 2},
 	} {
 		j := opened(t, from, slices.Repeat([]message.Record{{Topic: "Parcels"}}, c.stored)...)
-		put(t, filepath.Join(j.to.Root, lightOffsetsFile), c.offsets)
+		fixture.Write(t, filepath.Join(j.to.Root, lightOffsetsFile), c.offsets)
 		require.NoError(t, j.convertPops())
 		offsets, err := offset.New(offset.Options{WireClock: j.clock, Clock: j.clock, Log: j.Log, Config: persist.In(region.NewMemory(), "config")})
 		require.NoError(t, err)
-		service, err := pop.New(pop.Options{Clock: j.clock, WireClock: j.clock, FS: j.to, Store: j.store, Offsets: offsets, Log: j.Log})
-		require.NoError(t, err)
+		service := require.Value(pop.New(pop.Options{Clock: j.clock, WireClock: j.clock, FS: j.to, Store: j.store, Offsets: offsets, Log: j.Log}))(t)
 		assert.Equal(t, service.InFlight("Carriers", "Parcels"), c.held, c)
 		assert.Equal(t, j.report.Expired, c.expired, c)
 		assert.NoError(t, service.Close())
@@ -503,7 +496,7 @@ func TestTimersComeOnceAfterAKill(t *testing.T) {
 	expired, twin, rolled := record(message.TopicTimer, ""), record(message.TopicTimer, "UNIQ_KEY=a;"), record(message.TopicTimer, "TIMER_ROLL_LABEL=1;")
 	j := opened(t, t.TempDir(), expired, twin, twin, rolled, record("T", "UNIQ_KEY=a;"), record("T", "UNIQ_KEY=b;"))
 	j.logMin = 1
-	put(t, j.From+"/"+store.AbortFile, "")
+	fixture.Write(t, j.From+"/"+store.AbortFile, "")
 	require.NoError(t, errors.Join(rocketmq.Release(j.to, 1000, 0), j.convertTimers()))
 	assert.Equal(t, j.report.Timers, 1, "one twin was delivered")
 	assert.Equal(t, j.report.Expired, 1)
