@@ -2,7 +2,6 @@ package clock_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -17,11 +16,7 @@ func TestRealTimer_NeverFiresBeforeItsInstant(t *testing.T) {
 	for i := range 50 {
 		at := c.NowMillis() + int64(i%4)
 		timer.Arm(at)
-		select {
-		case <-timer.C():
-		case <-time.After(await.Patience):
-			t.Fatal("the timer did not fire")
-		}
+		await.Receive(t, "the timer fires", timer.C())
 		require.AtLeast(t, c.NowMillis(), at)
 	}
 }

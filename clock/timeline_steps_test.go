@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -15,8 +14,7 @@ import (
 
 func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		for _, c := range []struct{ step, want time.Duration }{
 			{0, 0}, {2 * time.Hour, 2 * time.Hour}, {-5 * time.Hour, -3 * time.Hour}, {3 * time.Hour, 0},
@@ -32,8 +30,7 @@ func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
 
 func TestFromWall_UndoesTheStepsSince(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		stamps := make(map[int64]int64)
 		for _, step := range []time.Duration{72 * time.Hour, -2 * time.Hour, -200 * time.Hour, time.Minute, 0} {
@@ -55,20 +52,16 @@ func TestFromWall_UndoesTheStepsSince(t *testing.T) {
 // Earlier versions stamped records with the message clock, so their age must not grow by the offset.
 func TestFromWall_OlderFile(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		const offset = 100 * time.Hour
 		then := time.Now().Add(-offset)
 		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
 		require.NoError(t, os.WriteFile(r.file, fmt.Appendf(nil, `{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()), 0o600))
 		l := r.open()
 		time.Sleep(time.Minute)
-		if old := then.Add(-time.Hour).UnixMilli(); FromWall(l, old) != old {
-			t.Errorf("an old timestamp moved by %d ms", FromWall(l, old)-old)
-		}
-		if got := FromWall(l, WallMillis(l)); got != l.NowMillis() {
-			t.Errorf("a new timestamp is %d ms off", got-l.NowMillis())
-		}
+		old := then.Add(-time.Hour).UnixMilli()
+		assert.Equal(t, FromWall(l, old), old, "an old timestamp")
+		assert.Equal(t, FromWall(l, WallMillis(l)), l.NowMillis(), "a new timestamp")
 		r.close(l)
 	})
 }
@@ -85,8 +78,7 @@ func TestTimeline_NotBeforeTrustsItsFile(t *testing.T) {
 		"the seconds after the last save":     {set: -time.Hour, stamp: 30 * time.Second, want: 30 * time.Second},
 		"both":                                {set: -time.Hour, stamp: 2 * time.Hour},
 	} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+		onRig(t, func(t *testing.T, r *rig) {
 			l := r.open()
 			r.wallOff.add(5 * time.Hour)
 			time.Sleep(2 * time.Second)
@@ -105,8 +97,7 @@ func TestTimeline_NotBeforeTrustsItsFile(t *testing.T) {
 
 func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		r.wallOff.add(2 * time.Hour)
 		time.Sleep(2 * time.Second)
@@ -117,9 +108,8 @@ func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 			damaged[bit/8] ^= 1 << (bit % 8)
 			require.NoError(t, os.WriteFile(r.file, damaged, 0o600))
 			resumed := openTimeline(TimelineOptions{File: r.file, Log: r.logger}, r.sources())
-			if off := resumed.NowMillis() - l.NowMillis(); off != 0 || resumed.LoadError() != nil {
-				t.Fatalf("the clock is %d ms off after reading %s: %v", off, damaged, resumed.LoadError())
-			}
+			require.NoError(t, resumed.LoadError(), "reading %s", damaged)
+			require.Equal(t, resumed.NowMillis(), l.NowMillis(), "the clock after reading %s", damaged)
 		}
 	})
 }
@@ -127,21 +117,18 @@ func TestTimeline_AFlippedBitMovesNoDelay(t *testing.T) {
 func TestTimeline_Follow(t *testing.T) {
 	const way = 5 * time.Millisecond
 	for offset, behind := range map[time.Duration]time.Duration{time.Hour: way, -time.Hour: way, 0: 0} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+		onRig(t, func(t *testing.T, r *rig) {
 			l := r.open()
 			master := func() int64 { return time.Now().Add(offset).UnixNano() }
 			check := func(when string) {
 				got := time.Duration(master() - l.NowNanos())
 				assert.Equal(t, got, behind, "offset %v, %s: behind the master", offset, when)
 			}
-			if err := l.Follow(func() (int64, error) {
+			require.NoError(t, l.Follow(func() (int64, error) {
 				time.Sleep(way)
 				defer time.Sleep(way)
 				return master(), nil
-			}); err != nil {
-				t.Fatal(err)
-			}
+			}))
 			check("at once")
 			r.wallOff.add(7 * time.Minute)
 			time.Sleep(time.Minute)

@@ -40,6 +40,11 @@ func newRig(t *testing.T) *rig {
 	return &rig{t: t, file: filepath.Join(t.TempDir(), "config", "wheelmqClock.json"), start: time.Now(), boot: "boot-1", log: hook, logger: logger}
 }
 
+// onRig runs a test in a bubble, on a new machine.
+func onRig(t *testing.T, test func(*testing.T, *rig)) {
+	synctest.Test(t, func(t *testing.T) { test(t, newRig(t)) })
+}
+
 func (r *rig) sources() sources {
 	mono := func() int64 { return int64(time.Since(r.start)) }
 	return sources{
@@ -78,8 +83,7 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 	t.Parallel()
 	for _, step := range []time.Duration{time.Minute, -time.Minute, 24 * time.Hour, -24 * time.Hour} {
 		for _, restart := range []bool{false, true} {
-			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+			onRig(t, func(t *testing.T, r *rig) {
 				l := r.open()
 				began, before := time.Now(), l.NowMillis()
 				due := Ceil(l) + 10_000
@@ -117,8 +121,7 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 
 func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		began, before := time.Now(), l.NowMillis()
 		timer := l.NewTimer()
@@ -132,9 +135,7 @@ func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 		took := r.fires(timer, began)
 		assert.AtMost(t, took, time.Hour+time.Minute+time.Second, "an instant that came during a suspend fired only after")
 		assert.Equal(t, l.NowMillis()-before, (time.Since(began) + r.asleep.get()).Milliseconds(), "the timeline went this many ms")
-		if n := len(r.log.AllEntries()); n != 0 {
-			t.Errorf("a suspend was logged as a step: %v", r.log.LastEntry())
-		}
+		assert.Len(t, r.log.AllEntries(), 0, "a suspend was logged as a step")
 		r.close(l)
 	})
 }
@@ -142,8 +143,7 @@ func TestTimeline_GoesOnWhileTheMachineIsSuspended(t *testing.T) {
 func TestTimeline_FollowsDriftByAtMost500PPM(t *testing.T) {
 	t.Parallel()
 	for _, drift := range []time.Duration{90 * time.Millisecond, -90 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+		onRig(t, func(t *testing.T, r *rig) {
 			l := r.open()
 			r.wallOff.set(drift)
 			last := l.nanos()
@@ -154,9 +154,7 @@ func TestTimeline_FollowsDriftByAtMost500PPM(t *testing.T) {
 				require.True(t, went <= 100_050_000 && went >= 99_950_000, "100 ms of the machine were %d ns of the timeline", went)
 				last = now
 			}
-			if off := l.WallOffset(); off > 3*time.Millisecond || off < -3*time.Millisecond {
-				t.Errorf("after 1,000 s the wall is still %v ahead of the timeline", off)
-			}
+			assert.AtMost(t, l.WallOffset().Abs(), 3*time.Millisecond, "the distance to the wall after 1,000 s")
 			r.close(l)
 		})
 	}
@@ -166,8 +164,7 @@ func TestTimeline_FollowsDriftByAtMost500PPM(t *testing.T) {
 func TestTimeline_TimersKeepToAChangedRate(t *testing.T) {
 	t.Parallel()
 	for _, drift := range []time.Duration{95 * time.Millisecond, -95 * time.Millisecond} {
-		synctest.Test(t, func(t *testing.T) {
-			r := newRig(t)
+		onRig(t, func(t *testing.T, r *rig) {
 			l := r.open()
 			timer := l.NewTimer()
 			at := l.NowMillis() + 600_000
@@ -200,8 +197,7 @@ func TestTimeline_AfterAnotherBoot(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			synctest.Test(t, func(t *testing.T) {
-				r := newRig(t)
+			onRig(t, func(t *testing.T, r *rig) {
 				l := r.open()
 				r.wallOff.add(tc.step)
 				time.Sleep(2 * time.Second)
@@ -226,8 +222,7 @@ func TestTimeline_AfterAnotherBoot(t *testing.T) {
 // A killed process leaves what was kept at its start, at a step or in the last minute.
 func TestTimeline_AfterAKill(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		killed := r.open()
 		before, began := killed.NowMillis(), time.Now()
 		time.Sleep(90 * time.Second)
@@ -237,9 +232,7 @@ func TestTimeline_AfterAKill(t *testing.T) {
 		r.close(killed)
 		require.NoError(t, os.WriteFile(r.file, left, 0o600))
 		l := r.open()
-		if got := l.NowMillis() - before; got != time.Since(began).Milliseconds() {
-			t.Errorf("in the same boot the timeline went %d ms in %v", got, time.Since(began))
-		}
+		assert.Equal(t, l.NowMillis()-before, time.Since(began).Milliseconds(), "in the same boot the timeline went this many ms")
 		r.close(l)
 
 		require.NoError(t, os.WriteFile(r.file, left, 0o600))
@@ -254,8 +247,7 @@ func TestTimeline_AfterAKill(t *testing.T) {
 
 func TestTimeline_UnreadableFileIsSaidAndReplaced(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
 		require.NoError(t, os.WriteFile(r.file, make([]byte, 100), 0o600))
 		l := r.open()
@@ -283,8 +275,7 @@ func TestOpenTimeline_WritesNothing(t *testing.T) {
 
 func TestWallMillis(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		r.wallOff.set(time.Minute)
 		got := WallMillis(l) - l.NowMillis()
@@ -325,8 +316,7 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 // A store that was ahead takes the timeline along; delays from there have their length.
 func TestTimeline_NotBefore(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
-		r := newRig(t)
+	onRig(t, func(t *testing.T, r *rig) {
 		l := openTimeline(TimelineOptions{Log: r.logger}, r.sources())
 		now := l.NowMillis()
 		for _, c := range []struct{ reached, want time.Duration }{

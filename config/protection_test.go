@@ -17,8 +17,7 @@ func TestMissingProtections_StopTheStart(t *testing.T) {
 			assert.Equal(t, c.Check() != nil, value == "true", "%s=%s", p.key, value)
 		}
 		c.AllowUnprotected = true
-		if err := c.Check(); err != nil || !strings.HasPrefix(strings.Join(c.Warnings(), ""), "UNPROTECTED: "+p.key) {
-			t.Errorf("%s allowed: error %v, warnings %q", p.key, err, c.Warnings())
-		}
+		assert.NoError(t, c.Check(), "%s allowed", p.key)
+		assert.True(t, strings.HasPrefix(strings.Join(c.Warnings(), ""), "UNPROTECTED: "+p.key), "%s allowed: warnings %q", p.key, c.Warnings())
 	}
 }

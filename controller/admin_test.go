@@ -70,7 +70,6 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	l.refused(err, "nothing is changed")
 	reply := require.Value(conn.Call(l.ctx, remoting.GetControllerConfig, &none, nil))(l)
 	assert.Contains(t, string(reply.Body), "enableElectUncleanMaster=false\n")
-	_, err = conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true"))
-	require.NoError(l, err)
+	require.Value(conn.Call(l.ctx, remoting.UpdateControllerConfig, &none, []byte("enableElectUncleanMaster=true")))(l)
 	l.awaitState(brokers[0].Client, masterIs(1))
 }

@@ -87,9 +87,7 @@ func TestClient_FindsAnUnlistedLeaderOrSaysWhyNot(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 3)
 	c := l.client(client.Options{Addrs: []string{l.addrs[(l.leader()+1)%3]}})
-	if id, err := c.NextBrokerID(l.ctx, groupA); id != 1 {
-		t.Fatal(id, err)
-	}
+	require.Equal(t, require.Value(c.NextBrokerID(l.ctx, groupA))(t), 1, "the next broker ID")
 	ended, cancel := context.WithCancel(l.ctx)
 	cancel()
 	_, err := c.NextBrokerID(ended, groupA)

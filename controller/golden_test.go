@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -21,14 +22,6 @@ type recorded struct {
 		ExtFields  map[string]string
 	}
 	Body string
-}
-
-func (r recorded) ext() *remoting.ExtWriter {
-	ext := new(remoting.ExtWriter)
-	for key, value := range r.Header.ExtFields {
-		ext.String(key, value)
-	}
-	return ext
 }
 
 func (l *lab) compare(got *remoting.Command, want recorded) {
@@ -78,12 +71,12 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 			continue
 		case r.Header.Code == remoting.BrokerHeartbeat:
 			heartbeat = r
-			require.NoError(l, conns[r.Conn].Notify(l.ctx, r.Header.Code, r.ext(), nil))
+			require.NoError(l, conns[r.Conn].Notify(l.ctx, r.Header.Code, headers.Map(r.Header.ExtFields), nil))
 			continue
 		case r.Header.Code == remoting.ControllerGetSyncStateData: // the recording omits the second broker's heartbeats
 			heartbeat.Header.ExtFields["brokerId"] = "2"
-			require.Value(conns[2].Call(l.ctx, remoting.BrokerHeartbeat, heartbeat.ext(), nil))(l)
+			require.Value(conns[2].Call(l.ctx, remoting.BrokerHeartbeat, headers.Map(heartbeat.Header.ExtFields), nil))(l)
 		}
-		reply = require.Value(conns[r.Conn].Exchange(l.ctx, r.Header.Code, r.ext(), []byte(r.Body)))(l)
+		reply = require.Value(conns[r.Conn].Exchange(l.ctx, r.Header.Code, headers.Map(r.Header.ExtFields), []byte(r.Body)))(l)
 	}
 }

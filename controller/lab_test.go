@@ -44,9 +44,7 @@ type lab struct {
 
 // newLab starts n controllers.
 func newLab(t *testing.T, n int) *lab {
-	ctx, cancel := await.Context()
-	t.Cleanup(cancel)
-	l := &lab{T: t, ctx: ctx, dir: t.TempDir(), lease: time.Hour}
+	l := &lab{T: t, ctx: await.Deadline(t), dir: t.TempDir(), lease: time.Hour}
 	l.grow(n)
 	return l
 }

@@ -13,7 +13,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/sirupsen/logrus"
 	"go.uber.org/goleak"
@@ -181,12 +180,8 @@ func (n *node) send(size int) sent {
 
 func (s sent) want(t testing.TB, status store.Status) {
 	t.Helper()
-	select {
-	case res := <-s.done:
-		require.True(t, res.Status == status, "put: %+v, want status %d", res, status)
-	case <-time.After(await.Patience):
-		t.Fatal("the put has no answer")
-	}
+	res := await.Receive(t, "the answer to the put", s.done)
+	require.Equal(t, res.Status, status, "put: %+v", res)
 }
 
 // fill puts records of about 1 KiB.

@@ -177,7 +177,5 @@ func TestServer_FlowControl(t *testing.T) {
 	master := newNode(t, 0).lead(ServerOptions{Settings: Settings{BytesPerSecond: 100_000}}).fill(50)
 	began := time.Now()
 	newNode(t, 1).follow(master).equals(master)
-	if took := time.Since(began); took < 300*time.Millisecond {
-		t.Errorf("%d bytes took %v", master.store.LogEnd(), took)
-	}
+	assert.AtLeast(t, time.Since(began), 300*time.Millisecond, "the time for %d bytes", master.store.LogEnd())
 }

@@ -132,8 +132,7 @@ func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
 	request := remoting.Command{Code: remoting.GetRouteInfoByTopic, Language: remoting.LanguageGo, Version: 317}
 	request.Ext.Set("topic", "T")
 	client := f.dial("127.0.0.1")
-	_, err := client.conn.Write(remoting.AppendCommand(nil, &request))
-	require.NoError(t, err)
+	require.Value(client.conn.Write(remoting.AppendCommand(nil, &request)))(t)
 	client.wantClosed()
 }
 

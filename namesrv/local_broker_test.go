@@ -2,7 +2,6 @@ package namesrv
 
 import (
 	"net/netip"
-	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -63,9 +62,8 @@ func TestLocalBroker_AdvertisedTo(t *testing.T) {
 	body, _ := p.route("T")
 	assert.Contains(t, body, `"mapped.example.org:31011"`, "route")
 	told.Store("")
-	if body, _ := p.route("T"); !strings.Contains(body, `"127.0.0.1:20911"`) {
-		t.Errorf("route %s, want the address that was reached", body)
-	}
+	body, _ = p.route("T")
+	assert.Contains(t, body, `"127.0.0.1:20911"`, "the address that was reached")
 }
 
 func TestRoute_RetryTopic_EnsuredAtFirstQuery(t *testing.T) {

@@ -3,6 +3,7 @@ package remoting_test
 import (
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -75,9 +76,7 @@ func TestHotPath_Allocations(t *testing.T) {
 		remoting.EncodeHeader(&reply.Ext, &remoting.PullMessageResponse{MaxOffset: 7})
 		out = remoting.AppendReplyHead(out[:0], cmd.Opaque, &reply)
 	})
-	if allocs != 0 {
-		t.Fatalf("%v allocations, want none", allocs)
-	}
+	require.Equal(t, allocs, 0, "allocations")
 }
 
 // Headers that name each field once go over them without an allocation too.

@@ -73,9 +73,7 @@ func TestDecode_Malformed(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var cmd remoting.Command
-			if err := remoting.Decode(frame, &cmd); !errors.Is(err, remoting.ErrFrame) {
-				t.Fatalf("Decode = %v, %s, want ErrFrame", err, text(&cmd))
-			}
+			require.ErrorIs(t, remoting.Decode(frame, &cmd), remoting.ErrFrame)
 		})
 	}
 }

@@ -190,9 +190,7 @@ func servePull(tb testing.TB) func() {
 
 // An exchange without a Plan does not allocate.
 func TestRouter_ServeAllocatesNothing(t *testing.T) {
-	if allocs := testing.AllocsPerRun(100, servePull(t)); allocs != 0 {
-		t.Errorf("%v allocations", allocs)
-	}
+	assert.Equal(t, testing.AllocsPerRun(100, servePull(t)), 0, "allocations")
 }
 
 func BenchmarkRouter_Serve(b *testing.B) {

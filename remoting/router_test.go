@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -30,9 +31,7 @@ func (c *conn) Send(frame []byte) error {
 }
 
 func (c *conn) SendParts(head []byte, parts [][]byte, release func()) error {
-	for _, part := range parts {
-		head = append(head, part...)
-	}
+	head = append(head, slices.Concat(parts...)...)
 	c.frames = append(c.frames, head)
 	if release != nil {
 		release()

@@ -250,9 +250,8 @@ func TestTopicRule_WhatWasHiddenStaysHidden(t *testing.T) {
 	a.reopen(func() {})
 	a.holds(101)
 	a.days(3, 0)
-	if rules := a.s.TopicRules(); len(rules) > 0 || len(a.carriedNames()) > 0 {
-		t.Errorf("left are %v and %v", rules, a.carriedNames())
-	}
+	assert.Equal(t, len(a.s.TopicRules()), 0, "rules that are left")
+	assert.Len(t, a.carriedNames(), 0, "files that are left")
 }
 
 func TestCarried_ATopicMadeAnewBeginsEmpty(t *testing.T) {

@@ -99,9 +99,8 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			if res := put(5); res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "input/output error (by a test)") {
 				t.Errorf("%+v", res)
 			}
-			if err := s.Close(); !errors.Is(s.Writable(), store.ErrBroken) || !errors.Is(err, store.ErrBroken) {
-				t.Errorf("the store does not tell that it is broken: %v", err)
-			}
+			assert.ErrorIs(t, s.Close(), store.ErrBroken)
+			assert.ErrorIs(t, s.Writable(), store.ErrBroken)
 			s = keepOpen(t, opts)
 			assert.AtLeast(t, s.Queue([]byte("T"), 0).Max(), 2, "records")
 			assert.Equal(t, put(6).Status, store.PutOK, "after the start")

@@ -109,9 +109,8 @@ func TestFlush_OutlastsALackOfDescriptors(t *testing.T) {
 	restored := make(chan error)
 	time.AfterFunc(200*time.Millisecond, func() { restored <- unix.Setrlimit(unix.RLIMIT_NOFILE, &limit) })
 	flushed := s.Flush()
-	if err := <-restored; err != nil || flushed != nil {
-		t.Fatal(flushed, err)
-	}
+	require.NoError(t, <-restored)
+	require.NoError(t, flushed)
 	fill(t, s, 10, 10)
 	verify(t, s, 20)
 }

@@ -40,11 +40,9 @@ func masterOf(t testing.TB, n int) *store.Store {
 func copyLog(t testing.TB, slave, master *store.Store, at int64) {
 	t.Helper()
 	for at < master.LogEnd() {
-		piece, err := master.ReadLog(at, 1000)
-		require.NoError(t, err)
-		at, err = slave.Append(at, piece.Bytes)
+		piece := require.Value(master.ReadLog(at, 1000))(t)
+		at = require.Value(slave.Append(at, piece.Bytes))(t)
 		piece.Release()
-		require.NoError(t, err)
 	}
 }
 

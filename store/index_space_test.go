@@ -15,11 +15,8 @@ import (
 // The index leaves the last space to internal records and catches up later.
 func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	disk.SetLimit(64 << 20)
-	opts := quietOptions("")
-	opts.Memory, opts.MaxMessageSize = disk, 16<<10
-	opts.Retention = DefaultRetention()
+	opts, disk := onSmallDisk(64 << 20)
+	opts.MaxMessageSize = 16 << 10
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 1e-9, false, 20
 	s := started(t, opts)
 	defer s.Close()

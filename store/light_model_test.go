@@ -308,11 +308,9 @@ func (w *lightWorld) follow() {
 		return
 	}
 	for at := w.slave.LogEnd(); at < w.s.HeldEnd(); {
-		piece, err := w.s.ReadLog(at, 1<<20)
-		require.NoError(w.t, err)
-		at, err = w.slave.Append(at, piece.Bytes)
+		piece := require.Value(w.s.ReadLog(at, 1<<20))(w.t)
+		at = require.Value(w.slave.Append(at, piece.Bytes))(w.t)
 		piece.Release()
-		require.NoError(w.t, err)
 	}
 	checkLight(w.t, w.slave, w.history)
 	require.NoError(w.t, w.slave.Confirm(w.slave.LogEnd()))

@@ -150,9 +150,7 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 	}
 	rec := lightRecord("P", "x", name(0))
 	assert.AtMost(t, testing.AllocsPerRun(1000, func() { s.Put(rec, nil) }), 0, "allocations")
-	if deleted, err := s.DeleteLight(odd, math.MaxInt64); err != nil || len(deleted) != n/2 {
-		t.Fatalf("deleted %d: %v", len(deleted), err)
-	}
+	require.Len(t, require.Value(s.DeleteLight(odd, math.MaxInt64))(t), n/2, "deleted")
 	for i := range n {
 		_, exists := s.Light(name(i))
 		require.Equal(t, exists, i%2 == 0, name(i))
@@ -166,9 +164,7 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 	}
 	before := heap()
 	s = unstarted(t, opts)
-	if objects := heap() - before; objects > n/4 {
-		t.Errorf("the queues take %d objects", objects)
-	}
+	assert.AtMost(t, heap()-before, n/4, "the objects of the queues")
 	var page []string
 	require.NoError(t, s.EachLight(lightname.PrefixOf("P"), name(100), func(name string, _ store.LightQueue) bool {
 		page = append(page, name)

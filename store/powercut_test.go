@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -22,12 +23,7 @@ import (
 // workloads, and of the recoveries from that, until WHEELMQ_CRASH_CLONES disks were checked.
 func TestPowerCut_NothingAcknowledgedIsLost(t *testing.T) {
 	t.Parallel()
-	want := 400
-	if text := os.Getenv("WHEELMQ_CRASH_CLONES"); text != "" {
-		var err error
-		want, err = strconv.Atoi(text)
-		require.NoError(t, err)
-	}
+	want := require.Value(strconv.Atoi(cmp.Or(os.Getenv("WHEELMQ_CRASH_CLONES"), "400")))(t)
 	for _, syncFlush := range []bool{true, false} {
 		t.Run(fmt.Sprintf("sync flush %v", syncFlush), func(t *testing.T) {
 			t.Parallel()

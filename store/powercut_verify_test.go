@@ -7,6 +7,7 @@ import (
 	"math"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -98,11 +99,8 @@ func (w *workload) adopt(v *message.View) bool {
 	return true
 }
 
-func (w *workload) units(topic string) (n int64) {
-	for _, q := range w.s.Queues(topic) {
-		n += q.Max()
-	}
-	return n
+func (w *workload) units(topic string) int64 {
+	return lists.Sum(w.s.Queues(topic), (*store.ConsumeQueue).Max)
 }
 
 // verifyQueues wants the queues to hold a unit for each surviving put, in order, and no other.

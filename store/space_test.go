@@ -16,6 +16,14 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
+// onSmallDisk returns the options of a store with the default retention on a memory disk of some bytes.
+func onSmallDisk(limit int64) (Options, *region.Memory) {
+	opts := quietOptions("")
+	opts.Memory, opts.Retention = region.NewMemory(), DefaultRetention()
+	opts.Memory.SetLimit(limit)
+	return opts, opts.Memory
+}
+
 func putTo(s *Store, queueID int32, internal bool) PutResult {
 	rec := message.Record{Topic: "T", QueueID: queueID, Body: make([]byte, 1000), Internal: internal}
 	res, _ := s.Put(&rec, nil)
@@ -27,11 +35,8 @@ func putTo(s *Store, queueID int32, internal bool) PutResult {
 // was stored stays readable; with space everything goes on.
 func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	disk.SetLimit(1 << 20)
-	opts := quietOptions("")
-	opts.Memory, opts.MaxMessageSize = disk, 16<<10
-	opts.Retention = DefaultRetention()
+	opts, disk := onSmallDisk(1 << 20)
+	opts.MaxMessageSize = 16 << 10
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 1, false, 20
 	s := started(t, opts)
 	defer s.Close()
@@ -71,11 +76,7 @@ func countRecords(t *testing.T, s *Store) (n int) {
 // by something else that fills the disk.
 func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	disk.SetLimit(4 << 20)
-	opts := quietOptions("")
-	opts.Memory = disk
-	opts.Retention = DefaultRetention()
+	opts, disk := onSmallDisk(4 << 20)
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 0.5, false, 20
 	s := started(t, opts)
 	defer s.Close()
@@ -141,11 +142,8 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 // A full disk deletes the oldest unexpired files until usage is below the ratio.
 func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	t.Parallel()
-	disk := region.NewMemory()
-	disk.SetLimit(2 << 20)
-	opts := quietOptions("")
-	opts.Memory, opts.FlushIntervalMs, opts.FlushThoroughMs = disk, 5, 10
-	opts.Retention = DefaultRetention()
+	opts, disk := onSmallDisk(2 << 20)
+	opts.FlushIntervalMs, opts.FlushThoroughMs = 5, 10
 	opts.Retention.IntervalMs, opts.Retention.ForceRatio, opts.Retention.WarnRatio = 10, 0.5, 1
 	s := started(t, opts)
 	defer s.Close()

@@ -14,6 +14,8 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -103,20 +105,14 @@ func verify(t testing.TB, s *store.Store, n int) {
 		q := s.Queue([]byte("T"), int32(i%2))
 		require.True(t, q != nil, "queue %d is missing", i%2)
 		u, ok := q.Unit(int64(i / 2))
-		if !ok {
-			t.Fatalf("unit %d of queue %d is missing, queue holds [%d, %d)", i/2, i%2, q.Min(), q.Max())
-		}
+		require.True(t, ok, "unit %d of queue %d is missing, queue holds [%d, %d)", i/2, i%2, q.Min(), q.Max())
 		slice := require.Value(s.Record(u.CommitLogOffset, u.Size))(t)
 		v := require.Value(message.ParseVerify(slice.Bytes))(t)
-		if want := string(record(i).Body); string(v.Body) != want || u.TagsCode != message.TagsHash([]byte("TagA")) {
-			t.Fatalf("record %d: body %.20q, tagsCode %d", i, v.Body, u.TagsCode)
-		}
+		require.Equal(t, string(v.Body), string(record(i).Body), "record %d", i)
+		require.Equal(t, u.TagsCode, message.TagsHash([]byte("TagA")), "record %d: tagsCode", i)
 		slice.Release()
 	}
-	total := int64(0)
-	for _, q := range s.Queues("T") {
-		total += q.Max()
-	}
+	total := lists.Sum(s.Queues("T"), (*store.ConsumeQueue).Max)
 	require.Equal(t, total, int64(n))
 }
 
@@ -185,10 +181,7 @@ func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 	crashed.Memory = mem.Crash()
 	mustClose(t, s)
 	again := keepOpen(t, crashed)
-	total := int64(0)
-	for _, q := range again.Queues("T") {
-		total += q.Max()
-	}
+	total := lists.Sum(again.Queues("T"), (*store.ConsumeQueue).Max)
 	require.Equal(t, total, 50, "this many of 50 acknowledged records survived the power cut")
 }
 
@@ -296,7 +289,5 @@ func readFile(t testing.TB, path string) []byte {
 
 func write(t *testing.T, dir, name, content string) {
 	t.Helper()
-	path := filepath.Join(dir, name)
-	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
+	fixture.Write(t, filepath.Join(dir, name), content)
 }

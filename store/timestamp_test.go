@@ -56,9 +56,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 			rec := record(0)
 			rec.Properties = message.PropertyAppend(nil, message.PropertyKeys, "k")
 			res, _ := s.Put(rec, nil)
-			if res.StoreTimestamp != c.WallMillis() {
-				t.Fatalf("seed %d: the timestamp is %d ms from the wall clock", seed, res.StoreTimestamp-c.WallMillis())
-			}
+			require.Equal(t, res.StoreTimestamp, c.WallMillis(), "seed %d: the timestamp", seed)
 			stamps = append(stamps, res.StoreTimestamp)
 		}
 		slave := follower(t, region.NewMemory())

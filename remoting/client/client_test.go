@@ -51,8 +51,7 @@ func call(ctx context.Context, c *Conn, body string) chan result {
 
 func answer(t *testing.T, peer net.Conn, code, opaque, flag int32, body []byte) {
 	t.Helper()
-	_, err := peer.Write(remoting.AppendCommand(nil, &remoting.Command{Code: code, Opaque: opaque, Flag: flag, Body: body}))
-	require.NoError(t, err)
+	require.Value(peer.Write(remoting.AppendCommand(nil, &remoting.Command{Code: code, Opaque: opaque, Flag: flag, Body: body})))(t)
 }
 
 func TestCall_AnswersOutOfOrder_MatchedByOpaque(t *testing.T) {
@@ -107,11 +106,7 @@ func TestDone_PeerCloses_ToldWithoutACall(t *testing.T) {
 	c, peer := pipe(t)
 	require.NoError(t, c.Err())
 	_ = peer.Close()
-	select {
-	case <-c.Done():
-	case <-time.After(deadline):
-		t.Fatal("not told")
-	}
+	await.Receive(t, "the end is told", c.Done())
 	assert.ErrorIs(t, c.Err(), io.EOF)
 }
 

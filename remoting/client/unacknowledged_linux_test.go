@@ -30,8 +30,6 @@ func TestCall_GivesUpAConnectionWhosePacketsAreLost(t *testing.T) {
 	})
 	require.NoError(t, errors.Join(failed, err))
 
-	ctx, cancel := await.Context()
-	defer cancel()
-	_, err = c.Call(ctx, remoting.RegisterBroker, nil, nil)
+	_, err = c.Call(await.Deadline(t), remoting.RegisterBroker, nil, nil)
 	assert.ErrorIs(t, err, syscall.ETIMEDOUT)
 }

@@ -200,8 +200,7 @@ func TestCheck_Findings(t *testing.T) {
 			r := check(t, b)
 			assert.Equal(t, b.fingerprint(), before, "the check changed the directory")
 			var text strings.Builder
-			_, err := r.WriteTo(&text)
-			require.NoError(t, err)
+			require.Value(r.WriteTo(&text))(t)
 			rest := strings.Join(strings.Fields(text.String()), " ")
 			for _, want := range c.want {
 				_, after, ok := strings.Cut(rest, want)

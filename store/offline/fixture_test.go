@@ -12,6 +12,8 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
@@ -72,9 +74,7 @@ func (b *builder) close() {
 func (b *builder) put(topic string, queueID int32, body string, properties ...string) store.PutResult {
 	b.t.Helper()
 	rec := message.Record{Topic: topic, QueueID: queueID, Body: []byte(body), BornHost: netip.MustParseAddrPort("127.0.0.1:5")}
-	for i := 0; i < len(properties); i += 2 {
-		rec.Properties = message.PropertyAppend(rec.Properties, properties[i], properties[i+1])
-	}
+	rec.Properties = headers.Properties(properties...)
 	res, _ := b.s.Put(&rec, nil)
 	require.True(b.t, res.OK(), "put to %s: %+v", topic, res)
 	return res
@@ -83,17 +83,14 @@ func (b *builder) put(topic string, queueID int32, body string, properties ...st
 // plain stores n records of 300 bytes and more in the topic's queues 0 and 1 in turn.
 func (b *builder) plain(topic string, n int) (results []store.PutResult) {
 	b.t.Helper()
-	for i := range n {
-		results = append(results, b.put(topic, int32(i%2), fmt.Sprintf("%d%s", i, strings.Repeat("x", 300)), "KEYS", "k"+strconv.Itoa(i)))
-	}
-	return results
+	return lists.Of(n, func(i int) store.PutResult {
+		return b.put(topic, int32(i%2), fmt.Sprintf("%d%s", i, strings.Repeat("x", 300)), "KEYS", "k"+strconv.Itoa(i))
+	})
 }
 
 func (b *builder) write(name, content string) {
 	b.t.Helper()
-	path := filepath.Join(b.dir, name)
-	require.NoError(b.t, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(b.t, os.WriteFile(path, []byte(content), 0o600))
+	fixture.Write(b.t, filepath.Join(b.dir, name), content)
 }
 
 // overwrite changes bytes of a file.

@@ -53,15 +53,13 @@ func TestInspect_Golden(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			b, _ := sample(t)
 			change(b)
-			notes, err := os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json"))
-			require.NoError(t, err)
+			notes := require.Value(os.ReadFile(filepath.Join(b.dir, "config/wheelmqStore.json")))(t)
 			b.write("config/wheelmqStore.json", regexp.MustCompile(`"epoch":\d+`).ReplaceAllString(string(notes), `"epoch":43981`))
 			before := b.fingerprint()
 			r := inspect(t, b)
 			assert.Equal(t, b.fingerprint(), before, "inspecting changed the directory")
 			var text strings.Builder
-			_, err = r.WriteTo(&text)
-			require.NoError(t, err)
+			require.Value(r.WriteTo(&text))(t)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".txt", text.String())
 			asJSON := require.Value(json.MarshalIndent(r, "", "  "))(t)
 			wantGolden(t, strings.ReplaceAll(name, " ", "_")+".json", string(asJSON)+"\n")

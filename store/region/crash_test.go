@@ -109,7 +109,5 @@ func TestMemory_WriteFile_IsOldOrNew(t *testing.T) {
 	})
 	require.NoError(t, m.WriteFile("dir/small", content(2)))
 	assert.True(t, points == 2 && seen[1] && seen[2], "%d sync points, outcomes %v", points, seen)
-	if b, err := m.Crash().ReadFile("dir/small"); err != nil || !bytes.Equal(b, content(2)) {
-		t.Errorf("after it: %v, %v", b[:1], err)
-	}
+	assert.EqualSlices(t, require.Value(m.Crash().ReadFile("dir/small"))(t), content(2), "after it")
 }

@@ -28,9 +28,7 @@ func TestScratch_ChangesNothing(t *testing.T) {
 	require.NoError(t, errors.Join(s.WriteFile("small", []byte("young")), s.Remove("b"), s.WriteFile("b/again", []byte("2"))))
 	got := string(open("a/mapped", 4).Bytes()) + string(open("a/short", 0).Bytes()) + string(open("a/new", 0).Bytes())
 	assert.Equal(t, got, "ABcdxy\x00\x00zznew", "read")
-	if b, err := s.ReadFile("small"); string(b) != "young" || err != nil {
-		t.Errorf("%q, %v", b, err)
-	}
+	assert.Equal(t, string(require.Value(s.ReadFile("small"))(t)), "young")
 	_, err := s.ReadFile("b/gone")
 	assert.ErrorIs(t, err, fs.ErrNotExist, "a removed file")
 	for at, want := range map[string]string{"a": "mapped new short ", "b": "again ", "": "a b small "} {

@@ -34,8 +34,7 @@ func TestOS_ReadOnly_MapsWhatAFileHolds(t *testing.T) {
 	f := require.Value(os.Open(path))(t)
 	defer f.Close()
 	for _, size := range []int{len(want), 70_001, 1} {
-		b, err := region.MapData(f, size, unix.PROT_READ, unix.MAP_SHARED)
-		require.NoError(t, err)
+		b := require.Value(region.MapData(f, size, unix.PROT_READ, unix.MAP_SHARED))(t)
 		assert.True(t, bytes.Equal(b, want[:size]), "%d bytes are not the file's", size)
 		assert.NoError(t, unix.Munmap(b))
 	}

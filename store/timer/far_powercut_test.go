@@ -1,6 +1,7 @@
 package timer_test
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,12 +19,7 @@ import (
 // with or without the checkpoint, from a log that holds only pinned records.
 func TestPowerCut_NoFarMessageIsLost(t *testing.T) {
 	t.Parallel()
-	want := 150
-	if text := os.Getenv("WHEELMQ_CRASH_CLONES"); text != "" {
-		var err error
-		want, err = strconv.Atoi(text)
-		require.NoError(t, err)
-	}
+	want := require.Value(strconv.Atoi(cmp.Or(os.Getenv("WHEELMQ_CRASH_CLONES"), "150")))(t)
 	cuts, seed := 0, uint64(0)
 	for ; cuts < want; seed++ {
 		w := &cutWorkload{rng: rand.New(rand.NewPCG(seed, 7)), cuts: &cuts, want: min(want, cuts+want/10+1), every: 3 + 4*int(seed%8)}

@@ -106,9 +106,7 @@ func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {
 	runtime.ReadMemStats(&before)
 	b := tl.Browse(noon, noon+1)
 	runtime.ReadMemStats(&after)
-	if bytes := after.TotalAlloc - before.TotalAlloc; bytes > 4*entries {
-		t.Errorf("the snapshot takes %d bytes", bytes)
-	}
+	assert.AtMost(t, after.TotalAlloc-before.TotalAlloc, 4*entries, "the bytes of the snapshot")
 	require.NoError(t, tl.Done(noon))
 	saveState(t, tl)
 	for _, b := range []*timer.Browser{b.Clone(), b} {
@@ -277,10 +275,7 @@ func TestAdd_ThatFailsChangesNothing(t *testing.T) {
 	t.Parallel()
 	disk := region.NewMemory()
 	tl := fresh(t, disk)
-	var all []timer.Entry
-	for n := range int64(63) {
-		all = append(all, entry(n, n))
-	}
+	all := lists.Of(63, func(n int) timer.Entry { return entry(int64(n), int64(n)) })
 	add(t, tl, all...)
 	disk.SetLimit(1)
 	last := entry(63, 63)

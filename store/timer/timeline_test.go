@@ -159,9 +159,8 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 			}
 			must(b.Err())
 			b.Close()
-			if whole || !slices.Equal(got, []timer.Entry{log[n].Entry}) {
-				t.Fatalf("at %d s: whole %t, %d entries for %+v", now-start, whole, len(got), log[n].Entry)
-			}
+			require.False(t, whole, "at %d s: whole", now-start)
+			require.EqualSlices(t, got, []timer.Entry{log[n].Entry}, "at %d s", now-start)
 		}
 		for _, inOrder := range []bool{false, true} {
 			var got []int64
