@@ -188,8 +188,8 @@ func (h *Holding) makeRoom(due int64, urgent bool) bool {
 		if s == &h.budget.traffic && h.follows == nil {
 			room += h.budget.turns.used // or a request would wait for the memory of its own turn
 		}
-		if h.kind == Reading {
-			room = min(room+h.budget.turns.used, s.size) // a request that has its turn must be able to arrive
+		if h.kind == Reading || (h.kind == Decoding && h.follows == nil) {
+			room = min(room+h.budget.turns.used, s.size) // a request that has its turn must be able to arrive and be decoded
 		}
 	}
 	for s.used.Load()-h.charged.Load()+due > room {

@@ -39,7 +39,7 @@ func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
 }
 
 // Three requests of a connection have their turns, and the first bytes of many others have arrived.
-func TestTurn_HasRoomToArriveOnAStrainedHeap(t *testing.T) {
+func TestTurn_HasRoomToArriveAndBeDecodedOnAStrainedHeap(t *testing.T) {
 	b, _ := newBudget()
 	hold(t, b, Reading, mib) // another client
 	reading := hold(t, b, Reading, 3*mib)
@@ -48,4 +48,5 @@ func TestTurn_HasRoomToArriveOnAStrainedHeap(t *testing.T) {
 	}
 	b.traffic.heap = heapWatch{} // any heap exceeds this limit
 	assert.True(t, reading.Add(15*mib), "requests that have their turn cannot arrive")
+	hold(t, b, Decoding, 5*mib)
 }
