@@ -127,6 +127,14 @@ func TestReceive_FailureKeepsThePreviousBackup(t *testing.T) {
 	l.wantOriginal()
 }
 
+func TestList_LeavesOutTheLockUnderAnyName(t *testing.T) {
+	root := t.TempDir()
+	require.NoError(t, os.WriteFile(root+"/lock", nil, 0o600))
+	require.NoError(t, os.Symlink("lock", root+"/link"))
+	require.NoError(t, os.Symlink("nowhere", root+"/dangling"))
+	assert.Equal(t, len(require.Value(list(root, ""))(t)), 0)
+}
+
 func TestRestore_Refusals(t *testing.T) {
 	l := newLab(t)
 	l.check(l.receive(l.stream(nothing)))

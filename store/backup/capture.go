@@ -122,8 +122,10 @@ func list(root, dir string, without ...string) (files []*liveFile, err error) {
 	skip := func(name string) bool {
 		return slices.Contains(without, name) || declared.Has(name, declared.NoBackup) || isForeign(filepath.Join(root, name))
 	}
+	// Closing the store's lock file, under any name, would release the server's lock. A staged store has none.
+	lock, _ := os.Stat(filepath.Join(root, "lock"))
 	err = stray.Files(root, dir, skip, func(name string, info fs.FileInfo) {
-		if path.Ext(name) != ".tmp" {
+		if path.Ext(name) != ".tmp" && !os.SameFile(info, lock) {
 			described := file{Name: name, Size: info.Size(), Length: unmeasured}
 			files = append(files, &liveFile{file: described, path: filepath.Join(root, name), modified: info.ModTime()})
 		}

@@ -20,10 +20,11 @@ func TestFiles_FollowsLinksButNoCycle(t *testing.T) {
 		assert.NoError(t, os.Symlink(to, link))
 	}
 	list := func(dir, without string) error {
-		return Files(root, dir, func(name string) bool { return name == without }, func(name string, _ os.FileInfo) { names += name })
+		return Files(root, dir, func(name string) bool { return name == without }, func(name string, _ os.FileInfo) { names += name + " " })
 	}
 	assert.NoError(t, list("", "missing"))
 	assert.NoError(t, list("deleted", ""))
-	assert.Equal(t, names, "log/file")
+	assert.NoError(t, list("log", ""))
+	assert.Equal(t, names, "log/file log/file ")
 	assert.ErrorIs(t, list("", ""), os.ErrNotExist)
 }

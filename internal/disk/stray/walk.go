@@ -10,11 +10,18 @@ import (
 )
 
 // Files calls visit for each regular file below root/dir, in order, with the name from root. It leaves out stray entries and
-// those that skip names. Like the server, Files follows symbolic links, but none to a directory that the walk is in.
+// those that skip names. Like the server, Files follows symbolic links, but none to root or to a directory that the walk is in.
 // A file that is deleted meanwhile is no error; a link that leads nowhere is one, because a disk may be missing.
 func Files(root, dir string, skip func(name string) bool, visit func(name string, info fs.FileInfo)) error {
 	w := walk{root: root, skip: skip, visit: visit}
-	return w.enter(dir, nil)
+	if dir == "" {
+		return w.enter(dir, nil)
+	}
+	top, err := os.Stat(root)
+	if err != nil {
+		return unlessDeleted(root, err)
+	}
+	return w.enter(dir, []fs.FileInfo{top})
 }
 
 type walk struct {
