@@ -98,11 +98,14 @@ func TestKeys_StayIfTheirTopicIsDeletedDuringTheSurvey(t *testing.T) {
 	g, s := open(t, answer{Rank: Writable})
 	g.Delay("m", "TIMER_DELAY_SEC=60 WMQ_TIMER_KEY=k")
 	g.Answer(remoting.TransferMessages, nil)
-	s.opts.Rank = func(string) Rank {
+	deleteSoon := func(string) Rank {
 		s.opts.Rank = func(string) Rank { return Absent }
 		return Writable
 	}
+	s.opts.Rank = deleteSoon
 	s.look(t.Context(), s.topic("T"))
+	s.opts.Rank = deleteSoon
+	g.Is(rig.Made(s.release(t.Context(), &release{"T", "k", []string{"b"}}, nil)).Done, false)
 	g.Is(g.Transfer.Sent(), 0)
 }
 

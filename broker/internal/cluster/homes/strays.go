@@ -45,6 +45,10 @@ func (s *Service) sendHome(ctx context.Context, t *topicState, v *view, keys []s
 	jobOf := func(key string, due message.Due) []byte { return transfer.Tag(peers.Choose(v.homes, t.name, key), due) }
 	left = len(keys)
 	if err := s.opts.Transfer.Give(ctx, func() (err error) {
+		// If the topic was deleted meanwhile, the other groups would park its messages before they are due.
+		if v.rank == Absent || s.opts.Rank(t.name) == Absent {
+			return nil
+		}
 		if !urgent && s.opts.Holds(t.name) != nil {
 			return nil
 		}
@@ -91,6 +95,9 @@ func (s *Service) release(ctx context.Context, r *release, _ []byte) (released, 
 		v, err := s.agreed(ctx, t)
 		if err != nil || !slices.Equal(v.homes, r.Homes) || peers.Choose(v.homes, r.Topic, r.Key) == s.opts.Peers.Self {
 			return released{}, err
+		}
+		if v.rank == Absent {
+			return released{}, nil // the topic was deleted meanwhile
 		}
 		left, err := s.releaseUnder(ctx, t, v, r.Key)
 		if err != nil || left == 0 {
@@ -236,9 +243,6 @@ func (s *Service) expired(v *view) bool { return s.opts.Tasks.Clock.NowMillis() 
 
 // sendAllHome is sendHome in batches. It returns how many of the strays stay for now, or all after a failure.
 func (s *Service) sendAllHome(ctx context.Context, t *topicState, v *view, strays []string, urgent bool) (staying int) {
-	if v.rank == Absent {
-		return 0 // the topic was deleted during the survey, and the other groups would park its messages before they are due
-	}
 	var failure error
 	byHome := make(map[string][]string)
 	for _, key := range strays {
