@@ -15,6 +15,9 @@ export CGO_ENABLED := 0
 # No test may reach a cluster that the developer has saved.
 export WHEELMQ_CONTEXTS_FILE := /dev/null
 unexport WHEELMQ_CONTEXT
+# However full other programs have made the disk, retention must not take the tests' messages.
+export WHEELMQ_TEST_DISK := $(or $(TMPDIR),/tmp)
+run: WHEELMQ_TEST_DISK :=
 # Compilers and linters are faster with fewer collections. Tests must not inherit this, since they measure memory.
 LINTER_GC := GOGC=400 GOMEMLIMIT=2GiB
 COMPILE := -toolexec 'env GOGC=off GOMEMLIMIT=1GiB'
@@ -85,8 +88,6 @@ reports: # build the test runner, and drop the reports of the last run
 
 # The same histories in every run. make crash draws new ones.
 test test-short ci test-all: export RAPID_SEED ?= 1
-# However full other programs have made the disk, retention must not take the tests' messages.
-test test-short ci test-all test-grpc crash chaos: export WHEELMQ_TEST_DISK := $(or $(TMPDIR),/tmp)
 test: compile build reports ## unit and client tests; needs only Go, and uses a JDK if it finds one
 	$(MAKE) -j 2 units clients
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Left out: the Java clients, which need a JDK and Maven."

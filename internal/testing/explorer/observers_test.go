@@ -80,7 +80,7 @@ func (w *world) compareGroups(e *entry, got explain.Explanation) error {
 		for _, g := range lists.Where(got.Groups, func(g explain.Group) bool { return g.Group == b.group.name }) {
 			right := state(g.State) == b.state || (g.State == explain.Retried && (b.retry || b.tries > 0) && b.unfinished())
 			right = right || (g.State == explain.Expired && b.state == waiting && w.expiredAt(b, b.returns))
-			right = right || (b.handed && w.blocked(b) && strings.Contains(g.Says, "still handing over"))
+			right = right || (g.State == explain.OtherLane && b.handed && w.blocked(b) && strings.Contains(g.Says, "still handing over"))
 			err = errors.Join(err, errorUnless(right, "want %s, got %s: %s", b.state, g.State, g.Says))
 		}
 	}
