@@ -162,10 +162,10 @@ func resendLetters(w *world) {
 	w.tell("resend the dead letters of %s, to the topic: %t", g.name, toTopic)
 	w.runJob("/admin/jobs", fields{"action": "resend", "group": g.name, "all": true, "toTopic": toTopic})
 	for _, b := range letters {
-		*b = debt{entry: b.entry, group: g, state: ready, livesAt: w.now, retry: true}
+		*b = debt{entry: b.entry, group: g, state: ready, livesAt: w.now, retry: true, wasHanded: b.wasHanded}
 		if toTopic {
 			b.state = done
-			w.enter(&entry{message: b.message, name: b.name, copyOf: b.entry})
+			w.enter(&entry{message: b.message, name: b.name, copyOf: b.entry, topicOnly: b.wasHanded})
 		}
 	}
 }

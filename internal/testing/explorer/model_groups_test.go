@@ -31,21 +31,22 @@ func (g *group) family() *group { return cmp.Or(g.base, g) }
 func (g *group) reads() bool { return g.base == nil || g.open }
 
 func (g *group) wants(e *entry) bool {
-	return (!g.has("filtered") || e.tag == "a") && (!g.has("lite") || e.has("lite")) && (!g.has("light") || e.has("light"))
+	return (!g.has("filtered") || e.tag == "a") && (!g.has("lite") || e.has("lite")) && (!g.has("light") || (e.has("light") && !e.topicOnly))
 }
 
 // A debt is an entry that the server owes to a group.
 type debt struct {
 	*entry
-	group   *group
-	state   state
-	returns int64 // when a held or waiting one is ready again
-	tries   int
-	livesAt int64 // the start of its time to live
-	retry   bool  // it is a copy outside the topic
-	handed  bool  // a lane has left it to its base
-	repeats bool  // a crash may have lost its acknowledgement
-	receipt receipt
+	group     *group
+	state     state
+	returns   int64 // when a held or waiting one is ready again
+	tries     int
+	livesAt   int64 // the start of its time to live
+	retry     bool  // it is a copy outside the topic
+	handed    bool  // a lane has left it to its base
+	wasHanded bool  // also before a resend
+	repeats   bool  // a crash may have lost its acknowledgement
+	receipt   receipt
 }
 
 type state string
@@ -62,6 +63,7 @@ func (b *debt) unfinished() bool { return b.state != done && b.state != dead }
 
 func (d *model) enter(e *entry) {
 	e.at = d.now
+	e.topicOnly = e.topicOnly || (e.copyOf != nil && e.copyOf.topicOnly)
 	d.entries = append(d.entries, e)
 	for _, g := range d.groups {
 		if g.base != nil || !g.wants(e) {
@@ -106,7 +108,7 @@ func (d *model) returnDebts() {
 }
 
 func (d *model) handOver(b *debt) {
-	b.group, b.handed = b.group.base, true
+	b.group, b.handed, b.wasHanded = b.group.base, true, true
 	if b.retry { // the copy is a new entry of the topic, at a place that the model does not learn
 		b.entry, b.retry = &entry{message: b.message, name: b.name, at: d.now}, false
 	}

@@ -84,11 +84,12 @@ type schedule struct {
 // An entry is a message in its topic.
 type entry struct {
 	*message
-	name   string // the body, and the number of a run
-	at     int64
-	place  place // the zero value until the server has shown it
-	copyOf *entry
-	gone   bool
+	name      string // the body, and the number of a run
+	at        int64
+	place     place // the zero value until the server has shown it
+	copyOf    *entry
+	topicOnly bool // a hand-over has dropped the light queues
+	gone      bool
 }
 
 // isDirect reports whether the entry went straight from its send into its queue.
