@@ -45,6 +45,8 @@ type debt struct {
 	retry     bool  // it is a copy outside the topic
 	handed    bool  // a lane has left it to its base
 	wasHanded bool  // also before a resend
+	requeued  bool  // a hand-over has taken it out of a hidden queue
+	stale     bool  // its topic was deleted
 	repeats   bool  // a crash may have lost its acknowledgement
 	receipt   receipt
 }
@@ -52,14 +54,15 @@ type debt struct {
 type state string
 
 const (
-	ready   state = "stored"
-	held    state = "inFlight"
-	waiting state = "retried"
-	done    state = "consumed"
-	dead    state = "dead"
+	ready    state = "stored"
+	held     state = "inFlight"
+	waiting  state = "retried"
+	done     state = "consumed"
+	dead     state = "dead"
+	setAside state = "parked"
 )
 
-func (b *debt) unfinished() bool { return b.state != done && b.state != dead }
+func (b *debt) unfinished() bool { return b.state != done && b.state != dead && b.state != setAside }
 
 func (d *model) enter(e *entry) {
 	e.at = d.now
@@ -108,6 +111,11 @@ func (d *model) returnDebts() {
 }
 
 func (d *model) handOver(b *debt) {
+	if b.stale {
+		b.state = setAside
+		return
+	}
+	b.requeued = d.hidden(b)
 	b.group, b.handed, b.wasHanded = b.group.base, true, true
 	if b.retry { // the copy is a new entry of the topic, at a place that the model does not learn
 		b.entry, b.retry = &entry{message: b.message, name: b.name, at: d.now}, false
@@ -123,7 +131,7 @@ func (b *debt) fail() {
 	}
 }
 
-// inLine reports whether an ordered group and its lane get two debts one after the other.
+// inLine reports whether an ordered group and its lane may get two debts one after the other.
 func inLine(a, b *debt) bool {
 	if a == b || a.group.family() != b.group.family() || !a.group.has("ordered") {
 		return false
@@ -131,14 +139,15 @@ func inLine(a, b *debt) bool {
 	if a.group.has("lite") {
 		return a.place.broker == b.place.broker && a.liteTopic == b.liteTopic
 	}
-	return a.place.sharesQueue(b.place)
+	return a.place.sharesQueue(b.place) || ((a.requeued || b.requeued) && a.place.broker == b.place.broker)
 }
 
 // overtakes reports whether the delivery of a debt would break its group's order.
 func (d *model) overtakes(b *debt) bool {
 	return slices.ContainsFunc(d.debts, func(a *debt) bool {
 		earlier := a.place.offset < b.place.offset && !a.handed && !b.handed
-		return a.group == b.group && inLine(a, b) && (a.state == held || (a.state == ready && earlier && !d.expired(a)))
+		placed := !a.requeued && !b.requeued
+		return a.group == b.group && placed && inLine(a, b) && (a.state == held || (a.state == ready && earlier && !d.expired(a)))
 	})
 }
 

@@ -263,6 +263,9 @@ func (d *model) remove(before int64) {
 func (d *model) deleteTopic() {
 	d.remove(d.now + 1)
 	d.debts = lists.Where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
+	for _, b := range d.debts {
+		b.stale = true
+	}
 	clear(d.taken)
 	for _, m := range d.messages {
 		m.orphaned = true

@@ -125,12 +125,18 @@ func (w *world) locate(e *entry, at place) {
 }
 
 func (w *world) compareParked() error {
-	var got, want []string
+	var got, want, anywhere []string
 	for _, s := range w.masters {
 		list, _, err := s.Control().Parked(w.ctx, 1000)
 		w.must(err)
+		anywhere = append(anywhere, lists.Map(list, func(m control.Parked) string { return string(m.Body) })...)
 		for _, m := range lists.Where(list, func(m control.Parked) bool { return m.Topic == topic }) {
 			got = append(got, string(m.Body))
+		}
+	}
+	for _, b := range w.debts {
+		if b.state == setAside && !slices.Contains(anywhere, b.body) {
+			return fmt.Errorf("the retry of %s that %s has left is missing", b.name, b.group.name)
 		}
 	}
 	for _, m := range w.with(parked) {

@@ -205,6 +205,7 @@ func undoJob(w *world) {
 
 func redrive(w *world) {
 	need(len(w.with(parked)) > 0)
+	need(lists.Count(w.debts, func(b *debt) bool { return b.state == setAside }) == 0)
 	w.tell("redrive the parked messages")
 	w.runJob("/admin/jobs", fields{"action": "redrive", "topic": topic})
 	for _, m := range w.with(parked) {
