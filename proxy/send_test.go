@@ -6,6 +6,7 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -155,7 +156,8 @@ func TestTransaction_OrphanGoesToAnotherProducerAfterARestart(t *testing.T) {
 	both(t, func(l *lab) {
 		id := l.connect().sendHalf()
 		l.equal(l.broker.Restart(l.Context()), nil)
-		u := l.connect()
+		// A proxy that has looked for its broker during the restart turns clients away for a moment.
+		u := l.connect(grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
 		stream, _ := u.declare(v2.ClientType_PRODUCER)
 		l.advance(10 * time.Second)
 		orphan := must(stream.Recv()).GetRecoverOrphanedTransactionCommand()
