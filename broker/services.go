@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/watchdog"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -31,6 +32,8 @@ type service struct {
 	delays  delays                               // set if it delivers delayed messages
 	decides decide.Source                        // keeps records from consumers; reads ask the rows in order
 	holds   held                                 // counts the messages that a drain must wait for
+
+	findings func() []finding.Finding // what needs attention; each /health and each scrape asks, so it must be quick
 
 	topics   processor.TopicRows // forgets a deleted topic
 	groups   processor.GroupRows // forgets a deleted group
