@@ -300,7 +300,7 @@ func TestConsole_ListsTheLiteTopicsOfAllGroups(t *testing.T) {
 		send("user-58", fmt.Sprint("more ", i))
 	}
 	l.await("topics chat", "broker-b")
-	l.visit(a, "GET /console/topic?topic=chat", http.StatusOK, "Lite topics", ">61</a>", ">agents</a>")
+	l.visit(a, "GET /console/topic?topic=chat&tab=groups", http.StatusOK, "Lite topics", ">61</a>", ">agents</a>")
 	l.expect(0, "read by: agents", "topics chat")
 	l.visit(a, "GET /console/lite?topic=chat", http.StatusOK, "user-49", "after=user-49", `lite=user-58`, "agents")
 	l.visit(b, "GET /console/lite?topic=chat&after=user-49", http.StatusOK, "user-50", "user-59", `<td class="n">3</td>`)

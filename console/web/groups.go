@@ -112,10 +112,11 @@ func loadGroup(r *request) (any, error) {
 		return nil, err
 	}
 	r.Title = group.Name
+	r.offerTabs(groupTabs)
 	d := &groupDetail{Group: group, Rate: lag.TPS, Expired: lag.Expired, Queues: paginate(r, lag.Queues)}
 	d.Members, d.Subscriptions = paginateBy(r, "members", group.Members), paginateBy(r, "subscriptions", group.Subscriptions)
 	d.Attributes = attributeCard{Of: control.Owner{Group: group.Name}, Rows: group.Attributes, Names: subscription.Attributes().Names()}
-	if d.Lanes, err = r.admin.KnownLanes(r.ctx, group.Name, true); err != nil {
+	if d.Lanes, err = r.admin.KnownLanes(r.ctx, group.Name, r.Tab == "lanes"); err != nil {
 		return nil, err
 	}
 	d.Standing = r.standingNote(&lag)

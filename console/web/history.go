@@ -18,18 +18,15 @@ import (
 // periodField chooses the range of the history.
 const periodField = "history"
 
-// A period is a tab of the history.
-type period struct{ Name, Title string }
-
 const yesterday = "yesterday"
 
-var periods = []period{{"hour", "Hour"}, {"day", "Day"}, {yesterday, "Yesterday"}, {"week", "Week"}}
+var periods = []tab{{"hour", "Hour"}, {"day", "Day"}, {yesterday, "Yesterday"}, {"week", "Week"}}
 
 // A historyCard shows the past of the cluster, a topic or a group.
 type historyCard struct {
 	chart.Axis
 	Period  string
-	Periods []period
+	Periods []tab
 	Notes   []string // why brokers do not record
 	Charts  []historyChart
 	Gaps    []band // steps without a record
@@ -107,8 +104,11 @@ func (r *request) historyQuery(period string, key history.Key) (q history.Query,
 	return history.Day(key, midnight(day-1), midnight(day)), true
 }
 
-// loadHistory returns nil for a topic or group that no broker knows.
+// loadHistory returns nil while another tab is open, and for a topic or group that no broker knows.
 func loadHistory(r *request, kind history.Kind, name string) (*historyCard, error) {
+	if r.Tabs != nil && r.Tab != periodField {
+		return nil, nil
+	}
 	card := &historyCard{Period: cmp.Or(r.Get(periodField), periods[0].Name), Periods: periods}
 	q, known := r.historyQuery(card.Period, history.Key{Kind: kind, Name: name})
 	if !known {

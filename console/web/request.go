@@ -28,6 +28,8 @@ import (
 type request struct {
 	locale.Locale
 	Name, Section, Title string
+	Tabs                 []tab
+	Tab                  string // the name of the open one
 	Theme                string // light, dark, or "" to follow the system
 	Admitted             bool
 	Visitor              gate.Visitor

@@ -42,6 +42,7 @@ type act struct {
 	question string // asked first, for an irreversible act without a preview screen
 	done     string // shown afterwards
 	form     string // the screen that shows a failure together with the input
+	tab      string // of form and of the next screen
 }
 
 const home = "overview"
@@ -112,17 +113,17 @@ var acts = map[string]act{
 		covers: allGroups, needs: toChange, do: changeGroup, form: "group-settings", done: "The settings were saved.",
 	},
 	"topic-attribute": {
-		action: operations.ChangeAttributes, body: attributeOf, next: "topic", form: "topic", done: "The attribute was changed.",
+		action: operations.ChangeAttributes, body: attributeOf, next: "topic", form: "topic", tab: "attributes", done: "The attribute was changed.",
 	},
-	"pause-group":  {action: operations.ChangeAttributes, body: pauseOf, next: "group", form: "group", done: "The pause has begun."},
-	"resume-group": {action: operations.ChangeAttributes, body: resumptionOf, next: "group", done: "The pause has ended."},
-	"lane-open":    {covers: allGroups, needs: toChange, do: openLane, form: "group", done: "The lane is open."},
+	"pause-group":  {action: operations.ChangeAttributes, body: pauseOf, next: "group", form: "group", tab: "members", done: "The pause has begun."},
+	"resume-group": {action: operations.ChangeAttributes, body: resumptionOf, next: "group", tab: "members", done: "The pause has ended."},
+	"lane-open":    {covers: allGroups, needs: toChange, do: openLane, form: "group", tab: "lanes", done: "The lane is open."},
 	"lane-close": {
-		covers: allGroups, needs: toChange, do: closeLane, done: "The lane is closed.",
+		covers: allGroups, needs: toChange, do: closeLane, tab: "lanes", done: "The lane is closed.",
 		question: "The base will get what the lane has not consumed.",
 	},
 	"group-attribute": {
-		action: operations.ChangeAttributes, body: attributeOf, next: "group", form: "group", done: "The attribute was changed.",
+		action: operations.ChangeAttributes, body: attributeOf, next: "group", form: "group", tab: "attributes", done: "The attribute was changed.",
 	},
 	"create-user":   {action: operations.CreateUser, body: newUserOf, next: "user", form: "users", done: "The user was created."},
 	"user-password": {action: operations.SetPassword, body: newPasswordOf, next: "user", form: "user", done: "The password was changed."},

@@ -102,6 +102,7 @@ func loadTopic(r *request) (any, error) {
 		return nil, cmp.Or(err, fmt.Errorf("topic %q: %w", name, control.ErrNotFound))
 	}
 	r.Title = name
+	r.offerTabs(topicTabs)
 	d := &topicDetail{Topic: rows[0]}
 	if d.Attributes, err = topicAttributes(r, name); err != nil {
 		return nil, err
@@ -120,7 +121,7 @@ func loadTopic(r *request) (any, error) {
 	for _, row := range groups {
 		d.Out += row.Rate
 	}
-	if r.Visitor.MayRead(name) {
+	if r.Tab == "messages" && r.Visitor.MayRead(name) {
 		if d.Found, err = searchMessages(r, name); err != nil {
 			r.report(err) // keeps the form on the page
 		}

@@ -147,11 +147,12 @@ func (r *request) perform(a act) error {
 		}
 		r.report(err)
 		r.bad = nil
+		r.form.Set("tab", a.tab)
 		return r.show(a.form, screens[a.form])
 	}
 	log.Info("console change")
 	if a.done != "" {
-		next = link(next, "done", r.Name)
+		next = link(next, "done", r.Name, "tab", a.tab)
 	}
 	if a.covers == allGroups {
 		next = link(next, "missed", strings.Join(r.leftOutNames(), ","), "again", r.again())

@@ -12,6 +12,9 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker/attribute"
+	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
@@ -43,6 +46,15 @@ func TestEveryTextIsTranslated(t *testing.T) {
 		}
 		assert.AtLeast(t, found, 50, "only this many texts in %s", pattern)
 	}
+}
+
+func TestEveryAttributeHasAPlainName(t *testing.T) {
+	for _, kinds := range []attribute.Kinds{topic.Attributes(), subscription.Attributes()} {
+		for name := range kinds {
+			assert.NotEqual(t, attributeCard{}.Text(name).Title, "", "attributeTexts lacks %s", name)
+		}
+	}
+	assert.Equal(t, attributeCard{}.Text("paused.member.10.0.0.1@a").Title, "Pause of a member")
 }
 
 func TestEveryActNeedsARight(t *testing.T) {

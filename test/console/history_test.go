@@ -60,7 +60,7 @@ func TestHistory(t *testing.T) {
 	for _, page := range []screen{
 		{"history-overview", "?history=week", "Fullest disk"},
 		{"history-topic", "topic?topic=orders&history=day", "Disk, estimated"},
-		{"history-group", "group?group=" + lagging, "Age of the oldest unconsumed message"},
+		{"history-group", "group?tab=history&group=" + lagging, "Age of the oldest unconsumed message"},
 	} {
 		s.open(page.path).sees(page.shows)
 		for _, width := range []int64{1400, 360} {
@@ -69,5 +69,5 @@ func TestHistory(t *testing.T) {
 			s.photograph(fmt.Sprint(page.name, "-", width))
 		}
 	}
-	s.until(inSight, "#offsets").open("groups").sees("stands still").until(inSight, "#groups")
+	s.press("Offsets").until(inSight, "#offsets").open("groups").sees("stands still").until(inSight, "#groups")
 }

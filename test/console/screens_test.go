@@ -36,6 +36,9 @@ func screens(p control.Produce, id string) []screen {
 		{"series", "series?topic=reports&key=" + url.QueryEscape(p.Keys), keys},
 		{"topics", "topics", "invoices"},
 		{"topic", "topic?topic=orders", keys},
+		{"topic-groups", "topic?topic=invoices&tab=groups", "billing"},
+		{"topic-queues", "topic?topic=orders&tab=queues", "First offset"},
+		{"topic-attributes", "topic?topic=orders&tab=attributes", "Retention time"},
 		{"find", "find?q=" + url.QueryEscape(p.Keys), "Became a dead letter of billing"},
 		{"new-topic", "new-topic", "Queues on each broker"},
 		{"topic-settings", "topic-settings?topic=orders", "Send and consume"},
@@ -46,7 +49,10 @@ func screens(p control.Produce, id string) []screen {
 		{"message", "message?id=" + id, "Due in 4 m 12 s"},
 		{"send", "send?id=" + id, "Or deliver at"},
 		{"groups", "groups", "shipping"},
-		{"group", "group?group=shipping", tag},
+		{"group", "group?group=billing", "Reset offsets"},
+		{"group-members", "group?group=shipping&tab=members", tag},
+		{"group-lanes", "group?group=shipping&tab=lanes", "Open the lane"},
+		{"group-attributes", "group?group=shipping&tab=attributes", "Receive limit"},
 		{"reset", "reset?group=billing&topic=invoices&target=start", "Received again\n3"},
 		{"dead", "dead", "billing"},
 		{"letters", "dead?group=billing", keys},
@@ -109,7 +115,7 @@ func TestAGroupWithMembersIsNotDeleted(t *testing.T) {
 	s := newShop(t, "")
 	s.stock(order(1))
 	s.refused.Store(true)
-	s.open("group?group=shipping").sees("Client\tAddress").press("Delete").sees("stop the consumers first")
+	s.open("group?group=shipping").press("Members").sees("Client\tAddress").press("Delete").sees("stop the consumers first")
 	s.open("group?group=billing").press("Delete").press("Delete the consumer group").sees("The consumer group was deleted.", "1 consumer group")
 }
 

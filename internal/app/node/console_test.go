@@ -258,8 +258,8 @@ func TestConsole_LongListsHavePages(t *testing.T) {
 	sent := g.produce(control.Produce{Topic: "T", Body: []byte("x")})
 	g.addReaders(0, 120)
 	for _, c := range []struct{ page, field, row string }{
-		{"topic?topic=T", "groups", `>reader\d+<`},
-		{"topic?topic=T", "queues", `<td>\d+</td><td class="n">`},
+		{"topic?topic=T&tab=groups", "groups", `>reader\d+<`},
+		{"topic?topic=T&tab=queues", "queues", `<td>\d+</td><td class="n">`},
 		{"message?id=" + sent.MsgID, "after", `>reader\d+<`},
 		{"reset?group=reader000&topic=T&target=end", "after", `<td>\d+</td><td class="n">`},
 	} {

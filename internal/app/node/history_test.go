@@ -58,7 +58,7 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 	}
 	h := l.nameServer.history("range=week&broker=broker-b")
 	assert.True(t, h.StepMs == 3_600_000 && h.has(func(p history.Point) bool { return p.Lag == 2 }), "one group: %+v", h)
-	for _, path := range []string{"overview?history=day", "topic?topic=T", "group?group=G&history=week"} {
+	for _, path := range []string{"overview?history=day", "topic?topic=T&tab=history", "group?group=G&history=week"} {
 		if page := a.visit(visit{"GET " + path, "", "", 200}); !strings.Contains(page, "highest 3<") || !strings.Contains(page, "No record") {
 			t.Errorf("%s lacks the sum or the gap", path)
 		}

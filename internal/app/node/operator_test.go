@@ -102,7 +102,7 @@ func TestLag_IsOneNumber(t *testing.T) {
 	o.join("divided", "CLUSTERING")
 	o.subscribe("divided", "CLUSTERING", "U")
 	for _, group := range []string{"retrying", "divided"} {
-		assert.Equal(t, o.lagOnPage("topic?topic=T", group), "10", "%s on the page of the topic", group)
+		assert.Equal(t, o.lagOnPage("topic?topic=T&tab=groups", group), "10", "%s on the page of the topic", group)
 	}
 	plan := require.Value(o.admin.PlanReset(t.Context(), "retrying", "T", admin.ToEnd))(t)
 	assert.Equal(t, plan.Retries, 4, plan)
