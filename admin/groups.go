@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -31,6 +32,9 @@ type Group struct {
 	Dead    int64            `json:"dead"`           // dead letters
 	Lite    *LiteBinding     `json:"lite,omitempty"` // nil unless it is a lite group
 	Pace    *Pace            `json:"pace,omitempty"` // nil without a limit or a pause
+	// Refused is as in GroupLag.
+	Refused *finding.Finding `json:"refused,omitempty"`
+	Pops    bool             `json:"pops,omitempty"` // the members share the queues, whatever their ConsumeType
 
 	Attributes []attribute.Setting `json:"attributes,omitempty"`
 	// Lanes is for the result of Client.Lanes, which a caller may add.
@@ -178,7 +182,8 @@ func (c *Client) group(ctx context.Context, brokers []Broker, config *groupConfi
 	g.Lag = lag.Lag
 	g.InFlight = lag.InFlight
 	g.Delayed = lag.Delayed
-	g.Pace = lag.Pace
+	g.Pace, g.Refused = lag.Pace, lag.Refused
+	g.Pops = g.MessageModel == "CLUSTERING" && slices.ContainsFunc(lag.Queues, func(q QueueLag) bool { return q.Shared })
 	return g, lag, nil
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -26,6 +27,8 @@ type QueueLag struct {
 	// RocketMQ tells neither.
 	Owner  string `json:"owner,omitempty"`
 	Shared bool   `json:"shared,omitempty"`
+	// Blocked is set while one message keeps the group from the rest of the queue.
+	Blocked *finding.Blocked `json:"blocked,omitempty"`
 }
 
 // GroupLag is a group's progress in all its queues.
@@ -34,13 +37,16 @@ type GroupLag struct {
 	Lag      int64   `json:"lag"`
 	InFlight int64   `json:"inFlight"`
 	Expired  int64   `json:"expired,omitempty"`
-	TPS      float64 `json:"consumeTps"` // messages a second, as the brokers count them
+	TPS      float64 `json:"consumeTps"` // consumed messages a second; RocketMQ counts the pulled ones
 	// Delayed counts the pending delayed messages and retries by target topic. It is nil for RocketMQ.
 	Delayed map[string]int64 `json:"delayed,omitempty"`
 	Queues  []QueueLag       `json:"queues"`
 	Pace    *Pace            `json:"pace,omitempty"` // nil without a limit or a pause
 	// Standing says since when the group is behind. It is nil for RocketMQ.
 	Standing *history.Standing `json:"standing,omitempty"`
+	// Refused is set while access control refuses a consumer.
+	Refused *finding.Finding `json:"refused,omitempty"`
+	NowMs   int64            `json:"-"` // on the brokers' clock; 0 for RocketMQ
 }
 
 // Lag returns a group's progress (GET_CONSUME_STATS, 208). A group without offsets and members has no queues.
@@ -126,6 +132,8 @@ func (c *Client) addStats(ctx context.Context, b Broker, request *remoting.GetCo
 		DelayTable  map[string]int64                  `json:"delayTable"`
 		Pace        *Pace                             `json:"pace"`
 		Standing    *history.Standing                 `json:"standing"`
+		Obstacles   finding.Obstacles                 `json:"obstacles"`
+		NowMs       int64                             `json:"nowMs"`
 	}
 	topic := request.Topic
 	if err := c.read(ctx, b.Addr, remoting.GetConsumeStats, request, &got); err != nil {
@@ -146,12 +154,18 @@ func (c *Client) addStats(ctx context.Context, b Broker, request *remoting.GetCo
 			q.Lag, q.InFlight = *row.Lag, row.InFlight
 		}
 		q.Owner, q.Shared = row.Owner, row.Shared
+		for _, blocked := range got.Obstacles.Blocked {
+			if blocked.Topic == q.Topic && blocked.QueueID == q.QueueID {
+				q.Blocked = new(blocked)
+			}
+		}
 		q.Expired = row.Expired
 		g.Expired += q.Expired
 		g.Lag += q.Lag
 		g.InFlight += q.InFlight
 		g.Queues = append(g.Queues, q)
 	}
+	g.Refused, g.NowMs = cmp.Or(g.Refused, got.Obstacles.Refused), max(g.NowMs, got.NowMs)
 	g.TPS += got.ConsumeTPS
 	g.Pace = g.Pace.with(got.Pace, b.Name)
 	if topic == "" {

@@ -51,6 +51,8 @@ type Guard struct {
 	cluster  []byte
 	accounts atomic.Pointer[Accounts]
 	refusals *refusalLog
+	// Clients with wrong credentials have a table of their own, so that they cannot crowd out the users.
+	strangers, unpermitted refusedClients
 }
 
 // NewGuard returns a Guard that refuses everybody until it is given accounts.
@@ -60,6 +62,8 @@ func NewGuard(opts Options) *Guard {
 
 // SetAccounts replaces the accounts, with effect on the next request. Nil refuses everybody.
 func (g *Guard) SetAccounts(accounts *Accounts) {
+	g.strangers.reset()
+	g.unpermitted.reset()
 	g.accounts.Store(accounts)
 	g.refusals.forget()
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/auth/users"
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/assignment"
@@ -113,6 +115,8 @@ type Options struct {
 	RequireGet func(ex *remoting.Exchange, topic string) error
 	// Rights, if set, decides the permissions that depend on what the broker has stored.
 	Rights processor.Rights
+	// Guard, if set, knows the clients that access control refuses.
+	Guard *auth.Guard
 	// Sender, if set, returns the user behind a request that has passed Before.
 	Sender func(*remoting.Exchange) []byte
 }
@@ -163,7 +167,9 @@ type Broker struct {
 	jobs         *bulk.Service
 	watchdog     *watchdog.Watchdog
 	scrub        *scrub.Service
-	sampler      *sampler // nil without a history
+	sampler      *sampler
+	resets       *processor.OffsetReset
+	skipping     sync.Mutex // one Skip at a time
 	prepare      *transaction.Admission
 	halves       *transaction.Service
 	pops         *pop.Service

@@ -20,38 +20,28 @@ const (
 	historyFreeBytes = 256 << 20
 )
 
-// A sampler feeds the history.
+// A sampler follows the progress of the groups, and feeds the history.
 type sampler struct {
 	*Broker
-	recorder *history.Recorder
-	spans    clock.Clock // measures the time between samples
+	recorder *history.Recorder // nil without a history
+	spans    clock.Clock       // measures the time between samples
 
 	sampling        sync.Mutex // one sample at a time; guards the fields below
 	marks           marks
 	sampledMs       int64 // on spans
 	pauseMs, tookMs int64
 
-	mu       sync.Mutex // guards progress and its values
+	mu       sync.Mutex // guards progress and its values; a sample replaces marks under both locks
 	progress map[string]*history.Progress
 }
 
 func (b *Broker) assembleHistory() error {
 	o := b.opts
-	if o.Config.HistoryMaxSeries == 0 {
-		b.add(service{name: "history"})
-		return nil
-	}
-	opts := history.Options{MaxSeries: int(o.Config.HistoryMaxSeries), Log: o.Log.WithField("part", "history")}
-	if o.Memory == nil {
-		opts.Store, opts.Full = o.Config.StorePathRootDir, b.lacksRoomForHistory
-	}
-	s := &sampler{Broker: b, recorder: history.Open(opts, b.NowMillis()), spans: o.Clock}
+	s := &sampler{Broker: b, spans: o.Clock, marks: marks{topics: make(map[string]topicMark)}}
 	if b.virtual != nil {
 		s.spans = o.WireClock
 	}
 	b.sampler = s
-	b.closers = append(b.closers, s.recorder.Close)
-	b.lateness.KeepTopics()
 	running := tasks.New(o.WireClock)
 	start := func() {
 		s.begin()
@@ -64,7 +54,17 @@ func (b *Broker) assembleHistory() error {
 		}
 		return err
 	}
-	b.add(service{name: "history", start: start, close: stop, topics: s, groups: s})
+	b.add(service{name: "history", start: start, close: stop, topics: s, groups: s, findings: b.obstacleFindings})
+	if o.Config.HistoryMaxSeries == 0 {
+		return nil
+	}
+	opts := history.Options{MaxSeries: int(o.Config.HistoryMaxSeries), Log: o.Log.WithField("part", "history")}
+	if o.Memory == nil {
+		opts.Store, opts.Full = o.Config.StorePathRootDir, b.lacksRoomForHistory
+	}
+	s.recorder = history.Open(opts, b.NowMillis())
+	b.closers = append(b.closers, s.recorder.Close)
+	b.lateness.KeepTopics()
 	return metrics.Register(o.Metrics, "history",
 		metrics.Gauge("wheelmq_history_refused_series", "Topics and groups that have no history because of historyMaxSeries.", s.recorder.Refused),
 		metrics.Flag("wheelmq_history_failing", "1 while the history cannot be written.", s.recorder.Failing),
@@ -81,7 +81,6 @@ func (s *sampler) begin() {
 	s.sampling.Lock()
 	defer s.sampling.Unlock()
 	s.sampledMs, s.pauseMs = s.spans.NowMillis(), history.SampleMs
-	s.marks.topics = make(map[string]topicMark)
 	for _, name := range s.countedTopics() {
 		end, _ := s.extent(name)
 		s.marks.topics[name] = topicMark{end: end}
@@ -121,11 +120,8 @@ func (s *sampler) DeleteGroup(group string) {
 	delete(s.progress, group)
 }
 
-// progressOf returns a copy of what the samples have seen of a group. The sampler may be nil.
+// progressOf returns a copy of what the samples have seen of a group.
 func (s *sampler) progressOf(group string) (p history.Progress) {
-	if s == nil {
-		return p
-	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if known := s.progress[group]; known != nil {
@@ -134,28 +130,28 @@ func (s *sampler) progressOf(group string) (p history.Progress) {
 	return p
 }
 
-// History returns the recorder of the history, or nil if that is switched off.
-func (b *Broker) History() *history.Recorder {
-	if b.sampler == nil {
-		return nil
-	}
-	return b.sampler.recorder
+// lastMarks returns those of the last sample, which nothing changes.
+func (s *sampler) lastMarks() marks {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.marks
 }
+
+// History returns the recorder of the history, or nil if that is switched off.
+func (b *Broker) History() *history.Recorder { return b.sampler.recorder }
 
 // SampleHistory takes a sample at once, as if the last were spanMs old. It is for tests.
 func (b *Broker) SampleHistory(spanMs int64) {
-	if s := b.sampler; s != nil {
-		s.sampling.Lock()
-		defer s.sampling.Unlock()
-		s.sample(spanMs)
-	}
+	b.sampler.sampling.Lock()
+	defer b.sampler.sampling.Unlock()
+	b.sampler.sample(spanMs)
 }
 
 // ReadHistory answers a query with this broker's part.
 func (b *Broker) ReadHistory(q history.Query) (h history.History, err error) {
 	var cause string
 	switch {
-	case b.sampler == nil:
+	case b.History() == nil:
 		h, cause = q.Empty(), history.CauseOff
 	case q.Kind == history.Topic && !isUserTopic(q.Name, b.topics.SystemNames()), q.Kind == history.Group && b.groups.System(q.Name):
 		h, cause = q.Empty(), history.CauseSystem
@@ -181,9 +177,7 @@ func (b *Broker) standing(group, topic string) history.Standing {
 	topics := []string{topic}
 	if topic == "" {
 		topics = b.LagTopics(group)
-	}
-	if topic == "" && b.sampler != nil {
 		p, knownMs = b.sampler.progressOf(group), b.sampler.recorder.BehindSince(group)
 	}
-	return p.Standing(b.readGroup(group, topics, func(string, int64, int64) {}), b.NowMillis(), knownMs)
+	return p.Standing(b.readGroup(group, topics, func(topicReading) {}), b.NowMillis(), knownMs)
 }

@@ -5,7 +5,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -14,8 +16,12 @@ import (
 
 // marks are the counts at the last sample.
 type marks struct {
-	topics map[string]topicMark
-	pairs  map[pair]pairMark
+	topics  map[string]topicMark
+	pairs   map[pair]pairMark
+	holds   map[pop.Key]hold
+	blocked map[string][]finding.Blocked // by group
+	// out and spansMs are those of the last samples, the newest first.
+	out, spansMs [tenMinutes]int64
 }
 
 type topicMark struct {
@@ -25,8 +31,6 @@ type topicMark struct {
 }
 
 type pair struct{ group, topic string }
-
-type pairMark struct{ received, done int64 }
 
 // A historyRound is a sample in the making.
 type historyRound struct {
@@ -44,11 +48,17 @@ func (s *sampler) sample(spanMs int64) {
 	}
 	r := &historyRound{
 		Sample: history.Sample{ToMs: s.NowMillis(), SpanMs: spanMs, Series: make(map[history.Key]history.Values)},
-		marks:  marks{make(map[string]topicMark, len(s.marks.topics)), make(map[pair]pairMark, len(s.marks.pairs))},
-		in:     make(map[string]int64), pending: s.delayed(),
+		marks: marks{
+			topics: make(map[string]topicMark, len(s.marks.topics)), pairs: make(map[pair]pairMark, len(s.marks.pairs)),
+			holds: make(map[pop.Key]hold), blocked: make(map[string][]finding.Blocked),
+		},
+		in: make(map[string]int64),
 	}
 	s.sampledMs = s.spans.NowMillis()
-	s.sampleTopics(r)
+	if s.recorder != nil {
+		r.pending = s.delayed()
+		s.sampleTopics(r)
+	}
 	progress := make(map[string]*history.Progress)
 	for _, group := range s.Groups() {
 		progress[group] = s.sampleGroup(r, group)
@@ -61,11 +71,15 @@ func (s *sampler) sample(spanMs int64) {
 		r.total.DiskRatio = space.Ratio()
 	}
 	r.Series[history.Key{Kind: history.Cluster}] = r.total
-	s.recorder.Record(r.Sample)
-	s.marks = r.marks
+	if s.recorder != nil {
+		s.recorder.Record(r.Sample)
+	}
+	r.marks.out[0], r.marks.spansMs[0] = r.total.Out, spanMs
+	copy(r.marks.out[1:], s.marks.out[:])
+	copy(r.marks.spansMs[1:], s.marks.spansMs[:])
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.progress = progress
+	s.marks, s.progress = r.marks, progress
 }
 
 func isUserTopic(name string, system []string) bool {
@@ -160,14 +174,10 @@ func meanSize(queues []*store.ConsumeQueue, stored int64) int64 {
 func (s *sampler) sampleGroup(r *historyRound, group string) *history.Progress {
 	retries := message.PrefixRetry + group
 	v := history.Values{Pending: r.pending[retries]}
-	reading := s.readGroup(group, s.LagTopics(group), func(topic string, lag, done int64) {
-		before, known := s.marks.pairs[pair{group, topic}]
-		now := pairMark{s.stats.Got(group, topic), done}
-		r.marks.pairs[pair{group, topic}] = now
-		out := increase(before.received, now.received)
-		if known && s.Standby() { // it sees only the offsets of its master's consumers
-			out = max(0, now.done-before.done)
-		}
+	var queues []lag.Queue
+	reading := s.readGroup(group, s.LagTopics(group), func(t topicReading) {
+		topic, out := t.topic, s.sampleOut(r, group, t)
+		queues = append(queues, t.queues...)
 		v.In += r.in[topic]
 		v.Out += out
 		if topic != retries {
@@ -176,10 +186,15 @@ func (s *sampler) sampleGroup(r *historyRound, group string) *history.Progress {
 		key := history.Key{Kind: history.Topic, Name: topic}
 		if of, ok := r.Series[key]; ok {
 			of.Out += out
-			of.Lag += lag
+			of.Lag += t.lag
 			r.Series[key] = of
 		}
 	})
+	for i, q := range queues {
+		if q.Messages > 0 && q.Stored != nil && !reading.Paused && !reading.Paced && !s.Standby() {
+			s.sampleHold(r, group, &queues[i])
+		}
+	}
 	p := s.progressOf(group)
 	v.Lag, v.SinceMs = reading.Lag, p.Since(reading, r.ToMs, s.recorder.BehindSince(group))
 	if reading.OldestMs > 0 {
@@ -192,26 +207,37 @@ func (s *sampler) sampleGroup(r *historyRound, group string) *history.Progress {
 	return &p
 }
 
-// readGroup measures a group, and visits its lag and its count of consumed messages in each topic.
-func (b *Broker) readGroup(group string, topics []string, visit func(topic string, lag, done int64)) (r history.Reading) {
+// A topicReading is the state of a group in one topic.
+type topicReading struct {
+	topic         string
+	queues        []lag.Queue
+	lag, inFlight int64
+	done          int64 // as in history.Reading
+	popped        bool  // some of inFlight wait for an acknowledgement
+}
+
+// readGroup measures a group, and visits each topic.
+func (b *Broker) readGroup(group string, topics []string, visit func(topicReading)) (r history.Reading) {
 	meter := b.lagMeter()
 	var oldest oldestMessage
 	for _, topic := range topics {
-		var messages, done int64
-		for _, q := range meter.Queues(group, topic) {
+		t := topicReading{topic: topic, queues: meter.Queues(group, topic)}
+		for _, q := range t.queues {
 			popped := q.Popped.InFlight - q.Popped.InOrder
 			if q.Lite != nil {
 				popped = q.InFlight
-				done += popped // its offsets have not passed them
+				t.done += popped // its offsets have not passed them
 			}
-			messages += q.Messages
-			done += q.Committed - popped
+			t.lag += q.Messages
+			t.inFlight += q.InFlight
+			t.popped = t.popped || q.Popped.InFlight > 0
+			t.done += q.Committed - popped
 			r.Owes = r.Owes || q.Messages > max(popped, q.Popped.InFlight)
 			oldest.consider(&q)
 		}
-		r.Lag += messages
-		r.Done += done
-		visit(topic, messages, done)
+		r.Lag += t.lag
+		r.Done += t.done
+		visit(t)
 	}
 	r.OldestMs = oldest.storedMs(b.store)
 	pace, config := b.pace.Status(group), b.groups.Get(group)

@@ -94,16 +94,19 @@ func TestHistory_HasTheFiguresOfTheBrokerATopicAndAGroup(t *testing.T) {
 	l.send("T", 0, "in two hours", 18)
 	m := l.passively("G", "T")
 	defer m.leave()
-	m.pull("T", 0, 2, 2)
+	m.pull("T", 0, 0, 0)
+	l.commit("G", "T", 2)
 	l.passMinutes(1)
 	for key, want := range map[history.Key]history.Point{
-		ofCluster: {In: 6, Out: 3, Lag: 3, Pending: 1, DiskBytes: l.broker.Store().MaxCommitLogOffset()},
-		ofT:       {In: 5, Out: 3, Lag: 3, Pending: 1, DiskBytes: size},
-		ofG:       {In: 5, Out: 3, Lag: 3, Pending: 1, LateMs: 60_000},
+		ofCluster: {In: 6, Out: 2, Lag: 3, Pending: 1, DiskBytes: l.broker.Store().MaxCommitLogOffset()},
+		ofT:       {In: 5, Out: 2, Lag: 3, Pending: 1, DiskBytes: size},
+		ofG:       {In: 5, Out: 2, Lag: 3, Pending: 1, LateMs: 60_000},
 	} {
 		assert.Equal(t, l.lastMinute(key), want, key)
 	}
 	l.commit("G", "T", 5)
+	l.passMinutes(1)
+	assert.Equal(t, l.lastMinute(ofG), history.Point{Out: 3, Pending: 1})
 	l.passMinutes(1)
 	assert.Equal(t, l.lastMinute(ofG), history.Point{Pending: 1}, "a quiet minute")
 	_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, history.Dir))

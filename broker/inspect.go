@@ -40,6 +40,19 @@ func (b *Broker) EachMessage(topicName string, visit func(v *message.View) error
 	return nil
 }
 
+// visitAt visits the message at an offset of a queue.
+func (b *Broker) visitAt(q *store.ConsumeQueue, at int64, visit func(v *message.View) error) (err error) {
+	defer store.CatchFault(&err)
+	u, err := q.ReadUnit(at)
+	if err == nil {
+		u, err = b.store.CheckUnit(q, at, u)
+	}
+	if err != nil {
+		return err
+	}
+	return b.visit(u.CommitLogOffset, u.Size, visit)
+}
+
 func (b *Broker) visit(commitLogOffset int64, size int32, visit func(v *message.View) error) error {
 	v, record, err := b.store.Read(commitLogOffset, size)
 	if err != nil {

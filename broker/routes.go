@@ -68,18 +68,19 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Deciders: b.deciders, Cold: b.cold,
 		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights,
 	})
+	b.resets = &processor.OffsetReset{
+		BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
+		Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.offsetsMoved, Lite: b.lite,
+		ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
+		Differences: o.Differences, Log: o.Log,
+	}
 	return slices.Concat(
 		b.pull.Routes(),
 		(&processor.ConsumerOffset{
 			Topics: b.readable(), Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
 			Polls: b.polls, Cold: b.cold, Lite: b.lite, Lanes: b.lanes, Differences: o.Differences,
 		}).Routes(),
-		b.logged((&processor.OffsetReset{
-			BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
-			Clients: b.clients, Offsets: b.offsets, Store: b.store, Polls: b.polls, Moved: b.offsetsMoved, Lite: b.lite,
-			ServerSide:  b.flag(func(c *config.Config) bool { return c.UseServerSideResetOffset }),
-			Differences: o.Differences, Log: o.Log,
-		}).Routes()),
+		b.logged(b.resets.Routes()),
 		(&processor.QueueOffset{Store: b.store}).Routes(),
 		b.popRoutes(),
 	)
@@ -100,7 +101,8 @@ func (b *Broker) groupRoutes() []remoting.Route {
 		(&processor.ConsumeStats{
 			BrokerName: c.BrokerName, BrokerAddr: o.StoreHost.String(), Clients: b.clients, Groups: b.groups, Offsets: b.offsets,
 			Topics: b.readable(), Store: b.store, Stats: b.stats, Pops: b.pops, Lite: b.lite, DelayedIn: b.delayedIn, Pace: b.pace,
-			Lanes: b.lanes, Expiry: b.expiry, Standing: b.standing, Clock: o.Clock, Differences: o.Differences,
+			Lanes: b.lanes, Expiry: b.expiry, Standing: b.standing, Obstacles: b.obstacles, Consumed: b.GroupRate,
+			Clock: o.Clock, Differences: o.Differences,
 		}).Routes(),
 		(&processor.Lock{Locks: b.locks}).Routes(),
 		b.logged((&processor.Assignment{

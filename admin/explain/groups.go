@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -117,6 +118,9 @@ func (x *explainer) conclude() {
 
 func (x *explainer) gaveUp(group string, m *admin.Message) Group {
 	why := cmp.Or(expiredLetter(m), fmt.Sprintf("with reconsumeTimes at %d", m.ReconsumeTimes))
+	if by := m.Properties[property.SkippedBy]; by != "" {
+		why = fmt.Sprintf("because %s skipped it", by)
+	}
 	return Group{Group: group, State: Dead, AtMs: m.StoreMs,
 		Says: fmt.Sprintf("dead-lettered it at %s, %s: it is in %s, queue %d, offset %d",
 			instant(m.StoreMs), why, m.Topic, m.QueueID, m.QueueOffset)}

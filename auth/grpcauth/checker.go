@@ -32,7 +32,7 @@ type Checker struct {
 }
 
 // Check returns an error unless the caller in ctx may send request.
-func (c *Checker) Check(ctx context.Context, request proto.Message) error {
+func (c *Checker) Check(ctx context.Context, request proto.Message) (err error) {
 	name := proto.MessageName(request)
 	given, flaw := parseCredentials(ctx)
 	reason := auth.Malformed
@@ -44,6 +44,7 @@ func (c *Checker) Check(ctx context.Context, request proto.Message) error {
 		reason, flaw = auth.Expired, c.checkDate(ctx, request, given.date)
 		return flaw == nil
 	})
+	defer func() { note(&caller, request, err) }()
 	waiver := c.Waivers[string(name)]
 	if flaw != nil && !caller.Known() && waiver&auth.WaiveAuthentication == 0 {
 		return caller.Refuse(reason, flaw.Error())

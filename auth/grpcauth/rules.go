@@ -121,3 +121,38 @@ func (r *requirement) require(need auth.Need) {
 		r.err = r.caller.Require(need)
 	}
 }
+
+// note passes on the outcome of a producer's or consumer's request.
+func note(caller *auth.Caller, request proto.Message, err error) {
+	if !caller.Notes(err) {
+		return
+	}
+	var group, topic *v2.Resource
+	sends := false
+	switch m := request.(type) {
+	case *v2.QueryRouteRequest:
+		topic = m.Topic
+	case *v2.SendMessageRequest:
+		topic, sends = first(m.Messages).GetTopic(), true
+	case *v2.QueryAssignmentRequest:
+		group, topic = m.Group, m.Topic
+	case *v2.ReceiveMessageRequest:
+		group, topic = m.Group, m.MessageQueue.GetTopic()
+	case *v2.HeartbeatRequest:
+		group = m.Group
+	case *v2.TelemetryCommand:
+		if s := m.GetSettings().GetSubscription(); s != nil {
+			group, topic = s.Group, first(s.Subscriptions).GetTopic()
+		} else {
+			topic, sends = first(m.GetSettings().GetPublishing().GetTopics()), true
+		}
+	}
+	caller.Note([]byte(group.GetName()), []byte(topic.GetName()), sends, err)
+}
+
+func first[T any](list []*T) *T {
+	if len(list) == 0 {
+		return nil
+	}
+	return list[0]
+}

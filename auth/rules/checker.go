@@ -85,7 +85,16 @@ func (c *Checker) check(rule *rule, ex *remoting.Exchange, route *remoting.Route
 	if (rule != nil && rule.public) || remoting.IsOwnProxy(ex.Conn) { // the proxy has checked its client
 		return nil
 	}
-	caller, waiver := c.identify(ex, route.Name), c.Waivers[route.Code]
+	caller := c.identify(ex, route.Name)
+	err := c.apply(rule, &caller, ex, route, topicAt)
+	if caller.Notes(err) {
+		note(&caller, &ex.Req, err)
+	}
+	return err
+}
+
+func (c *Checker) apply(rule *rule, caller *auth.Caller, ex *remoting.Exchange, route *remoting.Route, topicAt TopicAt) error {
+	waiver := c.Waivers[route.Code]
 	authorize, err := caller.Admit(waiver)
 	switch {
 	case err != nil:
@@ -99,7 +108,7 @@ func (c *Checker) check(rule *rule, ex *remoting.Exchange, route *remoting.Route
 		return nil
 	}
 	r := requests.Get().(*request)
-	*r = request{Checker: c, cmd: &ex.Req, caller: caller, topicAt: topicAt}
+	*r = request{Checker: c, cmd: &ex.Req, caller: *caller, topicAt: topicAt}
 	for _, check := range rule.checks {
 		if err = check(r); err != nil {
 			break

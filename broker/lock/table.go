@@ -91,6 +91,16 @@ func (t *Table) Unlock(group, clientID string, queues []Queue) {
 	}
 }
 
+// Holder returns the client that has locked a queue, or "".
+func (t *Table) Holder(group string, queue Queue) string {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if holder := t.groups[group][queue]; !holder.expired(t.wireClock.NowMillis()) {
+		return holder.clientID
+	}
+	return ""
+}
+
 // AnyHeld reports whether the group holds a live lock, which means that it consumes in order.
 func (t *Table) AnyHeld(group string) bool {
 	now := t.wireClock.NowMillis()

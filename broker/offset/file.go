@@ -39,6 +39,8 @@ type file struct {
 	Starts byQueue `json:"wheelmqStarts,omitempty"`
 	// ResetTimes tell replicas of the queues' last resets.
 	ResetTimes byQueue `json:"wheelmqResetTimes,omitempty"`
+	// Skips are the offsets that a skip has set, and that no commit has passed.
+	Skips byQueue `json:"wheelmqSkips,omitempty"`
 	// Unreturned holds the master's offset of each queue in which a client has committed on this replica.
 	Unreturned byQueue `json:"wheelmqUnreturned,omitempty"`
 	// LogEnd is the argument of RelyOn.
@@ -134,7 +136,8 @@ type queueOffset struct {
 // read returns the file without its two large members, and visits the rows that have commits, group by group.
 func (t *Table) read(visit func(r *row, committed []queueOffset)) *file {
 	f := &file{
-		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{}, LMQVersion: t.lmqVersion,
+		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{},
+		Skips: byQueue{}, LMQVersion: t.lmqVersion,
 	}
 	t.mu.RLock()
 	rows := slices.AppendSeq(make([]*row, 0, len(t.rows)), maps.Values(t.rows))
@@ -171,6 +174,9 @@ func (f *file) addRow(r *row, committed []queueOffset) []queueOffset {
 		if p.resetAt != 0 {
 			f.ResetTimes.set(r.key, queueID, p.resetAt)
 		}
+		if p.skipped() {
+			f.Skips.set(r.key, queueID, p.skippedTo)
+		}
 		if p.local {
 			f.Unreturned.set(r.key, queueID, p.master)
 		}
@@ -200,6 +206,7 @@ func (t *Table) load() {
 		r := t.row([]byte(group), []byte(topic))
 		for queueID, committed := range offsets {
 			r.queue(queueID).committed = max(committed, 0)
+			r.queue(queueID).skippedTo = f.Skips[key][queueID]
 		}
 		for _, queueID := range f.Resets[key] {
 			if p := r.queues[queueID]; p != nil {

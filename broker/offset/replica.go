@@ -122,7 +122,7 @@ func (t *Table) addRows(offsets byQueue) {
 func (s *Snapshot) progress(key string, queueID int32) progress {
 	p := progress{
 		committed: max(s.OffsetTable.get(key, queueID), None), start: s.Starts.get(key, queueID),
-		resetAt: s.ResetTimes[key][queueID],
+		resetAt: s.ResetTimes[key][queueID], skippedTo: s.Skips[key][queueID],
 	}
 	if slices.Contains(s.Resets[key], queueID) {
 		p.reset = resetPending
@@ -140,6 +140,7 @@ func (t *Table) follow(p *progress, master progress, fallIsReset bool) {
 		return
 	}
 	p.committed, p.start = master.committed, master.start
+	p.skippedTo = master.skippedTo
 	if newReset || master.reset == notReset {
 		t.forgetReset(p)
 	}

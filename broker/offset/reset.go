@@ -30,6 +30,10 @@ const (
 // Reset sets a group's offset (request code 222) and redirects its next pull. Commits are ignored until the client
 // pulls from there, also across a restart.
 func (t *Table) Reset(group, topic string, queueID int32, offset int64) {
+	t.reset(group, topic, queueID, offset, false)
+}
+
+func (t *Table) reset(group, topic string, queueID int32, offset int64, skips bool) {
 	r := t.row([]byte(group), []byte(topic))
 	r.mu.Lock()
 	p := r.queue(queueID)
@@ -37,7 +41,10 @@ func (t *Table) Reset(group, topic string, queueID int32, offset int64) {
 		t.resets.Add(1)
 	}
 	p.committed = max(offset, 0)
-	p.start = None
+	p.start, p.skippedTo = None, 0
+	if skips {
+		p.skippedTo = offset
+	}
 	p.reset = resetPending
 	t.stampReset(p)
 	r.mu.Unlock()
@@ -57,6 +64,14 @@ func (t *Table) Resetting() bool { return t.resets.Load() > 0 }
 func (t *Table) ResetPending(group, topic string, queueID int32) bool {
 	return t.Resetting() && t.progress([]byte(group), []byte(topic), queueID).reset == resetPending
 }
+
+// SkipPending is ResetPending for a Move that skips.
+func (t *Table) SkipPending(group, topic string, queueID int32) bool {
+	p := t.progress([]byte(group), []byte(topic), queueID)
+	return p.skipped() && p.reset == resetPending
+}
+
+func (p *progress) skipped() bool { return p.skippedTo > 0 && p.skippedTo == p.committed }
 
 // TakeReset advances a queue's reset for a pull at offset at. If ok, the pull must be redirected to offset.
 func (t *Table) TakeReset(group, topic string, queueID int32, at int64) (offset int64, ok bool) {
@@ -186,6 +201,8 @@ func (t *Table) forgetReset(p *progress) {
 // admit returns the outcome of a commit and advances a reset. The row's lock is held.
 func (p *progress) admit(offset int64) CommitResult {
 	switch {
+	case p.skipped() && offset < p.skippedTo:
+		return Ignored
 	case p.reset == notReset:
 		return Stored
 	case p.reset == resetSent && offset == max(p.committed, 0):
@@ -201,6 +218,8 @@ type Move struct {
 	Topic   string          `json:"topic"`
 	Offsets map[int32]int64 `json:"offsets"`
 	Cloned  bool            `json:"cloned,omitempty"` // the offsets replace all others, and no pull is redirected
+	// Skips makes the table ignore lower commits until a higher one, also from a client that disregards the redirect.
+	Skips bool `json:"skips,omitempty"`
 }
 
 // Apply carries out a move.
@@ -210,6 +229,6 @@ func (t *Table) Apply(m Move) {
 		return
 	}
 	for queueID, offset := range m.Offsets {
-		t.Reset(m.Group, m.Topic, queueID, offset)
+		t.reset(m.Group, m.Topic, queueID, offset, m.Skips)
 	}
 }

@@ -94,6 +94,7 @@ type progress struct {
 	pulled    int64          // next offset of the last pull, None before the first
 	start     int64          // lowest offset pulled before the first commit; None after it
 	resetAt   int64          // time of the last reset, ms, or 0
+	skippedTo int64          // see Move.Skips; it counts only while it equals committed
 	master    int64          // on a replica: the master's committed offset, or None
 	puller    uint64         // see SetPuller
 	filter    *filter.Filter // see SetFilter

@@ -23,7 +23,9 @@ type block struct {
 	popTime  int64
 	attempt  string // attemptId of the pop, or ""
 	msgs     []orderedMessage
-	notified bool // held pops were woken for its expiry
+	notified bool   // held pops were woken for its expiry
+	connID   uint64 // for Head, as is skipped; the journal keeps neither
+	skipped  bool
 }
 
 // until returns when the last unacknowledged message is visible again, or 0 if there is none.
@@ -151,7 +153,7 @@ func (w *Window) Counts(attemptID string, offset int64) int {
 
 func (w *Window) handedInOrder(p *Pop) (end int64, err error) {
 	due := p.due()
-	b := &block{popTime: p.PopTime, attempt: p.AttemptID, msgs: make([]orderedMessage, len(p.Offsets))}
+	b := &block{popTime: p.PopTime, attempt: p.AttemptID, connID: p.ConnID, msgs: make([]orderedMessage, len(p.Offsets))}
 	w.mu.Lock()
 	for i, offset := range p.Offsets {
 		b.msgs[i] = orderedMessage{offset: offset, due: due, count: w.block.count(p.AttemptID, offset)}

@@ -24,6 +24,7 @@ type Pop struct {
 	InvisibleMs int64
 	Order       bool
 	AttemptID   string // of an ordered pop, or ""
+	ConnID      uint64 // the consumer's connection
 	// WallOffsetMs is how far PopTime, which is wall time, is ahead of the message clock.
 	WallOffsetMs int64
 }

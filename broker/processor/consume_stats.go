@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -18,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -50,6 +52,9 @@ type ConsumeStats struct {
 	Expiry                 *expiry.Service // may be nil
 	// Standing says since when a group is behind, in one topic or for "" in all. It may be nil.
 	Standing func(group, topic string) history.Standing
+	// Obstacles and Consumed, a rate per second, are for requests with showWaiting. They may be nil.
+	Obstacles func(group string) finding.Obstacles
+	Consumed  func(group, topic string) float64
 	// DelayedIn returns the number of pending delayed messages of at least the given topics. It may be nil.
 	DelayedIn func(topics []string) map[string]int64
 	// Delayed is used without DelayedIn.
@@ -89,7 +94,10 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 	}
 	online := c.Clients.Group([]byte(req.ConsumerGroup))
 	var rows queueTable
-	tps := 0.0
+	tps, rate := 0.0, c.Stats.GotTPS
+	if waiting && c.Consumed != nil {
+		rate = c.Consumed
+	}
 	shown := []string{message.PrefixRetry + req.ConsumerGroup}
 	for _, name := range topics {
 		config := c.Topics.Get([]byte(name))
@@ -113,7 +121,7 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 			}
 		}
 		shown = append(shown, name)
-		tps += c.Stats.GotTPS(req.ConsumerGroup, name)
+		tps += rate(req.ConsumerGroup, name)
 	}
 	ex.Reply.Body = rows.body("consumeTps", tps)
 	if !waiting {
@@ -125,6 +133,11 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 	}
 	if c.Standing != nil && req.TopicList == "" {
 		if err := addMember(ex, "standing", c.Standing(req.ConsumerGroup, req.Topic)); err != nil {
+			return err
+		}
+	}
+	if c.Obstacles != nil {
+		if err := cmp.Or(addMember(ex, "obstacles", c.Obstacles(req.ConsumerGroup)), addMember(ex, "nowMs", clock.WallMillis(c.Clock))); err != nil {
 			return err
 		}
 	}

@@ -233,12 +233,32 @@ func (o *OffsetReset) pushReset(
 		if m.Version < resetPushSince {
 			return remoting.Errorf(remoting.SystemError, "the client does not support this feature. version=%d", m.Version)
 		}
-		if err := client.Notify(m.Conn, remoting.ResetConsumerClientOffset, rpc.Ext(&head), body); err != nil {
-			o.Log.WithError(err).WithFields(logrus.Fields{"group": req.Group, "clientId": m.ClientID}).
-				Warn("cannot push an offset reset to a client")
-		}
+		o.push(m, &head, body)
 	}
 	return o.answer(ex, req.Topic, targets)
+}
+
+// Skip moves a group's offset in one queue past a message. stalled, if not "", is a member that has stopped pulling
+// because its buffer is full. It would never see the redirect, so it is told to drop the queue.
+func (o *OffsetReset) Skip(group, topicName string, queueID int32, to int64, stalled string) error {
+	err := o.move(offset.Move{Group: group, Topic: topicName, Offsets: map[int32]int64{queueID: to}, Skips: true})
+	pulls, online := o.Polls.Nudge(topicName, queueID, group), o.Clients.Group([]byte(group))
+	o.Polls.WakeAll(topicName, group)
+	if err != nil || pulls > 0 || online == nil {
+		return err
+	}
+	for _, m := range online.Members {
+		if body, err := o.pushBody(m.Language, topicName, []queueAt{{queueID, to}}); err == nil && m.ClientID == stalled {
+			o.push(m, &remoting.ResetConsumerClientOffsetRequest{Topic: topicName, Group: group}, body)
+		}
+	}
+	return nil
+}
+
+func (o *OffsetReset) push(m client.Member, head *remoting.ResetConsumerClientOffsetRequest, body []byte) {
+	if err := client.Notify(m.Conn, remoting.ResetConsumerClientOffset, rpc.Ext(head), body); err != nil {
+		o.Log.WithError(err).WithFields(logrus.Fields{"group": head.Group, "clientId": m.ClientID}).Warn("cannot push an offset reset to a client")
+	}
 }
 
 func (o *OffsetReset) pushTargets(req *remoting.InvokeBrokerToResetOffsetRequest, config *topic.Config) ([]queueAt, error) {

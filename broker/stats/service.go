@@ -200,6 +200,16 @@ func (s *Service) Got(group, topic string) int64 {
 	return 0
 }
 
+// Acked is like Got for acknowledgements.
+func (s *Service) Acked(group, topic string) int64 {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	if g := s.groups[topic+"@"+group]; g != nil {
+		return g.acks.sum.Load()
+	}
+	return 0
+}
+
 // DeleteTopic forgets a topic's counters and its groups'.
 func (s *Service) DeleteTopic(topic string) {
 	s.mu.Lock()

@@ -31,6 +31,7 @@ var actionMembers = regexp.MustCompile(`\b(total|messages|dueMs|paused|times|sta
 func actionCases() []actionCase {
 	const send, name = `POST /test/messages {"topic":"NAME","text":"x","properties":{`, "?topic=NAME&key=k"
 	const pending, named, stored, user = "pending?topic=NAME", "named?topic=NAME", "purge?topic=NAME", "users/NAME"
+	const skipped = "?group=NAME&topic=NAME&queue=0&offset=0&broker=broker-b"
 	const onB = " brokers:[broker-b] differs:[existence]"
 	then := func(steps []string, more ...string) []string { return slices.Concat(steps, more) }
 	topic := []string{"PUT /test/topics/NAME?queues=1", "topics NAME"}
@@ -61,6 +62,8 @@ func actionCases() []actionCase {
 		{operations.Resend, then(topic, send+"}}"), "resend {id}", "", "resend?id={id}", stored, "messages:2"},
 		{operations.CountPurge, then(topic, send+"}}"), "topics purge NAME --dry-run --json", "?topic=NAME", "show-purge?topic=NAME", "", "messages:1"},
 		{operations.Purge, then(topic, send+"}}"), "topics purge NAME", "?topic=NAME", "purge?topic=NAME", stored, "messages:0"},
+		{operations.Skip, then(topic, send+"}}", "groups create NAME --topic NAME --start earliest"), "groups skip NAME NAME 0 0 --broker broker-b",
+			skipped, "skip" + skipped, "purge?topic=%25DLQ%25NAME", "messages:1"},
 		{operations.ChangeAttributes, []string{"PUT /test/groups/NAME"}, "groups pause NAME", `?group=NAME {"paused":true}`,
 			"pause-group?group=NAME", "attributes?group=NAME&broker=broker-a", "value:true"},
 		{operations.CreateUser, nil, "users create NAME --generate", ` {"name":"NAME"}`, "create-user?user=NAME", user, "users:[ disabled:false"},

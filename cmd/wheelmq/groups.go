@@ -27,7 +27,7 @@ func groupsCommand() *cobra.Command {
 		}
 		return groupList(ctx, cmd, c)
 	})
-	cmd.AddCommand(f.createGroup(), f.deleteGroup(), f.pauseGroup(), f.resumeGroup())
+	cmd.AddCommand(f.createGroup(), f.deleteGroup(), f.pauseGroup(), f.resumeGroup(), f.skipMessage())
 	return cmd
 }
 
@@ -59,10 +59,15 @@ func consumeMode(g *admin.Group) string {
 	switch {
 	case !g.Consuming:
 		words = append(words, "switched off")
+	case g.Refused != nil:
+		words = append(words, "refused")
 	case len(g.Members) == 0:
 		words = append(words, "offline")
 	}
 	if kind, ok := map[string]string{"CONSUME_PASSIVELY": "push", "CONSUME_ACTIVELY": "pull", "CONSUME_POP": "pop"}[g.ConsumeType]; ok {
+		if kind == "pull" && g.Pops {
+			kind = "simple"
+		}
 		words = append(words, kind)
 	}
 	if g.Lite != nil {
@@ -110,5 +115,6 @@ func groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name
 		for _, s := range g.Subscriptions {
 			out.row("wants:", s.Topic, s.Text, s.Type)
 		}
+		out.obstacle(g.Refused)
 	})
 }

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -187,6 +189,9 @@ func (f *lagFlags) show(cmd *cobra.Command, seen, before *lagSample, queues bool
 			out.pace(seen.Groups[0].Pace)
 			out.standing(&seen.Groups[0])
 		}
+		for i := range seen.Groups {
+			out.obstacles(&seen.Groups[i])
+		}
 	})
 }
 
@@ -199,7 +204,7 @@ func (t *table) groupLags(seen, before *lagSample) {
 			in, out = rates(&g, old, seen.AtMs-before.AtMs)
 		}
 		t.row(last.after(g.Pace.String(), g.Group, number(g.Lag), number(g.InFlight), waitingText(g.Delayed),
-			behind(g.Queues, seen.AtMs), in, out)...)
+			behind(g.Queues, cmp.Or(g.NowMs, seen.AtMs)), in, out)...)
 	}
 }
 
@@ -241,13 +246,16 @@ func behind(queues []admin.QueueLag, nowMs int64) string {
 	if oldest == 0 {
 		return "-"
 	}
-	return "< " + (time.Duration(max(0, nowMs-oldest)) * time.Millisecond).Round(time.Second).String()
+	return "< " + (time.Duration(max(1000, nowMs-oldest)) * time.Millisecond).Round(time.Second).String()
 }
 
 func (t *table) queueLags(g *admin.GroupLag) {
-	last := lastColumn(slices.ContainsFunc(g.Queues, func(q admin.QueueLag) bool { return q.Owner != "" }))
+	last := lastColumn(slices.ContainsFunc(g.Queues, func(q admin.QueueLag) bool { return q.Owner != "" || q.Blocked != nil }))
 	t.row(last.after("OWNER", "TOPIC", "BROKER", "QUEUE", "COMMITTED", "END", "LAG", "IN FLIGHT", "LAST CONSUMED WAS STORED")...)
 	for _, q := range g.Queues {
+		if q.Blocked != nil {
+			q.Owner = strings.TrimSpace(q.Owner + " (blocked)")
+		}
 		t.row(last.after(q.Owner, q.Topic, q.Broker, strconv.Itoa(int(q.QueueID)), number(q.Committed),
 			number(q.End), number(q.Lag), number(q.InFlight), instantOrDash(q.ConsumedMs))...)
 	}

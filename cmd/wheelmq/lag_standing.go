@@ -6,11 +6,28 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 func (t *table) standing(g *admin.GroupLag) {
 	if text := standingText(g); text != "" {
 		t.row(text)
+	}
+}
+
+func (t *table) obstacles(g *admin.GroupLag) {
+	t.obstacle(g.Refused)
+	for _, q := range g.Queues {
+		if q.Blocked != nil {
+			t.obstacle(&q.Blocked.Finding)
+		}
+	}
+}
+
+func (t *table) obstacle(f *finding.Finding) {
+	if f != nil {
+		t.row(f.Evidence)
+		t.row("  " + f.Cure)
 	}
 }
 
@@ -27,7 +44,9 @@ func standingText(g *admin.GroupLag) string {
 	case history.StandsStill:
 		return fmt.Sprintf("%s; it is connected, but has consumed nothing for %s", since, seconds(g.Standing.StandsStillMs()))
 	case history.NoConsumer:
-		return since + "; no consumer is connected"
+		if g.Refused == nil {
+			return since + "; no consumer is connected"
+		}
 	case history.CatchesUp:
 		return fmt.Sprintf("%s; at its present pace it will have caught up in %s", since, seconds(inMs))
 	case history.FallsBack:

@@ -21,7 +21,8 @@ type groupRow struct {
 	Members       int
 	Lag, InFlight int64
 	Rate          float64
-	Pace          *admin.Pace // only in the list of groups
+	Pace          *admin.Pace // only in the list of groups, as is Refused
+	Refused       bool
 	history.Stillness
 }
 
@@ -88,7 +89,7 @@ func loadGroups(r *request) (any, error) {
 			return nil, err
 		}
 		page.Rows[i].Lag, page.Rows[i].InFlight = lag.Lag, lag.InFlight
-		page.Rows[i].Pace = lag.Pace
+		page.Rows[i].Pace, page.Rows[i].Refused = lag.Pace, lag.Refused != nil
 	}
 	return page, r.bad
 }
@@ -98,6 +99,7 @@ type groupDetail struct {
 	Rate          float64
 	Expired       int64
 	Queues        listing[admin.QueueLag]
+	Blocked       []admin.QueueLag
 	Members       listing[admin.Member]
 	Subscriptions listing[admin.Subscription]
 	Topics        []string
@@ -120,6 +122,7 @@ func loadGroup(r *request) (any, error) {
 		return nil, err
 	}
 	d.Standing = r.standingNote(&lag)
+	d.Blocked = firstRows(slices.DeleteFunc(slices.Clone(lag.Queues), func(q admin.QueueLag) bool { return q.Blocked == nil }))
 	if d.History, err = loadHistory(r, history.Group, group.Name); err != nil {
 		return nil, err
 	}

@@ -84,12 +84,16 @@ var screens = map[string]screen{
 }
 
 var acts = map[string]act{
-	"change":       {action: operations.StartJob, do: startJob, form: "change"},
-	"stop-job":     {action: operations.StopJob, next: "job"},
-	"resume-job":   {action: operations.ResumeJob, next: "job"},
-	"undo-job":     {action: operations.UndoJob, next: "job"},
-	"send":         {covers: operations.AnyGroup, needs: toChange, do: send, form: "send", done: "The message was sent."},
-	"reset":        {covers: allGroups, needs: toChange, do: resetOffsets, done: "The offsets were reset."},
+	"change":     {action: operations.StartJob, do: startJob, form: "change"},
+	"stop-job":   {action: operations.StopJob, next: "job"},
+	"resume-job": {action: operations.ResumeJob, next: "job"},
+	"undo-job":   {action: operations.UndoJob, next: "job"},
+	"send":       {covers: operations.AnyGroup, needs: toChange, do: send, form: "send", done: "The message was sent."},
+	"reset":      {covers: allGroups, needs: toChange, do: resetOffsets, done: "The offsets were reset."},
+	"skip": {
+		action: operations.Skip, body: func(r *request) any { return operations.SkipInput{Broker: r.Get("broker")} },
+		next: "group", done: "The message is a dead letter now. Restart the consumer if the queue does not move.",
+	},
 	"advance":      {covers: operations.OneServer, needs: operations.ToTest, do: advanceClock, form: "test", done: "The clock was turned."},
 	"add-fault":    {covers: operations.OneServer, needs: operations.ToTest, do: addFault, form: "test", done: "The fault is active."},
 	"remove-fault": {covers: operations.OneServer, needs: operations.ToTest, do: removeFault, done: "The fault was removed."},

@@ -28,7 +28,9 @@ func (r *request) standingNote(g *admin.GroupLag) *standingNote {
 	case history.StandsStill:
 		note.Tone, note.Outlook = "bad", r.T("It is connected, but has consumed nothing for %s.", r.Duration(s.StandsStillMs()))
 	case history.NoConsumer:
-		note.Outlook = r.T("It will not catch up, because no consumer is connected.")
+		if g.Refused == nil {
+			note.Outlook = r.T("It will not catch up, because no consumer is connected.")
+		}
 	case history.CatchesUp:
 		at := r.Format(r.NowMs+inMs+locale.Minute-1, layout)
 		note.Outlook = r.T("At its present pace it will have caught up in %s, by %s.", r.Duration(inMs), at)

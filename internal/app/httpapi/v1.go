@@ -124,7 +124,11 @@ func (m *Messages) run(w http.ResponseWriter, r *http.Request, to *messageRoute)
 	if r.Method != http.MethodPost { // nothing caches the answer to a POST, and no page embeds it
 		c.responseHeader["X-Content-Type-Options"], c.responseHeader["Cache-Control"] = noSniff, noStore
 	}
-	if err := m.serve(c, to); err != nil {
+	err := m.serve(c, to)
+	if to != nil && c.caller != nil && c.caller.Notes(err) && (to.operation == "send" || to.operation == "receive") {
+		c.caller.Note([]byte(r.PathValue("group")), []byte(r.PathValue("topic")), to.operation == "send", err)
+	}
+	if err != nil {
 		m.fail(c, err)
 	}
 	switch {

@@ -165,8 +165,11 @@ func (r *Recorder) Close() error {
 	return nil
 }
 
-// Forget drops a series, so that a later topic or group of its name begins without a past.
+// Forget drops a series, so that a later topic or group of its name begins without a past. It accepts a nil Recorder.
 func (r *Recorder) Forget(key Key) {
+	if r == nil {
+		return
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slot, ok := r.slots[key]; ok {
@@ -190,8 +193,11 @@ func (r *Recorder) writeEntry(slot int, e entry) error {
 	return nil
 }
 
-// BehindSince returns the SinceMs of a group's last sample.
+// BehindSince returns the SinceMs of a group's last sample. It accepts a nil Recorder.
 func (r *Recorder) BehindSince(group string) int64 {
+	if r == nil {
+		return 0
+	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if slot, ok := r.slots[Key{Group, group}]; ok {

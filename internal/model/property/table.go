@@ -16,6 +16,9 @@ const (
 	nextRecord = unmarked | Due | PopRetry | Transfer | ToRocketMQ
 )
 
+// SkippedBy names, on a dead letter, the operator who has skipped the message.
+const SkippedBy = "WMQ_SKIPPED_BY"
+
 // Table has the rows in the order of docs/reference/properties.md. Nothing may change it.
 var Table = []Row{
 	{"WMQ_TIMER_KEY", Client, asksToWait, Named, "[replaces](../build/recurring.md) the pending message with this key"},
@@ -37,6 +40,7 @@ var Table = []Row{
 	{"WMQ_SPREAD_BY", Broker, 0, Import, "how far the due time was moved"},
 	{"WMQ_TTL_FROM", Broker, Steers, Resend | Redrive | Import, "when the time to live started"},
 	{"WMQ_TTL_EXPIRED", Broker, Steers, Resend | Redrive | Import, "when a dead letter's message expired"},
+	{"WMQ_SKIPPED_BY", Broker, 0, anew | Retry | PopRetry, "who has made the dead letter with `wheelmq groups skip`"},
 	{"WMQ_READ_FROM", Broker, 0, anew | Retry | PopRetry, "the light queue to which a dead letter returns"},
 	{"WMQ_UNVERIFIED", Broker, 0, 0, "a client wrote the retry without the right to publish it"},
 	{"WMQ_BODY_COMPRESSION", Broker, 0, 0, "the format of a body that reaches a gRPC client compressed"},

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/shard"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -46,6 +47,19 @@ func AppendReadFrom(props []byte, stored string) []byte {
 		return props
 	}
 	return message.PropertyAppend(props, PropertyReadFrom, stored)
+}
+
+// DeadLetter returns the copy, for the topic letters, of a message that the broker takes from a group which reads stored.
+// The property mark says why.
+func DeadLetter(v *message.View, letters, stored, mark, value string) message.Record {
+	const room = 256 // for the added properties
+	props := Properties(make([]byte, 0, len(v.Properties)+room), v.Properties, property.Retry, ttl.PropertyExpired)
+	props = AppendReadFrom(props, stored)
+	props = message.PropertyAppend(props, message.PropertyRetryTopic, ttl.Origin(v.Topic, v.Properties))
+	if _, ok := message.PropertyGet(props, message.PropertyOriginMessageID); !ok {
+		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset))
+	}
+	return v.RecordFor(letters, 0, message.PropertyAppend(props, mark, value))
 }
 
 // Into returns the copy with which a delivered message, a retry or a dead letter enters a topic again. The copy's

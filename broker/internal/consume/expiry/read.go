@@ -15,7 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -61,14 +60,7 @@ func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 		s.tasks.Go(func(context.Context) { save() }) // a start adds the topic if this save is lost
 	}
 	origin := ttl.Origin(r.Topic, r.Properties)
-	props := copies.Properties(make([]byte, 0, len(r.Properties)+propertyRoom), r.Properties, property.Retry, ttl.PropertyExpired)
-	props = copies.AppendReadFrom(props, r.Stored)
-	props = message.PropertyAppend(props, message.PropertyRetryTopic, origin)
-	if _, ok := message.PropertyGet(props, message.PropertyOriginMessageID); !ok {
-		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, r.StoreHost, r.CommitLogOffset))
-	}
-	props = message.PropertyAppend(props, ttl.PropertyExpired, strconv.FormatInt(end, 10))
-	rec := r.RecordFor(letters, 0, props)
+	rec := copies.DeadLetter(&r.View, letters, r.Stored, ttl.PropertyExpired, strconv.FormatInt(end, 10))
 	rec.StoreHost = s.opts.StoreHost
 	defer s.unflushed.Store(true)
 	res, _, err := s.opts.Appender.Put(&rec, appender.FromBroker, nil)

@@ -56,6 +56,20 @@ func (l *Left) readerOf(group string, q *store.ConsumeQueue) *reader {
 	return r
 }
 
+// FirstWanted returns the offset of the first message from an offset on that passes a group's filters, or the queue's
+// end if none is near. The message may have expired since a member received it.
+func (l *Left) FirstWanted(group string, q *store.ConsumeQueue, from int64) int64 {
+	r := l.readerOf(group, q)
+	r.expiry = nil
+	from = max(from, l.Meter.Offsets.QueryStart([]byte(group), []byte(r.topic), r.queueID))
+	for at := from; at < min(q.Max(), from+readsPerQueue); at++ {
+		if r.wants(at) {
+			return at
+		}
+	}
+	return q.Max()
+}
+
 // filters returns the filters of a group's last read and of the members. Without a known filter, everything matches.
 func (l *Left) filters(p place, online *client.ConsumerGroup) (list []*filter.Filter) {
 	group, name := []byte(p.group), []byte(p.topic)

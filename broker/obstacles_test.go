@@ -1,0 +1,154 @@
+package broker_test
+
+import (
+	"math"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// blockedSays returns the texts of the findings about blocked queues.
+func (l *lab) blockedSays() (text string) {
+	for _, f := range l.broker.Findings() {
+		if f.Kind == finding.QueueBlocked {
+			text += f.Evidence + "; " + f.Cure
+		}
+	}
+	return text
+}
+
+func (l *lab) skip(at int64) error {
+	return rig.Err(l.broker.Skip(pop.Key{Group: "G", Topic: "T"}, at, "ann"))
+}
+
+func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
+	t.Parallel()
+	pulls := func(_ *lab, m *member) { m.pull("T", 0, 0, 0) }
+	after := func(attribute string) func(*lab, *member) {
+		return func(l *lab, m *member) {
+			pulls(l, m)
+			l.mustEditGroup("G", attribute)
+		}
+	}
+	for name, c := range map[string]struct {
+		model, tags string
+		prepare     func(*lab, *member)
+		at          int64 // -1: not blocked
+	}{
+		"pulled":          {client.Clustering, "*", pulls, 0},
+		"behind a filter": {client.Clustering, "b", pulls, 1},
+		"popped in order": {client.Clustering, "*", func(l *lab, _ *member) { l.popForAYear("G", true) }, 0},
+		"locked": {client.Clustering, "*", func(_ *lab, m *member) {
+			m.do(remoting.LockBatchMQ, nil, []byte(`{"consumerGroup":"G","clientId":"`+m.clientID+`","mqSet":[{"topic":"T","brokerName":"broker-a"}]}`))
+		}, 0},
+		"all filtered": {client.Clustering, "c", pulls, -1},
+		"not pulled":   {client.Clustering, "*", func(*lab, *member) {}, -1},
+		"popped":       {client.Clustering, "*", func(l *lab, _ *member) { l.popForAYear("G", false) }, -1},
+		"abandoned":    {client.Clustering, "*", func(l *lab, _ *member) { l.receive("G", 1, true) }, -1},
+		"paused":       {client.Clustering, "*", after("+paused=true"), -1},
+		"paced":        {client.Clustering, "*", after("+max.receive.tps=1"), -1},
+		"broadcasts":   {client.Broadcasting, "*", pulls, -1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newHistoryLab(t)
+			l.config.HistoryMaxSeries = 0
+			l.open(historyStartMs)
+			defer l.close()
+			l.sendTo("T", 0, "a", message.PropertyTags, "a")
+			l.sendTo("T", 0, "b", message.PropertyTags, "b")
+			m := l.join("G", client.ConsumePassively, c.model, c.tags, "T")
+			defer m.leave()
+			l.commit("G", "T", 0)
+			c.prepare(l, m)
+			l.passMinutes(2)
+			assert.Equal(t, l.blockedSays(), "", "after one observed minute")
+			l.passMinutes(1)
+			if c.at >= 0 {
+				assert.Contains(t, l.blockedSays(), "wheelmq groups skip G T 0 "+"01"[c.at:c.at+1]+" --broker broker-a")
+				require.NoError(t, l.skip(c.at))
+				l.want("%DLQ%G", "ab"[c.at:c.at+1])
+			}
+			assert.Equal(t, l.blockedSays(), "")
+			if c.at == 0 {
+				l.passMinutes(3)
+				assert.Contains(t, l.blockedSays(), "still works on a skipped message; restart")
+			}
+		})
+	}
+}
+
+func TestSkip_PassesOnePoppedMessageForGood(t *testing.T) {
+	t.Parallel()
+	for _, order := range []bool{true, false} {
+		l := openHistoryLab(t, false)
+		l.sendAll("T", "a", "b")
+		l.wantReceived("G", order, "a", "b")
+		require.NoError(t, l.skip(0))
+		l.kill()
+		assert.ErrorIs(t, l.skip(0), broker.ErrPassed)
+		l.want("%DLQ%G", "a")
+		l.advance(2 * time.Minute)
+		l.wantReceived("G", order, "b")
+	}
+}
+
+func TestSkip_OutlivesStaleCommitsAKillAndAFailover(t *testing.T) {
+	t.Parallel()
+	l, slave := newHistoryLab(t), newHistoryLab(t)
+	p := pairOf(t, l, slave)
+	l.sendAll("T", "a", "b", "c")
+	l.mustEditGroup("G")
+	assert.ErrorIs(t, l.skip(0), broker.ErrNotRead)
+	l.commit("G", "T", 0)
+	p.sync()
+	assert.Error(t, slave.skip(0), "on a slave")
+	assert.Error(t, l.skip(1), "past another message")
+	assert.Error(t, l.skip(3), "past the end")
+	require.NoError(t, l.skip(0))
+	for _, event := range []func(){func() {}, l.kill, func() { p.sync(); l = p.failover() }} {
+		event()
+		l.pullFrom("G", "T", 2)
+		l.pullFrom("G", "T", 2) // disregards the redirect
+		l.commit("G", "T", 0)
+		assert.ErrorIs(t, l.skip(0), broker.ErrPassed)
+		assert.Equal(t, l.broker.Lag("G", "T"), 2)
+		l.want("%DLQ%G", "a")
+	}
+	l.commit("G", "T", 2)
+	l.commit("G", "T", 0)
+	assert.Equal(t, l.broker.Lag("G", "T"), 3, "a client that has moved on may rewind")
+}
+
+func TestOut_CountsWhatIsConsumed(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		do   func(*lab)
+		want float64
+	}{
+		"pulled":       {func(l *lab) { l.pullFrom("G", "T", 0) }, 0},
+		"committed":    {func(l *lab) { l.pullFrom("G", "T", 0); l.commit("G", "T", 2) }, 2},
+		"jumped":       {func(l *lab) { l.commit("G", "T", 3) }, 0},
+		"popped":       {func(l *lab) { l.receive("G", 3, false) }, 0},
+		"acknowledged": {func(l *lab) { l.acknowledge(l.receive("G", 3, false)[1]) }, 1},
+	} {
+		l := openHistoryLab(t, false)
+		l.sendAll("T", "a", "b", "c")
+		l.mustEditGroup("G")
+		l.commit("G", "T", 0)
+		l.broker.SampleHistory(1000)
+		c.do(l)
+		l.broker.SampleHistory(1000)
+		_, out := l.broker.Rates()
+		assert.Equal(t, out[0], c.want, name)
+		assert.Equal(t, math.Round(2*l.broker.GroupRate("G", "T")), c.want, name)
+	}
+}

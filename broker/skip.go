@@ -1,0 +1,119 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/broker/pop"
+	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/model/property"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// stalledMs is the age of a queue's next message from which the member has stopped pulling.
+const stalledMs = 5000
+
+// Errors of Skip.
+var (
+	ErrNotRead = errors.New("the consumer group reads no such queue")
+	ErrPassed  = errors.New("the consumer group has already passed that message")
+)
+
+// Skip makes a dead letter of a popped message, or of a group's next message in a queue, and returns the message's ID.
+func (b *Broker) Skip(k pop.Key, at int64, by string) (id string, err error) {
+	b.skipping.Lock()
+	defer b.skipping.Unlock()
+	q, err := b.skippable(k, at)
+	if err == nil {
+		err = b.changes.Confirmable()
+	}
+	if err == nil {
+		err = b.visitAt(q.Stored, at, func(v *message.View) error {
+			id = idOf(v)
+			return b.putSkipped(k, v, by)
+		})
+	}
+	if err != nil {
+		return "", fmt.Errorf("nothing was skipped: %w", err)
+	}
+	if err := b.changes.Do(func() error { return b.pass(k, at) }); err != nil {
+		return id, fmt.Errorf("message %s is a dead letter now, but the consumer group may also get it: %w", id, err)
+	}
+	return id, nil
+}
+
+func (b *Broker) skippable(k pop.Key, at int64) (*lag.Queue, error) {
+	queues := b.lagMeter().Queues(k.Group, k.Topic)
+	switch online := b.clients.Group([]byte(k.Group)); {
+	case b.Standby():
+		return nil, errors.New("this broker is a slave")
+	case b.lite.Parent(k.Group) != "":
+		return nil, errors.New("a lite group passes a message when its retries are used up; lower them with --max-retries")
+	case online != nil && online.Broadcast():
+		return nil, errors.New("the members of a broadcasting group keep their own offsets")
+	case k.QueueID < 0 || int(k.QueueID) >= len(queues) || b.groups.System(k.Group) || !b.reads(k):
+		return nil, ErrNotRead
+	}
+	q := &queues[k.QueueID]
+	switch _, popped := b.pops.PopTime(k, at); {
+	case q.Stored == nil || at >= q.Stored.Max():
+		return nil, fmt.Errorf("the queue has no message at offset %d", at)
+	case popped:
+		return q, nil
+	case at < q.Committed:
+		return nil, ErrPassed
+	}
+	if next := b.cluster.left().FirstWanted(k.Group, q.Stored, q.Committed); at != next {
+		return nil, fmt.Errorf("the consumer group's next message is at offset %d, not %d", next, at)
+	}
+	return q, nil
+}
+
+// reads reports whether a group reads a topic, or has begun to before its members left.
+func (b *Broker) reads(k pop.Key) bool {
+	return slices.Contains(b.LagTopics(k.Group), k.Topic) || slices.Contains(b.offsets.Begun()[k.Group], k.Topic)
+}
+
+// putSkipped returns when the dead letter is on the disk and the replicas, so that no saved offset is ahead of it.
+func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
+	rec := copies.DeadLetter(v, message.PrefixDLQ+k.Group, k.Topic, property.SkippedBy, by)
+	rec.StoreHost = b.opts.StoreHost
+	if b.topics.CreateRetry(rec.Topic, 1, topic.PermRead|topic.PermWrite) == nil {
+		return fmt.Errorf("cannot create the topic %s", rec.Topic)
+	}
+	done := make(store.Results, 1)
+	_, pending, err := b.appender.Put(&rec, appender.FromBroker, done)
+	if pending {
+		err = appender.Refusal(<-done)
+	}
+	if err != nil {
+		return fmt.Errorf("store the dead letter: %w", err)
+	}
+	b.stats.GroupCounters([]byte(k.Group), provenance.RetryTopic(v)).DeadLetter()
+	return b.store.Flush()
+}
+
+func (b *Broker) pass(k pop.Key, at int64) error {
+	if skipped, err := b.pops.Skip(k, at); skipped || err != nil {
+		return err
+	}
+	// The group may have moved while the dead letter was stored.
+	q, err := b.skippable(k, at)
+	if err != nil {
+		return err
+	}
+	if _, popped := b.pops.PopTime(k, at); popped {
+		return errors.New("it was delivered again meanwhile; repeat the command")
+	}
+	var stalled holder
+	if b.ageAt(q.Stored, q.Pulled, q.Stored.Max(), b.NowMillis()) >= stalledMs {
+		stalled, _ = b.holderOf(k, q)
+	}
+	return b.resets.Skip(k.Group, k.Topic, k.QueueID, at+1, stalled.clientID)
+}

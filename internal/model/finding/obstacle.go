@@ -1,0 +1,28 @@
+package finding
+
+// Obstacles are what keeps a consumer group from its messages on one broker.
+type Obstacles struct {
+	Blocked []Blocked `json:"blocked,omitempty"`
+	Refused *Finding  `json:"refused,omitempty"`
+}
+
+// Blocked is a finding of the kind QueueBlocked, with the place of the message.
+type Blocked struct {
+	Finding
+	QueueID int32 `json:"queueId"`
+	Offset  int64 `json:"offset"`
+	// Skipped says that the member still works on an earlier, skipped message. The message at Offset is not to blame.
+	Skipped bool `json:"skipped,omitempty"`
+}
+
+// Anonymous returns a finding without users, addresses, IDs and the names that strangers chose, for a reader without a login.
+func (f Finding) Anonymous() Finding {
+	switch f.Kind {
+	case ConsumerRefused, ClientRefused:
+		f.Evidence, f.Cure = "access control refuses a client", "wheelmq doctor names the client and the cure"
+		f.Group, f.Topic = "", ""
+	case QueueBlocked:
+		f.Evidence = "group " + f.Group + " is blocked in a queue of " + f.Topic
+	}
+	return f
+}
