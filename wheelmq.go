@@ -48,6 +48,9 @@ func (i *Instance) HTTPAddr() string { return i.node.HTTPAddr() }
 // Health returns the health of the instance.
 func (i *Instance) Health() health.Report { return i.node.Health() }
 
+// Live reports the parts that only a restart brings back, as /live does. It costs less than Health.
+func (i *Instance) Live() health.Report { return i.node.Live() }
+
 // Console returns the web console, which the HTTP port serves under /console/. Mount it under any prefix:
 //
 //	mux.Handle("/mq/", http.StripPrefix("/mq", instance.Console()))

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -104,13 +103,10 @@ func (p *Pace) String() string {
 
 // PauseText returns "paused" with the end of the pause and, unless it holds on all, its brokers; or "" for nil.
 func PauseText(p *remoting.Pause) string {
-	switch {
-	case p == nil:
+	if p == nil {
 		return ""
-	case p.UntilMs == 0:
-		return onlyOn("paused", p.OnlyOn)
 	}
-	return onlyOn("paused until "+time.UnixMilli(p.UntilMs).UTC().Format(time.RFC3339), p.OnlyOn)
+	return onlyOn(p.Text(), p.OnlyOn)
 }
 
 // AllPaused reports whether the group has members, and each has a pause of its own.

@@ -15,18 +15,35 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 // Topology is the brokers and controllers of a cluster.
 type Topology struct {
-	Groups      []*ReplicaGroup   `json:"groups"`
-	Controllers []*Controller     `json:"controllers"`
-	Problems    []replica.Problem `json:"problems"` // the worst first
-	// Notes name what may be intended.
-	Notes []replica.Problem `json:"notes,omitempty"`
+	Groups      []*ReplicaGroup `json:"groups"`
+	Controllers []*Controller   `json:"controllers"`
+	// Findings lists what needs attention, the worst cause first.
+	Findings []finding.Finding `json:"findings"`
+	// Problems repeats the findings that are faults of servers, and Notes the others.
+	Problems []replica.Problem `json:"problems"`
+	Notes    []replica.Problem `json:"notes,omitempty"`
+
+	foreign []string // the groups of clusters that are not covered
 }
+
+// Refusal returns the error of a broker that has not let the user see its state, or nil.
+func (t *Topology) Refusal() error {
+	for _, g := range t.Groups {
+		if refused := g.where((*Replica).refused); len(refused) > 0 {
+			return refused[0].err
+		}
+	}
+	return nil
+}
+
+func (r *Replica) refused() bool { return hasCode(r.err, remoting.NoPermission) }
 
 // A ReplicaGroup is the brokers of one name.
 type ReplicaGroup struct {
@@ -47,6 +64,7 @@ type Replica struct {
 	elected     bool // so has the controller
 	controlled  bool // the controller has set BrokerID and InSync
 	learner     bool
+	findings    []finding.Finding
 	controllers []string
 	settings    map[string]string // of a WheelMQ broker
 }
@@ -70,12 +88,27 @@ func (c *Client) Registered(ctx context.Context) (map[string]remoting.BrokerData
 // Topology asks every broker and controller, WheelMQ's or RocketMQ's. Without given controllers it takes those of the
 // brokers' configurations.
 func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology, error) {
+	t, err := c.topology(ctx, controllers)
+	if err == nil && t.Refusal() != nil {
+		return nil, t.Refusal()
+	}
+	return t, err
+}
+
+func (c *Client) topology(ctx context.Context, controllers []string) (*Topology, error) {
 	registered, err := c.Registered(ctx)
 	if err != nil {
 		return nil, err
 	}
 	t := &Topology{Groups: []*ReplicaGroup{}, Controllers: []*Controller{}, Problems: []replica.Problem{}}
+	for _, b := range c.fixed {
+		t.replica(b.Name, b.Addr).routed = true
+	}
 	for name, data := range registered {
+		if !c.covers(data.Cluster) {
+			t.foreign = append(t.foreign, name)
+			continue
+		}
 		for id, addr := range data.BrokerAddrs {
 			r := t.replica(name, addr)
 			r.BrokerID, r.routed = id, id == masterID
@@ -93,19 +126,29 @@ func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology,
 			leader.Leader, leader.Error = false, err.Error()
 		}
 	}
-	for _, r := range append(asked, c.askReplicas(ctx, t)...) {
-		if hasCode(r.err, remoting.NoPermission) {
-			return nil, r.err
-		}
-	}
-	found, err := c.SurveyClusters(ctx)
+	c.askReplicas(ctx, t)
+	compared, err := c.compareGroups(ctx, t)
 	if err != nil {
 		return nil, err
 	}
-	ofUsers, notes := c.compareUsers(ctx, t)
-	t.assess(slices.Concat(found.Closed, found.Misspelled, ofUsers)...)
-	t.Notes = slices.Concat(found.Shared, notes)
+	t.assess(compared...)
 	return t, nil
+}
+
+// compareGroups finds what no single broker group can see.
+func (c *Client) compareGroups(ctx context.Context, t *Topology) ([]finding.Finding, error) {
+	clusters, err := c.SurveyClusters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ofUsers, intended := c.compareUsers(ctx, t)
+	notes := slices.Concat(findingsOf(finding.Settings, clusters.Shared...), findingsOf(finding.Access, intended...))
+	for i := range notes {
+		notes[i].Severity = finding.Note
+	}
+	absent, err := c.absentFindings(ctx, t)
+	return slices.Concat(absent, findingsOf(finding.NoSends, clusters.Closed...), findingsOf(finding.Settings, clusters.Misspelled...),
+		findingsOf(finding.Access, ofUsers...), c.laneFindings(ctx, t), notes), err
 }
 
 // replica returns the broker at an address, and adds an unknown broker to the topology.
@@ -135,6 +178,9 @@ func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica)
 		r.err = c.askReplica(ctx, r)
 		if r.err != nil {
 			r.Role, r.Error = replica.Unknown, r.err.Error()
+		}
+		if r.err == nil || r.refused() {
+			r.findings = c.askFindings(ctx, r)
 		}
 		return nil
 	})
@@ -261,6 +307,9 @@ func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error 
 		err = c.post(ctx, addr, remoting.ControllerGetSyncStateData, names, 0, &got)
 	}
 	for name, info := range got.ReplicasInfoTable {
+		if slices.Contains(t.foreign, name) {
+			continue
+		}
 		for i, m := range slices.Concat(info.InSyncReplicas, info.NotInSyncReplicas) {
 			r := t.replica(name, m.BrokerAddress)
 			if r.controlled && !m.Alive {

@@ -8,22 +8,26 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
-func (t *Topology) problem(state health.State, what, remedy string) {
-	t.Problems = append(t.Problems, replica.Problem{State: state, What: what, Remedy: remedy})
+func (t *Topology) problem(kind finding.Kind, what, remedy string) {
+	t.problemWithCommand(kind, what, remedy, "")
 }
 
-// problemWithCommand adds a problem whose remedy ends with a wheelmq controller command.
-func (t *Topology) problemWithCommand(state health.State, what, remedy, command string) {
-	t.Problems = append(t.Problems, replica.Problem{State: state, What: what, Remedy: remedy + command, Command: command})
+// problemWithCommand adds a finding whose cure ends with a wheelmq controller command.
+func (t *Topology) problemWithCommand(kind finding.Kind, what, remedy, command string) {
+	f := kind.Found(what, remedy+command)
+	f.Command = command
+	t.Findings = append(t.Findings, f)
 }
 
 // assess compares the servers' answers. It finds what no single server can see, and adds what each reports.
-func (t *Topology) assess(ofClusters ...replica.Problem) {
+func (t *Topology) assess(compared ...finding.Finding) {
+	t.Findings = compared
 	if len(t.Groups) == 0 {
-		t.problem(health.Down, "no broker is registered",
+		t.problem(finding.NoMaster, "no broker is registered",
 			"start one, or read /health of one that runs; brokers that wait for a master appear here with --controller")
 	}
 	for _, g := range t.Groups {
@@ -39,22 +43,35 @@ func (t *Topology) assess(ofClusters ...replica.Problem) {
 		t.assessSettings(g)
 	}
 	t.assessControllers()
-	t.Problems = append(t.Problems, ofClusters...)
-	rank := map[health.State]int{health.Down: -1}
-	slices.SortStableFunc(t.Problems, func(a, b replica.Problem) int { return rank[a.State] - rank[b.State] })
+	arranged, advised := finding.Arrange(t.Findings), make(map[string]bool)
+	t.Findings = []finding.Finding{}
+	for _, f := range arranged {
+		if f.Command != "" && advised[f.Command] { // several servers miss the same one
+			continue
+		}
+		advised[f.Command] = true
+		t.Findings = append(t.Findings, f)
+		p := replica.Problem{State: health.Degraded, What: f.Text(), Remedy: f.Cure, Command: f.Command}
+		if f.Severity.IsFault() {
+			p.State = health.State(f.Severity)
+			t.Problems = append(t.Problems, p)
+		} else {
+			t.Notes = append(t.Notes, p)
+		}
+	}
 }
 
 func (t *Topology) assessControllers() {
 	leaders := t.leaders()
 	if len(t.Controllers) > 0 && len(leaders) == 0 {
-		t.problem(health.Degraded, "no controller leads, so no master can be replaced", "start more than half of the controllers")
+		t.problem(finding.Controllers, "no controller leads, so no master can be replaced", "start more than half of the controllers")
 	}
 	for _, c := range t.Controllers {
 		if c.Error != "" {
-			t.problemWithCommand(health.Degraded, "controller: "+c.Error,
+			t.problemWithCommand(finding.Controllers, "controller: "+c.Error,
 				"start it, or run ", "wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
 		} else if c.KnowsNoLeader && len(leaders) > 0 {
-			t.problem(health.Degraded, "the controller at "+c.Address+" knows no leader",
+			t.problem(finding.Controllers, "the controller at "+c.Address+" knows no leader",
 				"check that it reaches the others and was added; if it was removed, take it out of controllerAddr")
 		}
 	}
@@ -67,7 +84,7 @@ func (t *Topology) assessControllers() {
 			}
 		}
 		if len(own) > 1 {
-			t.problem(health.Degraded, fmt.Sprintf("several controllers lead %s: %s", g.Name, strings.Join(own, " and ")),
+			t.problem(finding.Controllers, fmt.Sprintf("several controllers lead %s: %s", g.Name, strings.Join(own, " and ")),
 				"give all controllers the same controllerDLegerPeers, and all brokers the same controllerAddr")
 		}
 	}
@@ -116,48 +133,49 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
 	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Upstream != nil && r.Upstream.Connected })
 	switch none := g.Name + " has no master that answers"; {
+	case len(g.where(func(r *Replica) bool { return r.routed && r.refused() })) > 0: // the master answers, but tells nothing
 	case len(masters) > 1:
-		t.problem(health.Down, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
+		t.problem(finding.NoMaster, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
 			"if that lasts, stop the one with the lower epoch")
 	case len(masters) == 1 && masters[0].controlled && !masters[0].elected:
-		t.problem(health.Down, fmt.Sprintf("%s acts as master of %s, but the controller has replaced it", masters[0].Address, g.Name),
+		t.problem(finding.NoMaster, fmt.Sprintf("%s acts as master of %s, but the controller has replaced it", masters[0].Address, g.Name),
 			"check its connection to the controllers")
 	case len(masters) == 1 && !masters[0].routed:
-		t.problem(health.Down, fmt.Sprintf("the name server does not know %s as master of %s", masters[0].Address, g.Name),
+		t.problem(finding.NoMaster, fmt.Sprintf("the name server does not know %s as master of %s", masters[0].Address, g.Name),
 			"check that broker's namesrvAddr")
 	case len(masters) == 1:
 	case len(electable) > 0:
 		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
 		if len(answering) == 0 {
-			t.problemWithCommand(health.Down, none, remedy+"; if you have drained and retired the broker group, run ", t.forgetCommand(g.Name, g.Replicas...))
+			t.problemWithCommand(finding.NoMaster, none, remedy+"; if you have drained and retired the broker group, run ", t.forgetCommand(g.Name, g.Replicas...))
 			return
 		}
-		t.problem(health.Down, none, remedy)
+		t.problem(finding.NoMaster, none, remedy)
 	case len(copying) > 0: // a forced promotion could make a second master
-		t.problem(health.Down, fmt.Sprintf("%s, but %s is connected to %s", none, copying[0].Address, copying[0].MasterAddress),
+		t.problem(finding.NoMaster, fmt.Sprintf("%s, but %s is connected to %s", none, copying[0].Address, copying[0].MasterAddress),
 			"add this name server to that master's namesrvAddr, and check its brokerIP1")
 	case len(answering) > 0 && answering[0].Mode != replica.Controlled:
 		longest := slices.MaxFunc(answering, func(a, b *Replica) int { return cmp.Compare(a.MaxOffset, b.MaxOffset) })
-		t.problem(health.Down, none,
+		t.problem(finding.NoMaster, none,
 			"start the master; if it is lost, run wheelmq promote --force "+plaintext.ShellWord(longest.Address))
 	default:
-		t.problem(health.Down, none, "start the master, and the controllers if the group has them")
+		t.problem(finding.NoMaster, none, "start the master, and the controllers if the group has them")
 	}
 }
 
 func (t *Topology) assessReplica(r *Replica, hasMaster bool) {
-	who := r.BrokerName + " at " + r.Address
 	switch {
+	case r.refused():
 	case r.Error != "" && r.controlled:
-		t.problemWithCommand(health.Degraded, r.BrokerName+": "+r.Error, "start it; if it is gone for good, run ", t.forgetCommand(r.BrokerName, r))
+		t.problemWithCommand(finding.ServerDown, r.BrokerName+": "+r.Error, "start it; if it is gone for good, run ", t.forgetCommand(r.BrokerName, r))
 	case r.Error != "":
-		t.problem(health.Degraded, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
+		t.problem(finding.ServerDown, r.BrokerName+": "+r.Error, "start it, or check its brokerIP1")
 	case hasMaster && !r.InSync && !r.learner && len(r.Problems) == 0:
-		t.problem(health.Degraded, fmt.Sprintf("%s is not in sync and %d bytes behind", who, r.LagBytes),
+		t.problem(finding.Replication, fmt.Sprintf("%s is not in sync and %d bytes behind", r.label(), r.LagBytes),
 			"wait while that shrinks; otherwise read its log")
 	}
-	for _, p := range r.Problems {
-		p.What = who + ": " + p.What
-		t.Problems = append(t.Problems, p)
+	for _, f := range append(findingsOf(finding.Replication, r.Problems...), r.findings...) {
+		f.Brokers = []string{r.label()}
+		t.Findings = append(t.Findings, f)
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // assessSettings names each key of the group on which its brokers differ. It leaves out RocketMQ's brokers, whose
@@ -30,7 +30,7 @@ func (t *Topology) assessSettings(g *ReplicaGroup) {
 		if config.Follows(key.Name) {
 			remedy = fmt.Sprintf("wheelmq config set %s=VALUE --broker %s", key.Name, g.Name)
 		}
-		t.problem(health.Degraded,
+		t.problem(finding.Settings,
 			fmt.Sprintf("a failover of %s would change %s: it is %s", g.Name, key.Name, strings.Join(places, ", ")), remedy)
 	}
 }

@@ -86,8 +86,10 @@ func (b *Broker) assembleTopics() (err error) {
 	}); err != nil {
 		return err
 	}
+	b.missingGroups.Clock = o.Clock
 	if b.groups, err = subscription.New(subscription.Options{
 		Clock: o.Clock, Log: o.Log, Config: b.tables(), Journal: b.changes.Service, AutoCreate: c.AutoCreateSubscriptionGroup,
+		Missing: &b.missingGroups,
 	}); err != nil {
 		return err
 	}

@@ -62,6 +62,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -95,6 +96,8 @@ type Options struct {
 	Dialer remotingclient.Dialer
 	// Operate serves remoting.Operate and remoting.ReadBackup. It may be nil.
 	Operate remoting.Handler
+	// Findings returns those of the whole server. If it is nil, GET_FINDINGS lists only the broker's.
+	Findings func() []finding.Finding
 	// QueryQueue describes the queries that wait for a worker. It may be nil.
 	QueryQueue func() remoting.QueueStats
 	Faults     *fault.Rules // nil outside tests
@@ -128,6 +131,8 @@ type Broker struct {
 	levels *schedule.LevelTable
 	// virtual is the message clock if it is virtual, else nil.
 	virtual *clock.Virtual
+
+	refusedSends, missingGroups notice.Refusals
 
 	store        *store.Store
 	changes      changeLog

@@ -172,6 +172,12 @@ func (b *Broker) Stillness(group string) history.Stillness {
 
 // standing describes a group as it is now, with the trend of the samples. They know nothing of a single topic.
 func (b *Broker) standing(group, topic string) history.Standing {
+	s, _ := b.judge(group, topic)
+	return s
+}
+
+// judge is standing, and also returns what it has measured.
+func (b *Broker) judge(group, topic string) (history.Standing, history.Reading) {
 	var p history.Progress
 	var knownMs int64
 	topics := []string{topic}
@@ -179,5 +185,6 @@ func (b *Broker) standing(group, topic string) history.Standing {
 		topics = b.LagTopics(group)
 		p, knownMs = b.sampler.progressOf(group), b.sampler.recorder.BehindSince(group)
 	}
-	return p.Standing(b.readGroup(group, topics, func(topicReading) {}), b.NowMillis(), knownMs)
+	reading := b.readGroup(group, topics, func(topicReading) {})
+	return p.Standing(reading, b.NowMillis(), knownMs), reading
 }

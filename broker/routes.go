@@ -21,12 +21,13 @@ func (b *Broker) routes() []remoting.Route {
 func (b *Broker) sendRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	mayWrite := b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 })
+	b.refusedSends.Clock = o.Clock
 	b.send = processor.NewSend(processor.SendOptions{
 		Topics: b.topics, Groups: b.groups, Locks: b.locks, Appender: b.appender, Stats: b.stats, Clock: o.Clock, WireClock: o.WireClock,
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
 		TraceOn: c.TraceOn, Waits: b.store.Waits, MaxMessageSize: int(c.MaxMessageSize), Prepared: b.halves.Prepared, Requesters: b.clients,
 		AnyTime: b.timers, Polls: b.polls, NoteSender: b.clients.NoteSender, Writable: mayWrite, Placer: b.cluster.placement,
-		Notices: o.Notices, Rights: o.Rights, FromTimer: b.timers.Delivered,
+		Notices: o.Notices, Rights: o.Rights, FromTimer: b.timers.Delivered, Refusals: &b.refusedSends,
 		Dedup: b.dedup, Homes: b.cluster.homes, Budget: o.Budget, LightQueues: b.store, LightQuota: b.lightQuota, Quota: b.quota,
 		RejectTransactions: b.flag(func(c *config.Config) bool { return c.RejectTransactionMessage }),
 	})
@@ -165,6 +166,7 @@ func (b *Broker) adminRoutes() []remoting.Route {
 		b.syncServer.Routes(),
 		b.seeding.master.Routes(),
 		processor.Operations(o.Operate),
+		processor.Findings(b.serverFindings, o.Config.BrokerClusterName, o.Rights),
 		b.liteRoutes(),
 		processor.Lanes(b.lanes),
 		(&processor.Correction{Offsets: b.offsets, Store: b.store, Differences: o.Differences}).Routes(),

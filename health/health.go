@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // State of a part or of the whole.
@@ -67,7 +69,12 @@ func (r *Registry) RegisterServing(part string, check Check) {
 type Report struct {
 	State State             `json:"state"`
 	Parts map[string]Result `json:"parts"`
+	// Findings lists what needs attention, the worst cause first. A server fills it in for /health.
+	Findings []Finding `json:"findings,omitempty"`
 }
+
+// A Finding is one thing that needs attention, with its evidence, its cure and its runbook.
+type Finding = finding.Finding
 
 // Report runs every check.
 func (r *Registry) Report() Report {

@@ -1,5 +1,7 @@
 package remoting
 
+import "time"
+
 // FieldNow is the broker's time in ms, which may be virtual, in its answer to GetConsumeStats with showWaiting.
 const FieldNow = "nowMs"
 
@@ -18,4 +20,12 @@ type Pause struct {
 	UntilMs  int64  `json:"untilMs,omitempty"` // 0: until it is resumed
 	// OnlyOn names the broker groups that have the pause, unless all do. A tool sets it, not a broker.
 	OnlyOn []string `json:"onlyOn,omitempty"`
+}
+
+// Text says that there is a pause, and when it ends.
+func (p *Pause) Text() string {
+	if p.UntilMs == 0 {
+		return "paused"
+	}
+	return "paused until " + time.UnixMilli(p.UntilMs).UTC().Format(time.RFC3339)
 }

@@ -5,6 +5,7 @@ const (
 	Operate           int32 = 9050 // package internal/app/operations defines the body
 	ReadBackup        int32 = 9051 // the same
 	ForgetAbsentGroup int32 = 9052 // to a name server; the body is the group's name
+	GetFindings       int32 = 9053
 )
 
 // ClusterInfoRequest is the header of GET_BROKER_CLUSTER_INFO (106), which has none in RocketMQ.

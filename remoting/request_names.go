@@ -130,6 +130,7 @@ var requestNames = map[int32]string{
 	ControllerChangePeer:                 "CONTROLLER_CHANGE_PEER",
 	ControllerImportGroup:                "CONTROLLER_IMPORT_GROUP",
 	GetReplicaStatus:                     "GET_REPLICA_STATUS",
+	GetFindings:                          "GET_FINDINGS",
 	Operate:                              "OPERATE",
 	ReadBackup:                           "READ_BACKUP",
 	ListLiteTopics:                       "LIST_LITE_TOPICS",

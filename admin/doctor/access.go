@@ -27,7 +27,7 @@ func (e *examiner) checkAccess(ctx context.Context, c *admin.Client, b admin.Bro
 			e.report.ok(fmt.Sprintf("%s lets %s send to %s", b.Name, user, e.Topic))
 		}
 	case !e.refused(b, c.CheckConsume(ctx, b.Addr, e.Topic, e.Group)):
-		e.report.ok(fmt.Sprintf("%s lets %s consume %s in group %s", b.Name, user, e.Topic, e.Group))
+		e.report.ok(fmt.Sprintf("%s lets %s consume %s in the consumer group %s", b.Name, user, e.Topic, e.Group))
 	}
 	e.checkClock(ctx, c, b)
 }

@@ -4,8 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -21,37 +23,41 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		e.report.fail(NameServerDown, fmt.Sprintf("cannot list the name server's brokers: %v", err))
 		return
 	}
-	if e.masterless(ctx, c, len(registered) > 0) && len(registered) == 0 {
-		return
+	e.countMasters(ctx, c, len(registered))
+	used := registered
+	if e.Topic != "" && len(registered) > 0 {
+		used = e.route(ctx, c, registered)
 	}
-	if len(registered) == 0 {
-		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
-			"or its namesrvAddr names another name server")
-		return
-	}
-	e.report.ok(fmt.Sprintf("brokers registered: %d", len(registered)))
-	e.nameAbsent(ctx, c)
-	defer e.compareGroups(ctx, c, registered)
-	if e.Topic != "" {
-		registered = e.route(ctx, c, registered)
-	}
-	for _, b := range registered {
+	for _, b := range used {
 		if e.reach(ctx, b) {
 			e.checkAccess(ctx, c, b)
 			e.checkBinding(ctx, c, b)
-			e.checkReplication(ctx, c, b)
-			e.repeatNotices(ctx, c, b)
 		}
 	}
-	e.surveyClusters(ctx, c)
-	e.checkLanes(ctx, c)
+	if e.report.Fault != TLSMismatch && e.report.Fault != WrongKey { // no server would answer
+		e.addFindings(ctx, c, used)
+	}
+	e.compareGroups(ctx, c, registered)
 }
 
-// repeatNotices warns of what clients have asked a broker for without effect.
-func (e *examiner) repeatNotices(ctx context.Context, c *admin.Client, b admin.Broker) {
-	notices, _ := c.Notices(ctx, b.Addr) // checkClock has reported why this request fails
-	for _, notice := range notices {
-		e.report.warn(b.Name + ": " + notice)
+// countMasters notes the broker groups that lack a master. That is a fault if no other has one.
+func (e *examiner) countMasters(ctx context.Context, c *admin.Client, masters int) {
+	groups, _ := c.Registered(ctx) // the same request has just succeeded
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		if groups[name].BrokerAddrs[0] == "" {
+			e.report.WithoutMaster = append(e.report.WithoutMaster, name)
+		}
+	}
+	switch {
+	case masters > 0:
+		e.report.ok(fmt.Sprintf("brokers registered: %d", masters))
+		absent, _ := c.Absent(ctx) // likewise
+		e.report.WithoutMaster = append(e.report.WithoutMaster, absent...)
+	case len(groups) > 0:
+		e.report.fail(NoMaster, e.report.WithoutMaster[0]+" has slaves but no master, so it takes no messages")
+	default:
+		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
+			"or its namesrvAddr names another name server")
 	}
 }
 

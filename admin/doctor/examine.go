@@ -52,7 +52,9 @@ func Examine(ctx context.Context, opts Options) Report {
 	}
 	if e.report.Fault == None {
 		e.report.Sentence = "everything answers"
-		if slices.ContainsFunc(e.report.Steps, func(s Step) bool { return s.Warning }) {
+		if found := e.report.Findings; len(found) > 0 && found[0].Severity.IsFault() {
+			e.report.Sentence = "the masters that are registered answer, but " + found[0].Text()
+		} else if slices.ContainsFunc(e.report.Steps, func(s Step) bool { return s.Warning }) {
 			e.report.Sentence += ", but the warnings need attention"
 		} else if e.Topic != "" {
 			e.report.Sentence += ", and clients can use " + e.Topic

@@ -4,43 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // shownDifferences bounds those of one kind.
 const shownDifferences = 20
-
-// nameAbsent warns of the groups whose last broker has gone.
-func (e *examiner) nameAbsent(ctx context.Context, c *admin.Client) {
-	names, _ := c.Absent(ctx) // the same request has just succeeded
-	for _, name := range names {
-		e.report.warn("no broker of " + name + " is registered, so its messages wait: start one or, if the group is gone for good, " +
-			"run wheelmq cluster forget " + plaintext.ShellWord(name))
-		e.report.WithoutMaster = append(e.report.WithoutMaster, name)
-	}
-}
-
-// surveyClusters names the clusters that take no sends, and those that are entangled.
-func (e *examiner) surveyClusters(ctx context.Context, c *admin.Client) {
-	found, err := c.SurveyClusters(ctx)
-	if err != nil {
-		e.report.warn(fmt.Sprintf("cannot compare the clusters: %v", err))
-	}
-	for _, p := range found.Closed {
-		if says := p.What + ": " + p.Remedy; e.Topic == "" {
-			e.report.fail(NoSends, says)
-		} else {
-			e.report.warn(says) // the topic's route has decided
-		}
-	}
-	for _, p := range slices.Concat(found.Misspelled, found.Shared) {
-		e.report.warn(p.What + ": " + p.Remedy)
-	}
-}
 
 // compareGroups warns of what differs between the groups of a cluster. Of the topics it names only the examined one, if
 // there is one.

@@ -1,9 +1,11 @@
 package doctor
 
+import "github.com/wheelmq/wheelmq/internal/model/finding"
+
 // Fault names what is wrong.
 type Fault string
 
-// The faults that Examine distinguishes.
+// The faults that Examine distinguishes. The kind of any other finding that stops clients is a fault too.
 const (
 	None           Fault = ""
 	NotResolved    Fault = "name-not-resolved"
@@ -18,6 +20,8 @@ const (
 	WrongBinding   Fault = "wrong-binding"    // the group is a lite group that cannot read the topic
 	WrongKey       Fault = "wrong-key"
 	NoPermission   Fault = "permission-missing"
+	NoMaster       Fault = "no-master"
+	NotWritable    Fault = "master-not-writable"
 	ClockOff       Fault = "clock-off"
 )
 
@@ -27,6 +31,7 @@ type Step struct {
 	Says    string `json:"says"`
 	Warning bool   `json:"warning,omitempty"` // clients are served, but something needs attention
 	Command string `json:"command,omitempty"` // within Says, as in replica.Problem
+	Finding bool   `json:"finding,omitempty"` // the step repeats one of Report.Findings
 }
 
 // Report is the result of Examine.
@@ -34,6 +39,8 @@ type Report struct {
 	Fault    Fault  `json:"fault"`
 	Sentence string `json:"sentence"` // the diagnosis and the remedy
 	Steps    []Step `json:"steps"`
+	// Findings are those of the cluster, as far as they concern the examined topic and consumer group.
+	Findings []finding.Finding `json:"findings,omitempty"`
 	// WithoutMaster names the broker groups that take no messages.
 	WithoutMaster []string `json:"withoutMaster,omitempty"`
 }
@@ -50,4 +57,16 @@ func (r *Report) fail(fault Fault, says string) {
 	if r.Fault == None {
 		r.Fault, r.Sentence = fault, says
 	}
+}
+
+// found records a finding, which is only a warning if the fault is None.
+func (r *Report) found(f finding.Finding, fault Fault) {
+	r.Findings = append(r.Findings, f)
+	if says := f.Text() + ": " + f.Cure; fault == None {
+		r.warn(says)
+	} else {
+		r.fail(fault, says)
+	}
+	step := &r.Steps[len(r.Steps)-1]
+	step.Finding, step.Command = true, f.Command
 }

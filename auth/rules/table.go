@@ -124,6 +124,7 @@ var brokerRules = byCode(
 	added(superUser).on(remoting.ReadBackup), // it returns the users' passwords
 
 	// The broker.
+	added().on(remoting.GetFindings), // its handler leaves out what the user may not see
 	needs(cluster(get)).on(remoting.GetProducerConnectionList, remoting.ViewBrokerStatsData,
 		remoting.GetBrokerConsumeStats, remoting.GetAllProducerInfo, 355,
 		remoting.AuthGetUser, remoting.AuthListUser, remoting.AuthGetACL, remoting.AuthListACL),

@@ -119,6 +119,7 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 		for _, route := range tables[i].Routes {
 			// No permission is enough for these; see TestSlave_NeedsCredentials and TestSeveralGroups_UsersAndTLS.
 			covered := route.Code == remoting.GetSeed || route.Code == remoting.ReadBackup
+			covered = covered || route.Code == remoting.GetFindings // any user may ask; see TestIncidents
 			for _, r := range server.rows {
 				if slices.Contains(strings.Fields(r.codes), strconv.Itoa(int(route.Code))) {
 					covered = true

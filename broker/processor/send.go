@@ -67,6 +67,8 @@ type SendOptions struct {
 	Placer  Placer         // may be nil
 	Budget  *memory.Budget // may be nil
 	Notices *notice.Board  // may be nil
+	// Refusals takes the refused sends by topic. It may be nil.
+	Refusals *notice.Refusals
 	// Dedup drops duplicates, and may be nil. With a Placer, Dedup needs Homes.
 	Dedup *dedup.Service
 	Homes *homes.Service
@@ -195,6 +197,11 @@ func (s *Send) serve(ex *remoting.Exchange, reached stage) error {
 	ex.Reply.Ext.Fields(&s.texts.Load().head)
 	st := s.states.Get().(*sendState)
 	st.reached, st.placed = reached, reached == placed || s.opts.Placer == nil
+	if err := st.header.Decode(&ex.Req.Ext); err != nil { // as doctor's probe of a permission does
+		s.opts.Stats.PutFailed()
+		st.release()
+		return err
+	}
 	waits, err := s.handle(ex, st)
 	if err != nil && errors.Is(err, errUnplaced) {
 		defer st.release()
@@ -203,6 +210,7 @@ func (s *Send) serve(ex *remoting.Exchange, reached stage) error {
 	}
 	if err != nil {
 		s.opts.Stats.PutFailed()
+		s.opts.Refusals.Add(st.header.Topic, err)
 	}
 	if !waits {
 		st.release()
@@ -216,9 +224,6 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	st.started = ex.ReceivedMs()
 	if st.started == 0 && s.opts.WireClock != nil {
 		st.started = s.opts.WireClock.NowMillis()
-	}
-	if err := h.Decode(&ex.Req.Ext); err != nil {
-		return false, err
 	}
 	config, err := s.target(h, ex.Conn.RemoteAddr())
 	if err != nil {

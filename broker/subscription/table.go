@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
@@ -41,9 +42,10 @@ const maxNameLength = 120
 type Options struct {
 	Clock      clock.Clock
 	Log        logrus.FieldLogger
-	Config     persist.Dir    // holds subscriptionGroup.json; nil disables persistence
-	Journal    change.Journal // takes the changes; nil writes the file at each
-	AutoCreate bool           // autoCreateSubscriptionGroup
+	Config     persist.Dir      // holds subscriptionGroup.json; nil disables persistence
+	Journal    change.Journal   // takes the changes; nil writes the file at each
+	AutoCreate bool             // autoCreateSubscriptionGroup
+	Missing    *notice.Refusals // takes the groups that Find may not create; may be nil
 }
 
 // Table is the broker's groups. Its methods are safe for concurrent use; lookups of groups
@@ -147,6 +149,9 @@ func (t *Table) Find(group []byte) *Config {
 		return config
 	}
 	if !t.mayCreate(string(group)) {
+		if namePattern.Match(group) {
+			t.opts.Missing.Add(group, nil)
+		}
 		return nil
 	}
 	config := remoting.DefaultSubscriptionGroupConfig(string(group))

@@ -62,7 +62,7 @@ func watchBroken(ctx context.Context, instance *wheelmq.Instance, store string, 
 }
 
 func whatIsBroken(instance *wheelmq.Instance) error {
-	parts := instance.Health().Parts
+	parts := instance.Live().Parts
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		if parts[name].Restart {
 			return fmt.Errorf("the server needs a restart: %s: %s", name, parts[name].Reason)

@@ -20,8 +20,8 @@ func clusterCommand() *cobra.Command {
 	var cfg config.Replication
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Show masters, slaves and controllers, and what is wrong with them", Args: cobra.NoArgs,
-		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, and compare their answers.\n\n" +
-			"Exit codes: 0 all is well, 8 degraded, 9 a broker group or a broker is down or no broker group takes sends, 6 no name server answers.",
+		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, compare their answers, and list the findings.\n\n" +
+			"Exit codes: 0 the servers are sound, 8 degraded, 9 a broker group or a broker is down or no broker group takes sends, 6 no name server answers.",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "", "controllers host:port;host:port, instead of the brokers' own")
@@ -30,9 +30,7 @@ func clusterCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		if err := addAbsent(ctx, c, t); err != nil {
-			return err
-		}
+		addContextToCures(cmd, t.Findings)
 		addContextToRemedies(cmd, t.Problems)
 		if err := printResult(cmd, t, func(out *table) { out.topology(t) }); err != nil || len(t.Problems) == 0 {
 			return err
@@ -69,12 +67,10 @@ func (t *table) topology(cluster *admin.Topology) {
 		}
 		t.row(orDash(c.ID), c.Address, role)
 	}
-	t.problems(cluster.Problems)
-	for _, n := range cluster.Notes {
+	if len(cluster.Findings) > 0 {
 		t.row()
-		t.row("note", n.What)
-		t.row("", "-> "+n.Remedy)
 	}
+	t.findings(cluster.Findings)
 }
 
 func (t *table) replica(r *admin.Replica) {

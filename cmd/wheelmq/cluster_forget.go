@@ -5,15 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/health"
-	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 func (f *askFlags) forgetGroup() *cobra.Command {
@@ -52,18 +48,4 @@ func explainMissed(notes io.Writer, err error) error {
 		return nil
 	}
 	return &exitError{exitDown, fmt.Errorf("%w: if it still runs, repeat the command when it answers", silent)}
-}
-
-// addAbsent adds a problem for each group whose last broker has gone, unless a controller has told of the group.
-func addAbsent(ctx context.Context, c *admin.Client, t *admin.Topology) error {
-	names, err := c.Absent(ctx)
-	for _, name := range slices.Backward(names) {
-		if !slices.ContainsFunc(t.Groups, func(g *admin.ReplicaGroup) bool { return g.Name == name }) {
-			t.Problems = slices.Insert(t.Problems, 0, replica.Problem{
-				State: health.Down, What: "no broker of " + name + " is registered, so its messages wait",
-				Remedy: "start one or, if the broker group is gone for good, run wheelmq cluster forget " + plaintext.ShellWord(name),
-			})
-		}
-	}
-	return err
 }

@@ -17,12 +17,12 @@ func doctorCommand() *cobra.Command {
 	var f askFlags
 	var topic, group string
 	cmd := &cobra.Command{
-		Use: "doctor [TOPIC]", Short: "Find out why clients do not reach a broker or a topic",
+		Use: "doctor [TOPIC]", Short: "Find out what is wrong with servers, clients or a topic",
 		Args: cobra.MaximumNArgs(1),
 		Long: "Repeat the steps of a client: resolve and ask the name server, ask for the topic's route, connect to the broker at the\n" +
-			"advertised address. The first fault is reported in one sentence. With several broker groups, name what differs\n" +
-			"between them.\n\n" +
-			"Exit codes: 0 everything answers, 3 the topic does not exist, 9 only some broker groups have a master or none takes sends,\n" +
+			"advertised address. Then list the findings of all servers, the worst cause first, each with its cure and its runbook.\n" +
+			"A topic limits them to its clients. With several broker groups, name what differs between them.\n\n" +
+			"Exit codes: 0 clients are served, 3 the topic does not exist, 9 only some broker groups have a master or none takes sends,\n" +
 			"6 anything else is wrong, 1 a wrong option.",
 		Example: "  wheelmq doctor --namesrv mq.example.com:9876 orders",
 	}
@@ -46,6 +46,7 @@ func doctorCommand() *cobra.Command {
 		report := doctor.Examine(ctx, doctor.Options{
 			NameServers: way.NameServers, Topic: topic, Group: group, Timeout: f.timeout, Dialer: way.Dialer,
 		})
+		addContextToCures(cmd, report.Findings)
 		for i, s := range report.Steps {
 			report.Steps[i].Says = withContext(cmd, s.Says, s.Command)
 			report.Sentence = withContext(cmd, report.Sentence, s.Command)
@@ -80,16 +81,19 @@ func oneTopic(flag string, args []string) (string, error) {
 	return args[0], nil
 }
 
+// diagnosis begins with the steps that have failed, because they may cause the findings.
 func (t *table) diagnosis(r *doctor.Report) {
-	for _, s := range r.Steps {
-		verdict := "ok"
-		if !s.OK {
-			verdict = "WRONG"
-		} else if s.Warning {
-			verdict = "warning"
+	steps := func(verdict string, ok, warning bool) {
+		for _, s := range r.Steps {
+			if s.OK == ok && s.Warning == warning && !s.Finding {
+				t.row(verdict, s.Says)
+			}
 		}
-		t.row(verdict, s.Says)
 	}
+	steps("WRONG", false, false)
+	t.findings(r.Findings)
+	steps("warning", true, true)
+	steps("ok", true, false)
 	if r.Fault == doctor.None {
 		t.row("", r.Sentence)
 	}

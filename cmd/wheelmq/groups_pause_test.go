@@ -35,7 +35,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	}
 	l.expect(0, "the group is "+until, why)
 	for _, line := range []string{doctor, "doctor orders", "doctor"} {
-		l.expect(0, "get no message: wheelmq groups resume billing", line)
+		l.expect(0, "get no message -> run wheelmq groups resume billing", line)
 	}
 	l.visit(b, "GET /console/groups", http.StatusOK, "Paused until", "at most 50 a second")
 	l.expect(0, "billing gets messages", "groups resume billing")
@@ -58,7 +58,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	for _, line := range []string{"groups", "groups billing", "lag", "lag billing"} {
 		l.expect(0, "paused only on broker-b, at most 50/s", line)
 	}
-	l.expect(0, "paused only on broker-b, so its consumers get no message from there", doctor)
+	l.expect(0, "note broker-b: consumer group billing is paused, so", doctor)
 	l.visit(a, "GET /console/groups", http.StatusOK, "Paused (only on broker-b)")
 
 	// A pause that is over goes with the next change.

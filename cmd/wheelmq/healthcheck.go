@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
 type healthcheckFlags struct {
@@ -90,13 +91,18 @@ func (f *healthcheckFlags) ask(ctx context.Context) (report health.Report, body 
 
 func hasBroker(report health.Report) bool { return report.Parts["store"].State != "" }
 
-// describe prints the state, and the parts that are not up.
+// describe prints the state, the parts that are not up, and the other findings.
 func describe(cmd *cobra.Command, report health.Report) {
 	out := cmd.OutOrStdout()
 	fmt.Fprintln(out, report.State)
 	for _, part := range slices.Sorted(maps.Keys(report.Parts)) {
 		if result := report.Parts[part]; result.State != health.Up {
 			fmt.Fprintf(out, "  %s is %s: %s\n", part, result.State, oneLine(withContext(cmd, result.Reason, result.Commands)))
+		}
+	}
+	for _, f := range report.Findings {
+		if !f.Severity.IsFault() {
+			fmt.Fprintf(out, "  %s: %s\n", f.Severity, plaintext.Line(f.Text()))
 		}
 	}
 }

@@ -20,9 +20,10 @@ import (
 )
 
 // shown names the code whose texts reach a page: a directory, a file, or a function or variable of a directory. Health
-// checks are found without a row, and so are the functions that return a text to any of these.
+// checks and findings are found without a row, and so are the functions that return a text to any of these.
 var shown = []string{
 	"admin/explain", "admin:PauseText", "admin:CheckDeletion", "admin/start.go", "admin/pace.go",
+	"internal/model/finding", "internal/model/lane:Warning", "internal/model/lane:WaitingText", "internal/base/notice:kinds",
 	"internal/text/instant", "internal/text/duration",
 	"internal/app/operations/cluster.go", "internal/app/operations/view.go", "internal/app/operations/outsiders.go",
 	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue",
@@ -34,7 +35,7 @@ var shown = []string{
 }
 
 // unshown are the directories whose health reasons only commands print.
-var unshown = regexp.MustCompile(`^(cmd|admin|test|tools|console)(/|$)`)
+var unshown = regexp.MustCompile(`^(cmd|admin/doctor|test|tools|console)(/|$)`)
 
 func TestEverySentenceOfTheServerIsTranslated(t *testing.T) {
 	zh := Locale{Chinese, time.UTC}
@@ -89,7 +90,7 @@ func findSentences(t *testing.T, root string) map[string]string {
 		for i := 0; i < len(todo); i++ {
 			eachText(todo[i].node, func(at token.Pos, text string) { sentences[text] = files.Position(at).String() }, func(name string) {
 				for _, d := range declarations {
-					mayBeAnother := name == "String" && d.file != todo[i].file
+					mayBeAnother := (name == "String" || name == "Error") && d.file != todo[i].file
 					if d.name == name && d.givesText && !mayBeAnother && !slices.Contains(todo, d) {
 						todo = append(todo, d)
 					}
@@ -156,7 +157,7 @@ func nameOf(e ast.Expr) string {
 func reportsHealth(node ast.Node) (found bool) {
 	for n := range ast.Preorder(node) {
 		if e, ok := n.(*ast.SelectorExpr); ok {
-			found = found || nameOf(e) == "health.Degraded" || nameOf(e) == "health.Down"
+			found = found || nameOf(e) == "health.Degraded" || nameOf(e) == "health.Down" || nameOf(e.X) == "finding"
 		}
 	}
 	return found

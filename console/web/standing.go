@@ -43,15 +43,3 @@ func (r *request) standingNote(g *admin.GroupLag) *standingNote {
 	}
 	return note
 }
-
-func stillFindings(r *request, groups []groupRow) (list []finding) {
-	for _, g := range groups {
-		if ms := g.StandsStillMs(); ms > 0 {
-			list = append(list, finding{
-				Text:   r.T("Consumer group %s is connected, but has consumed nothing for %s and is behind by %s.", g.Name, r.Duration(ms), g.Lag),
-				Advice: "See who owns its queues", Link: link("group", "group", g.Name),
-			})
-		}
-	}
-	return firstRows(list)
-}

@@ -1,5 +1,43 @@
 # Alerts for WheelMQ. deploy/prometheus/alerts_test.yml tests each rule (promtool test rules).
 groups:
+  # These rules fire for the findings that wheelmq doctor lists. The other groups watch single figures and their trends.
+  - name: wheelmq-findings
+    rules:
+      - alert: WheelMQ_Down
+        expr: 'wheelmq_findings{severity="down"} > 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Clients are refused or due messages wait on {{ or $labels.node_id $labels.instance }} ({{ $labels.kind }})'
+          description: 'wheelmq doctor and GET /health give the evidence and the cure.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/{{ $labels.runbook }}
+      - alert: WheelMQ_UnreadDeleted
+        expr: 'wheelmq_findings{kind="unread-deleted"} > 0'
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Retention has deleted messages of {{ $labels.topic }} that {{ $labels.consumer_group }} had not read'
+          description: 'wheelmq doctor and GET /health give the evidence and the cure.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/{{ $labels.runbook }}
+      - alert: WheelMQ_DiskFillsUp
+        expr: 'wheelmq_findings{kind="disk-filling"} > 0'
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'The disk of {{ $labels.node_id }} is nearly so full that messages are deleted early'
+          description: 'wheelmq doctor and GET /health give the evidence and the cure.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/{{ $labels.runbook }}
+      - alert: WheelMQ_NeedsAttention
+        expr: 'sum without (severity) (wheelmq_findings{severity=~"degraded|warning",kind!~"unread-deleted|disk-filling"}) > 0'
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: '{{ $labels.kind }} on {{ or $labels.node_id $labels.instance }} {{ $labels.consumer_group }} {{ $labels.topic }}'
+          description: 'wheelmq doctor and GET /health give the evidence and the cure.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/{{ $labels.runbook }}
   - name: wheelmq-delays
     rules:
       - alert: RocketMQ_DelayServiceDown
@@ -97,15 +135,6 @@ groups:
         annotations:
           summary: '{{ $labels.node_id }} refuses sends because the disk is full'
           description: 'Reads and due deliveries continue. Free space or shorten fileReservedTime.'
-          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/disk-full.md
-      - alert: WheelMQ_DiskFillsUp
-        expr: 'wheelmq_store_disk_ratio > 0.85'
-        for: 10m
-        labels:
-          severity: warning
-        annotations:
-          summary: 'The store''s disk of {{ $labels.node_id }} is {{ $value | humanizePercentage }} full'
-          description: 'Above diskSpaceWarningLevelRatio, 0.9 unless set, sends are refused.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/disk-full.md
       - alert: WheelMQ_LogPinned
         expr: 'wheelmq_store_pinned == 1'

@@ -3,6 +3,86 @@ rule_files:
   - alerts.yml
 evaluation_interval: 1m
 tests:
+  - name: WheelMQ_Down fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="disk-full",severity="down"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_Down",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_Down does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="parked",severity="degraded"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_Down",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_UnreadDeleted fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="unread-deleted",severity="degraded"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_UnreadDeleted",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_UnreadDeleted does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="unread-at-risk",severity="warning"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_UnreadDeleted",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_DiskFillsUp fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="disk-filling",severity="warning"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_DiskFillsUp",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_DiskFillsUp does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="drain",severity="note"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_DiskFillsUp",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_NeedsAttention fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="queue-blocked",severity="warning"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NeedsAttention",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_NeedsAttention does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="paused",severity="note"}'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_NeedsAttention",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
   - name: RocketMQ_DelayServiceDown fires
     interval: 15s
     input_series:
@@ -238,26 +318,6 @@ tests:
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="WheelMQ_DiskFull",alertstate="firing"})'
         eval_time: 9m
-        exp_samples: []
-  - name: WheelMQ_DiskFillsUp fires
-    interval: 15s
-    input_series:
-      - series: 'wheelmq_store_disk_ratio{cluster="c",node_id="b"}'
-        values: '0.86x60'
-    promql_expr_test:
-      - expr: 'count(ALERTS{alertname="WheelMQ_DiskFillsUp",alertstate="firing"})'
-        eval_time: 14m
-        exp_samples:
-          - labels: '{}'
-            value: 1
-  - name: WheelMQ_DiskFillsUp does not fire
-    interval: 15s
-    input_series:
-      - series: 'wheelmq_store_disk_ratio{cluster="c",node_id="b"}'
-        values: '0.84x60'
-    promql_expr_test:
-      - expr: 'count(ALERTS{alertname="WheelMQ_DiskFillsUp",alertstate="firing"})'
-        eval_time: 14m
         exp_samples: []
   - name: WheelMQ_LogPinned fires
     interval: 15s

@@ -27,7 +27,7 @@ type screen struct{ name, path, shows string }
 func screens(p control.Produce, id string) []screen {
 	keys, tag := plaintext.Line(p.Keys), plaintext.Line(p.Tags)
 	return []screen{
-		{"overview", "../", "Consumer group billing gave up on 3 messages."},
+		{"overview", "../", "consumer group billing has dead letters (3 messages)"},
 		{"delays", "delays", tag},
 		{"change", "change?action=reschedule&property=KEYS=" + url.QueryEscape(p.Keys), keys},
 		{"jobs", "jobs", keys},

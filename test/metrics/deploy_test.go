@@ -112,7 +112,7 @@ func (s *server) addLimits(t *testing.T) {
 	binary := require.Value(peer.Binary())(t)
 	for _, line := range []string{
 		"topics create Limited --set max.send.tps=5", "groups create Limited --set max.receive.tps=5",
-		"lanes open Limited gray",
+		"lanes open Limited gray", "groups pause Limited",
 	} {
 		command := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "--timeout", limit.String(), "-n", s.NameServerAddr)...)
 		out, err := command.CombinedOutput()

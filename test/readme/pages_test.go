@@ -111,7 +111,7 @@ var examples = map[string]example{
 	"docs/runbooks/disk-full.md":        {before: server + "du() { command du \"$@\" || true; } # files come and go", prints: "commitlog"},
 	"docs/runbooks/message-missing.md":  {before: withOrders + "wheelmq send orders later --key order-4711 --in 1h", prints: "an earlier order"},
 	"docs/runbooks/no-master.md":        {before: server, prints: "master"},
-	"docs/runbooks/sends-fail.md":       {before: server, prints: "master"},
+	"docs/runbooks/sends-fail.md":       {before: server, prints: "everything answers"},
 	"docs/runbooks/server-down.md":      {before: withOrders + "stop"},
 }
 

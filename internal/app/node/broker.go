@@ -83,7 +83,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 		BuiltInRoute: n.builtInRoute, NameServers: n.externalNameServers, RequireGet: n.access.RequireGet, Sender: n.access.Sender,
 		Rights: n.access, Guard: n.access.Guard(),
 		Faults: n.faults, Rewound: n.rewound, Budget: n.budget, TrackInFlight: n.cfg.Test != nil,
-		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles, Operate: n.operate,
+		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles, Operate: n.operate, Findings: n.findings,
 		Route: n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
 	})
 	return run, err

@@ -2,12 +2,28 @@ package node
 
 import (
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // Health returns the health of the instance.
 func (i *Instance) Health() health.Report {
-	return i.report((*health.Registry).Report, health.Down)
+	report := i.diagnose()
+	report.Findings = finding.Shorten(report.Findings, shownFindings)
+	finding.Unquote(report.Findings)
+	return report
 }
+
+// diagnose is Health with all findings and their quotes.
+func (i *Instance) diagnose() health.Report {
+	var ofBroker []finding.Finding
+	if n := i.current(); n != nil {
+		ofBroker = n.finder.find(&n.slot)
+	}
+	return withFindings(i.report((*health.Registry).Report, health.Down), ofBroker)
+}
+
+// Live reports the parts that only a restart brings back. A starting server counts as live.
+func (i *Instance) Live() health.Report { return i.report((*health.Registry).Live, health.Up) }
 
 type reporter struct{ i *Instance }
 
@@ -17,8 +33,8 @@ func (r reporter) Report() health.Report { return r.i.Health() }
 // Ready implements console.Reporter.
 func (r reporter) Ready() health.Report { return r.i.report((*health.Registry).Ready, health.Down) }
 
-// Live implements console.Reporter. A starting server counts as live.
-func (r reporter) Live() health.Report { return r.i.report((*health.Registry).Live, health.Up) }
+// Live implements console.Reporter.
+func (r reporter) Live() health.Report { return r.i.Live() }
 
 // report queries the running node. If there is none, it reports the state without.
 func (i *Instance) report(ask func(*health.Registry) health.Report, without health.State) health.Report {

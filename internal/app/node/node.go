@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -44,6 +45,7 @@ type node struct {
 	notices     notice.Board
 	access      *access.Control
 	transport   *transport.Policy
+	diagnose    func() health.Report
 	operate     remoting.Handler
 	faults      *fault.Rules // faults and exchanges are nil outside tests
 	exchanges   *exchangelog.Log
@@ -56,6 +58,7 @@ type node struct {
 	cluster       *backend.Cluster // of both
 	member        *replica.Member  // nil without a broker
 	slot          brokerSlot
+	finder        finder
 	cutOff        cutOff
 	clock         clock.Clock    // the message clock
 	storeHost     netip.AddrPort // the broker's address in message ids
@@ -71,6 +74,7 @@ func (n *node) start() error {
 	n.notices.Log = n.log
 	n.metrics.MustRegister(processCollectors()...)
 	n.metrics.MustRegister(n.budget.Collectors()...)
+	n.registerFindings()
 	n.transport.RegisterHealth(n.health)
 	if err := n.startController(); err != nil {
 		return err

@@ -38,7 +38,8 @@ func (i *Instance) startNode() error {
 	n := &node{
 		cfg: &i.cfg, ports: &i.ports, log: i.log, memory: i.memory, differences: i.differences, faults: i.faults,
 		exchanges: i.exchanges, access: i.access, transport: i.transport, rewound: i.rewound.Load(), operate: i.operationServer.Handle,
-		budget: i.budget, stalls: &i.stalls,
+		diagnose: i.diagnose,
+		budget:   i.budget, stalls: &i.stalls,
 	}
 	i.starting = n
 	i.mu.Unlock()

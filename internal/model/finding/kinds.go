@@ -3,17 +3,58 @@ package finding
 // A Kind names a cause. It is the label "kind" of wheelmq_findings.
 type Kind string
 
-// The kinds, each cause before its effects.
+// The kinds, each cause before its effects. A finding about a part of /health has the severity of that part.
 var (
-	UnreadDeleted   = define("unread-deleted", Degraded, "disk-full")
-	DiskFilling     = define("disk-filling", Warning, "disk-full")
-	UnreadAtRisk    = define("unread-at-risk", Warning, "disk-full")
-	ConsumerRefused = define("consumer-refused", Warning, "cannot-connect")
-	ClientRefused   = define("client-refused", Warning, "cannot-connect")
-	QueueBlocked    = define("queue-blocked", Warning, "consumers-behind")
+	NeedsRestart  = define("needs-restart", Down, "server-down")
+	DiskFull      = define("disk-full", Down, "disk-full")
+	NoMaster      = define("no-master", Down, "no-master")
+	ServerDown    = define("server-down", Degraded, "server-down")
+	Replication   = define("replication", Degraded, "no-master")
+	Controllers   = define("controllers", Degraded, "no-master")
+	NoSends       = define("no-sends", Down, "sends-fail")
+	Access        = define("access", Degraded, "cannot-connect")
+	Registration  = define("registration", Degraded, "cannot-connect")
+	Damage        = define("damage", Degraded, "damage")
+	UnreadDeleted = define("unread-deleted", Degraded, "disk-full")
+	Retention     = define("retention", Degraded, "disk-full")
+	Delays        = define("delays", Degraded, "message-missing")
+	Parked        = define("parked", Degraded, "message-missing")
+	Peers         = define("peers", Degraded, "sends-fail")
+	Service       = define("service", Degraded, "server-down")
+	Settings      = define("settings", Degraded, "no-master")
+
+	DiskFilling         = define("disk-filling", Warning, "disk-full")
+	ConsumerRefused     = define("consumer-refused", Warning, "cannot-connect")
+	ClientRefused       = define("client-refused", Warning, "cannot-connect")
+	GroupMissing        = define("group-missing", Warning, "cannot-connect")
+	SendsRefused        = define("sends-refused", Warning, "sends-fail")
+	QueueBlocked        = define("queue-blocked", Warning, "consumers-behind")
+	SubscriptionsDiffer = define("subscriptions-differ", Warning, "consumers-behind")
+	Lane                = define("lane", Warning, "consumers-behind")
+	UnreadAtRisk        = define("unread-at-risk", Warning, "disk-full")
+	StandsStill         = define("stands-still", Warning, "consumers-behind")
+	NoConsumer          = define("no-consumer", Warning, "consumers-behind")
+	FallsBehind         = define("falls-behind", Warning, "consumers-behind")
+	TransactionOpen     = define("transaction-open", Warning, "message-missing")
+	DeadLetters         = define("dead-letters", Warning, "consumers-behind")
+	NoEffect            = define("no-effect", Warning, "message-missing")
+	Unchecked           = define("unchecked", Warning, "server-down")
+
+	Paused       = define("paused", Note, "consumers-behind")
+	MemberPaused = define("member-paused", Note, "consumers-behind")
+	Limited      = define("limited", Note, "consumers-behind")
+	Closed       = define("closed", Note, "sends-fail")
+	Drain        = define("drain", Note, "sends-fail")
+	Job          = define("job", Note, "message-missing")
+)
+
+var (
+	causesOfLag   = []Kind{ConsumerRefused, QueueBlocked}
+	symptomsOfLag = []Kind{StandsStill, NoConsumer, FallsBehind}
 )
 
 type row struct {
+	rank     int
 	severity Severity
 	runbook  string
 }
@@ -21,17 +62,11 @@ type row struct {
 var rows = make(map[Kind]row)
 
 func define(kind Kind, severity Severity, runbook string) Kind {
-	rows[kind] = row{severity, runbook}
+	rows[kind] = row{len(rows), severity, "https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/" + runbook + ".md"}
 	return kind
 }
 
 // Found returns a finding of this kind.
 func (k Kind) Found(evidence, cure string) Finding {
 	return Finding{Kind: k, Severity: rows[k].severity, Evidence: evidence, Cure: cure, Runbook: rows[k].runbook}
-}
-
-// About limits a finding to a consumer group and a topic. Either may be empty.
-func (f Finding) About(group, topic string) Finding {
-	f.Group, f.Topic = group, topic
-	return f
 }

@@ -1,0 +1,145 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// Survey is Topology for a user who may lack Get on the cluster. Its findings are then those that the user may see.
+func (c *Client) Survey(ctx context.Context) (*Topology, error) { return c.topology(ctx, nil) }
+
+// BestInformed returns a client of the name server that knows the most brokers, or c if none answers.
+func (c *Client) BestInformed(ctx context.Context) *Client {
+	counts, _ := askAll(c.opts.NameServers, func(addr string) (brokers int, _ error) {
+		groups, err := c.Via([]string{addr}).Registered(ctx)
+		for _, g := range groups {
+			brokers += len(g.BrokerAddrs)
+		}
+		return brokers, err
+	})
+	if most := slices.Max(append(counts, 0)); most > 0 {
+		return c.Via([]string{c.opts.NameServers[slices.Index(counts, most)]})
+	}
+	return c
+}
+
+// Covers reports whether the broker at an address has answered.
+func (t *Topology) Covers(addr string) bool {
+	return slices.ContainsFunc(t.Groups, func(g *ReplicaGroup) bool {
+		return len(g.where(func(r *Replica) bool { return r.ownAddress == addr })) > 0
+	})
+}
+
+// askFindings returns what a broker has found. RocketMQ's brokers and those of earlier releases find nothing.
+func (c *Client) askFindings(ctx context.Context, r *Replica) (list []finding.Finding) {
+	err := c.read(ctx, r.Address, remoting.GetFindings, nil, &list)
+	if unless(err, remoting.RequestCodeNotSupported, remoting.NoPermission) != nil {
+		list = append(list, unchecked(err))
+	}
+	if r.err != nil {
+		return list
+	}
+	// The broker's status has the same problems, each with its own remedy.
+	list = slices.DeleteFunc(list, func(f finding.Finding) bool { return strings.HasPrefix(f.Evidence, "replication: ") })
+	notices, _ := c.Notices(ctx, r.Address) // the request above has failed too
+	for _, notice := range notices {
+		if !slices.ContainsFunc(list, func(f finding.Finding) bool { return strings.HasSuffix(f.Evidence, notice) }) {
+			list = append(list, finding.NoEffect.Found("a property or a setting has no effect",
+				"change it; a broker remembers a client's mistake until its restart").Quoting(notice))
+		}
+	}
+	return list
+}
+
+func unchecked(cause error) finding.Finding {
+	return finding.Unchecked.Found("a check has failed", "try again; if that lasts, read the server's log").Quoting(cause.Error())
+}
+
+// label is the broker's name in a finding.
+func (r *Replica) label() string {
+	if r.routed {
+		return r.BrokerName
+	}
+	return r.BrokerName + " at " + r.Address
+}
+
+// findingsOf converts problems.
+func findingsOf(kind finding.Kind, problems ...replica.Problem) (list []finding.Finding) {
+	for _, p := range problems {
+		f := kind.Found(p.What, p.Remedy)
+		f.Severity, f.Command = finding.Severity(p.State), p.Command
+		list = append(list, f)
+	}
+	return list
+}
+
+// absentFindings names the groups whose last broker has gone, unless a controller has told of them.
+func (c *Client) absentFindings(ctx context.Context, t *Topology) (list []finding.Finding, _ error) {
+	groups, err := c.BrokerGroups(ctx, nil)
+	for _, absent := range groups {
+		told := slices.ContainsFunc(t.Groups, func(g *ReplicaGroup) bool { return g.Name == absent.Name })
+		if len(absent.Addrs) == 0 && !told && c.covers(absent.Cluster) {
+			list = append(list, finding.NoMaster.Found("no broker of "+absent.Name+" is registered, so its messages wait",
+				"start one or, if the broker group is gone for good, run wheelmq cluster forget "+plaintext.ShellWord(absent.Name)))
+		}
+	}
+	return list, err
+}
+
+func (c *Client) covers(cluster string) bool { return c.cluster == "" || c.cluster == cluster }
+
+// laneFindings names the lanes that make messages wait. Only all masters together can tell.
+func (c *Client) laneFindings(ctx context.Context, t *Topology) (list []finding.Finding) {
+	var masters []Broker
+	for _, g := range t.Groups {
+		for _, r := range g.where(func(r *Replica) bool { return r.routed && r.Writable }) {
+			masters = append(masters, Broker{Name: g.Name, Addr: r.Address})
+		}
+	}
+	if len(masters) == 0 {
+		return nil
+	}
+	c = c.Among(masters, c.opts.Local)
+	lanes, err := c.KnownLanes(ctx, "", false)
+	if slices.ContainsFunc(lanes, func(l Lane) bool { return l.State == lane.Open && l.Members == 0 }) {
+		lanes, err = c.KnownLanes(ctx, "", true) // counting reads messages
+	}
+	if err != nil {
+		return append(list, unchecked(err))
+	}
+	for _, l := range lanes {
+		if f := l.finding(); f.Kind != "" {
+			list = append(list, f.About(l.Base, ""))
+		}
+	}
+	return list
+}
+
+func (l *Lane) finding() (f finding.Finding) {
+	args := plaintext.ShellWord(l.Base) + " " + plaintext.ShellWord(l.Name)
+	switch {
+	case l.Warning() != "":
+		f = finding.Lane.Found(l.Warning(), "run wheelmq lanes close "+args)
+	case len(l.OpenOn) > 0:
+		f = finding.Lane.Found(fmt.Sprintf("the lane %s of %s is open only on %s", l.Name, l.Base, strings.Join(l.OpenOn, ", ")),
+			"run wheelmq lanes open "+args)
+	case l.State == lane.Open && l.Members == 0 && l.Waiting > 0:
+		f = finding.Lane.Found(fmt.Sprintf("the lane %s has no member and keeps %s from %s", l.Name, l.WaitingText(), l.Base),
+			fmt.Sprintf("start a consumer of %s, or run wheelmq lanes close %s", l.Group, args))
+	case l.State != lane.Open && l.Members > 0 && !l.Former:
+		f = finding.Lane.Found(fmt.Sprintf("the lane %s of %s is closed, so the consumers of %s get no message", l.Name, l.Base, l.Group),
+			"stop them, or run wheelmq lanes open "+args)
+	case l.State == lane.Closing:
+		f = finding.Lane.Found(fmt.Sprintf("the lane %s is handing its messages over to %s", l.Name, l.Base), "wheelmq lanes shows what is left")
+		f.Severity = finding.Note
+	}
+	return f
+}

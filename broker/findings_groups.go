@@ -1,0 +1,91 @@
+package broker
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// groupFindings names the consumer groups that do not get their messages.
+func (b *Broker) groupFindings() (list []finding.Finding) {
+	for _, group := range b.Groups() {
+		config, online := b.groups.Get(group), b.clients.Group([]byte(group))
+		if config == nil {
+			continue
+		}
+		found := b.pauseFindings(config)
+		if online != nil && online.DisputedTopic() != "" {
+			found = append(found, finding.SubscriptionsDiffer.Found(
+				fmt.Sprintf("the members of consumer group %s subscribe to %s differently, so each misses messages", group, online.DisputedTopic()),
+				"give all members the same topics and filters"))
+		}
+		if lane.Of(config.Attributes).Base == "" { // the lag of a lane includes the messages of others
+			found = append(found, b.lagFindings(group)...)
+		}
+		for _, f := range found {
+			list = append(list, f.About(group, ""))
+		}
+	}
+	for _, dead := range b.jobs.DeadLetterGroups() {
+		if dead.Messages > 0 {
+			list = append(list, finding.DeadLetters.Found(fmt.Sprintf("consumer group %s has dead letters", dead.Group),
+				"mend the consumer, then run wheelmq dlq resend "+plaintext.ShellWord(dead.Group)+" --all",
+			).About(dead.Group, "").Counting(dead.Messages))
+		}
+	}
+	return list
+}
+
+func (b *Broker) pauseFindings(config *remoting.SubscriptionGroupConfig) (list []finding.Finding) {
+	group, word := config.GroupName, plaintext.ShellWord(config.GroupName)
+	if !config.ConsumeEnable {
+		list = append(list, finding.Paused.Found(fmt.Sprintf("consumer group %s is switched off, so its consumers get no message", group),
+			"run wheelmq groups set "+word+" --consume"))
+	}
+	pace := b.pace.Status(group)
+	if pace == nil {
+		return list
+	}
+	if pace.Paused != nil {
+		list = append(list, finding.Paused.Found(fmt.Sprintf("consumer group %s is %s, so its consumers get no message", group, pace.Paused.Text()),
+			"run wheelmq groups resume "+word))
+	}
+	for _, m := range pace.PausedMembers {
+		member := plaintext.ShellWord(m.ClientID)
+		list = append(list, finding.MemberPaused.Found(fmt.Sprintf("the member %s of %s is %s, so it gets no message", member, group, m.Text()),
+			"run wheelmq groups resume "+word+" --member "+member))
+	}
+	return list
+}
+
+// lagFindings says why a group has left messages waiting for a minute, unless the group is catching up.
+func (b *Broker) lagFindings(group string) []finding.Finding {
+	standing, reading := b.judge(group, "")
+	word := plaintext.ShellWord(group)
+	var f finding.Finding
+	switch outlook, _ := standing.Outlook(reading.Lag); {
+	case outlook == history.KeepsUp, outlook == history.Paused, !reading.Owes:
+		return nil
+	case outlook == history.NoConsumer:
+		f = finding.NoConsumer.Found(fmt.Sprintf("consumer group %s has no consumer, and its messages wait", group),
+			"start a consumer; if nobody needs the consumer group, run wheelmq groups delete "+word)
+	case reading.Paced:
+		f = finding.Limited.Found(fmt.Sprintf("max.receive.tps holds consumer group %s back", group),
+			"to lift the limit, run wheelmq groups set "+word+" --unset max.receive.tps")
+	case outlook == history.StandsStill:
+		still := time.Duration(standing.StandsStillMs()) * time.Millisecond
+		f = finding.StandsStill.Found(fmt.Sprintf("consumer group %s is connected, but has consumed nothing for %v", group, still),
+			"restart its members; wheelmq lag "+word+" shows who owns each queue")
+	case outlook == history.CatchesUp:
+		return nil
+	default:
+		f = finding.FallsBehind.Found(fmt.Sprintf("consumer group %s is more than a minute behind, and is not seen to catch up", group),
+			"add members, or make them faster; wheelmq lag "+word+" shows who owns each queue")
+	}
+	return []finding.Finding{f.Counting(reading.Lag)}
+}

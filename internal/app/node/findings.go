@@ -1,0 +1,156 @@
+package node
+
+import (
+	"context"
+	"maps"
+	"path"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+)
+
+// shownFindings bounds the findings of one kind in /health and in the metrics.
+const shownFindings = 20
+
+// withFindings lists the parts of a report that are not up together with other findings. A fault among these becomes a part.
+func withFindings(report health.Report, others []finding.Finding) health.Report {
+	var list []finding.Finding
+	for _, part := range slices.Sorted(maps.Keys(report.Parts)) {
+		if result := report.Parts[part]; result.State != health.Up {
+			f := findingOfPart(part, result)
+			f.Severity, f.Command = finding.Severity(result.State), result.Commands
+			list = append(list, f)
+		}
+	}
+	for _, f := range others {
+		if f.Kind == finding.SendsRefused && report.State == health.Down { // a part names the cause
+			continue
+		}
+		list = append(list, f)
+		if f.Severity.IsFault() {
+			report.Add(string(f.Kind), health.Result{State: health.State(f.Severity), Reason: f.Quoting("").Text()})
+		}
+	}
+	report.Findings = finding.Arrange(list)
+	return report
+}
+
+func findingOfPart(part string, result health.Result) finding.Finding {
+	evidence := part + ": " + result.Reason
+	if result.Restart {
+		return finding.NeedsRestart.Found(evidence, "remove the cause, then restart the server")
+	}
+	if part == "store" && result.Readable {
+		return finding.DiskFull.Found(evidence, "free or add space; wheelmq disk shows what fills the disk")
+	}
+	switch part {
+	case "store", "retention":
+		if result.State == health.Degraded {
+			return finding.Retention.Found(evidence, "wheelmq disk shows what fills the disk, and what would free it")
+		}
+	case "replication", "network":
+		return finding.Replication.Found(evidence, "start what is missing, and check the network")
+	case "controller":
+		return finding.Controllers.Found(evidence, "start what is missing; the server's log has the details")
+	case "keys", "transfer":
+		return finding.Peers.Found(evidence, "let the broker groups reach each other's masters")
+	case "registration", "nameServer":
+		return finding.Registration.Found(evidence, "start the name servers, or correct namesrvAddr")
+	case "auth", "inner credentials", "tls":
+		return finding.Access.Found(evidence, "correct the user or the file; the server's log has the details")
+	case "damage", "disk", "tables", "kvConfig":
+		return finding.Damage.Found(evidence, "check the disk, then run wheelmq scrub start --wait")
+	case "schedule", "timers", "watchdog":
+		return finding.Delays.Found(evidence, "remove the cause, and the overdue messages are delivered at once")
+	case "parked":
+		return finding.Parked.Found(evidence, "create or mend the topics that wheelmq parked list names, then run wheelmq parked redrive --all")
+	}
+	return finding.Service.Found(evidence, "the server's log has the details")
+}
+
+const (
+	// searchPatience is how long a report waits for the broker's findings, which may need a disk that hangs.
+	searchPatience = 2 * time.Second
+	// The findings of a broker with more than manyGroups consumer groups are used for reuseMs.
+	manyGroups = 200
+	reuseMs    = 10_000
+)
+
+// A finder asks the broker for its findings. Callers that come meanwhile share the answer.
+type finder struct {
+	mu      sync.Mutex
+	running chan struct{} // closed when the search ends; nil between searches
+	found   []finding.Finding
+	untilMs int64
+}
+
+func (f *finder) find(slot *brokerSlot) []finding.Finding {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if (clock.Real{}).NowMillis() < f.untilMs {
+		return f.found
+	}
+	if f.running == nil {
+		f.running = make(chan struct{})
+		go f.search(slot)
+	}
+	running := f.running
+	f.mu.Unlock()
+	ctx, cancel := calllimit.Context(context.Background(), searchPatience)
+	defer cancel()
+	var late []finding.Finding
+	select {
+	case <-running:
+	case <-ctx.Done():
+		late = append(late, finding.Unchecked.Found("the check of consumer groups and retention takes long, so these findings may be old",
+			"check the disk and the load of this server"))
+	}
+	f.mu.Lock()
+	return append(late, f.found...)
+}
+
+func (f *finder) search(slot *brokerSlot) {
+	var found []finding.Finding
+	var untilMs int64
+	slot.use(func(run *brokerRun) {
+		found = run.broker.Findings()
+		if len(run.broker.Groups()) > manyGroups {
+			untilMs = clock.Real{}.NowMillis() + reuseMs
+		}
+	})
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.found, f.untilMs = found, untilMs
+	close(f.running)
+	f.running = nil
+}
+
+func (n *node) findings() []finding.Finding { return n.diagnose().Findings }
+
+func (n *node) registerFindings() {
+	registry := n.metrics
+	if !n.cfg.WithoutBroker {
+		registry = n.labelled(registry)
+	}
+	registry.MustRegister(&scrape.Table{
+		Labels:  []string{"kind", "severity", "runbook", "consumer_group", "topic"},
+		Columns: []scrape.Column{{Name: "wheelmq_findings", Help: "Findings of this server, as /health lists them."}},
+		Read: func(rows *scrape.Rows) {
+			counts := make(map[[5]string]float64)
+			for _, f := range finding.Shorten(n.findings(), shownFindings) {
+				runbook := path.Base(f.Runbook)
+				counts[[...]string{string(f.Kind), string(f.Severity), runbook, plaintext.Label(f.Group), plaintext.Label(f.Topic)}]++
+			}
+			for labels, count := range counts {
+				rows.Add(labels[:], count)
+			}
+		},
+	})
+}

@@ -1,0 +1,71 @@
+package notice
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+const (
+	// A series of refusals counts from its third, and ends when a minute passes without one.
+	seriesLength = 3
+	seriesGapMs  = 60_000
+	// maxSubject is the length of the longest name of a topic or a consumer group.
+	maxSubject = 255
+)
+
+// Refusals remembers some topics or groups whose clients are refused again and again. It is safe for concurrent use. Add accepts nil.
+type Refusals struct {
+	Clock clock.Clock
+
+	mu     sync.Mutex
+	series map[string]*series
+}
+
+type series struct {
+	length, lastMs int64
+	cause          error
+}
+
+// Add notes a refusal. It allocates only for a new subject.
+func (r *Refusals) Add(subject []byte, cause error) {
+	if r == nil || len(subject) > maxSubject {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	nowMs := r.forgetEnded()
+	s := r.series[string(subject)]
+	if s == nil {
+		if len(r.series) == maxCases {
+			return
+		}
+		if r.series == nil {
+			r.series = make(map[string]*series)
+		}
+		s = new(series)
+		r.series[string(subject)] = s
+	}
+	*s = series{s.length + 1, nowMs, cause}
+}
+
+func (r *Refusals) forgetEnded() (nowMs int64) {
+	nowMs = r.Clock.NowMillis()
+	maps.DeleteFunc(r.series, func(_ string, s *series) bool { return nowMs-s.lastMs >= seriesGapMs })
+	return nowMs
+}
+
+// Lasting returns the last cause of each series, by subject.
+func (r *Refusals) Lasting() map[string]error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.forgetEnded()
+	causes := make(map[string]error)
+	for subject, s := range r.series {
+		if s.length >= seriesLength {
+			causes[subject] = s.cause
+		}
+	}
+	return causes
+}

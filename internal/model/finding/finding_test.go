@@ -1,0 +1,35 @@
+package finding
+
+import (
+	"path"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+)
+
+func TestArrange(t *testing.T) {
+	on := func(broker string, kind Kind, group string, messages int64) Finding {
+		f := kind.Found(group+" "+string(kind), "").About(group, "").Counting(messages)
+		f.Brokers = []string{broker}
+		return f
+	}
+	late := Delays.Found("late", "").Quoting("a key")
+	late.Severity = Down
+	var got []string
+	for _, f := range Shorten(Arrange([]Finding{
+		on("a", NoConsumer, "small", 1), on("a", NoConsumer, "tiny", 0), on("a", NoConsumer, "large", 2), on("b", NoConsumer, "large", 3),
+		on("a", StandsStill, "stuck", 9), on("b", QueueBlocked, "stuck", 0), Damage.Found("damaged", ""), late,
+	}), 2) {
+		got = append(got, f.Text())
+	}
+	assert.EqualSlices(t, got, []string{"late: a key", "damaged", "b: stuck queue-blocked", "a, b: large no-consumer (5 messages)",
+		"a: small no-consumer (1 message)", "and 1 more of the kind no-consumer"})
+}
+
+func TestKinds_AreInTheManual(t *testing.T) {
+	for kind, row := range rows {
+		assert.Contains(t, fixture.Text(t, "../../../docs/reference/findings.md"), "`"+string(kind)+"`")
+		assert.Contains(t, fixture.Text(t, "../../../docs/runbooks/"+path.Base(row.runbook)), "wheelmq doctor")
+	}
+}
