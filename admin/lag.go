@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -47,6 +48,8 @@ type GroupLag struct {
 	// Refused is set while access control refuses a consumer.
 	Refused *finding.Finding `json:"refused,omitempty"`
 	NowMs   int64            `json:"-"` // on the brokers' clock; 0 for RocketMQ
+	// UnreadDeleted lists what retention has lately deleted before the group read it. That is no part of Lag.
+	UnreadDeleted []diskuse.Loss `json:"unreadDeleted,omitempty"`
 }
 
 // Lag returns a group's progress (GET_CONSUME_STATS, 208). A group without offsets and members has no queues.
@@ -134,6 +137,7 @@ func (c *Client) addStats(ctx context.Context, b Broker, request *remoting.GetCo
 		Standing    *history.Standing                 `json:"standing"`
 		Obstacles   finding.Obstacles                 `json:"obstacles"`
 		NowMs       int64                             `json:"nowMs"`
+		Losses      []diskuse.Loss                    `json:"unreadDeleted"`
 	}
 	topic := request.Topic
 	if err := c.read(ctx, b.Addr, remoting.GetConsumeStats, request, &got); err != nil {
@@ -166,6 +170,10 @@ func (c *Client) addStats(ctx context.Context, b Broker, request *remoting.GetCo
 		g.Queues = append(g.Queues, q)
 	}
 	g.Refused, g.NowMs = cmp.Or(g.Refused, got.Obstacles.Refused), max(g.NowMs, got.NowMs)
+	for _, loss := range got.Losses {
+		loss.Broker = b.Name
+		g.UnreadDeleted = append(g.UnreadDeleted, loss)
+	}
 	g.TPS += got.ConsumeTPS
 	g.Pace = g.Pace.with(got.Pace, b.Name)
 	if topic == "" {

@@ -36,6 +36,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/state/inventory"
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/reserve"
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/scrub"
+	"github.com/wheelmq/wheelmq/broker/internal/upkeep/space"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -160,6 +161,7 @@ type Broker struct {
 	popping      *processor.Pop
 	coldAdmin    *processor.ColdAdmin
 	reserve      *reserve.Service
+	space        *space.Service
 	topicAdmin   *processor.TopicAdmin
 	groupAdmin   *processor.GroupAdmin
 	timers       *timer.Admission
@@ -253,7 +255,7 @@ func (b *Broker) openStore() (err error) {
 		FlushThoroughMs: c.FlushCommitLogThoroughInterval, SyncFlushTimeoutMs: c.SyncFlushTimeout,
 		Retention: keep, Pin: b.oldestPending, BeforeDelete: b.beforeDelete, WireClock: b.opts.WireClock, Virtual: b.virtual != nil,
 		Clock: b.opts.Clock, TagsCode: schedule.TagsCode, StoredTagsCode: b.levels.TagsCode, OnArrival: b.arrived,
-		InDoubt: b.files.InDoubt, OnRulesSaved: func() { b.files.Add(store.RetentionFile) },
+		BeforeExpiry: b.beforeExpiry, InDoubt: b.files.InDoubt, OnRulesSaved: func() { b.files.Add(store.RetentionFile) },
 		Wrap: b.withSnapshots, Examine: b.examine, OnStep: b.opts.OnStep, Log: b.opts.Log.WithField("part", "store"),
 	}))
 	return err

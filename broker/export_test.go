@@ -52,3 +52,6 @@ func (b *Broker) CountHeld(s *remoting.DrainStatus) { b.countHeld(s) }
 func (b *Broker) OrderDrain() error {
 	return b.cluster.state.Put(logstate.Drain, map[string]bool{"draining": true})
 }
+
+// Forecast renews the warnings of the disk at once.
+func (b *Broker) Forecast() { b.space.Forecast() }

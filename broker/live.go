@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // overridesFile, in the config directory, holds the settings changed at run time.
@@ -27,7 +28,11 @@ func (b *Broker) openConfig() {
 	}
 	var notes []string
 	b.live, notes = config.NewLive(b.opts.Config, file.Changed, func(changed map[string]config.Override) error {
-		return tables.Save(overridesFile, &configFile{changed})
+		save := func(int) error { return region.WrapNoSpace(tables.Save(overridesFile, &configFile{changed})) }
+		if b.store == nil {
+			return save(0)
+		}
+		return b.store.LendReserve(save) // a shorter retention may be the cure for a full disk
 	})
 	for _, note := range notes {
 		b.opts.Log.Warn(note)

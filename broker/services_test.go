@@ -75,6 +75,7 @@ var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "sweeps", "census", "jobs", "seed",
 	"watchdog", "scrub", "sync", "inflight", "time", "finder", "cold", "pace", "quota", "reads",
 	"reserve",      // reserve_test.go takes its rules through the events
+	"space",        // space_test.go takes its counts through the events
 	"history",      // history_test.go takes it through the events
 	"lightOffsets", // light_queue_test.go takes them through the events
 	"dedup",        // it keeps keys: dedup_test.go takes them through the events

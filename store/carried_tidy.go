@@ -166,6 +166,7 @@ func (s *Store) Taken() int64 { return s.rules.taken.Load() }
 
 // take hides the records of topics below log offsets before their time, and says so.
 func (s *Store) take(below map[string]int64) {
+	s.beforeExpiry(ByDisk, below, 0)
 	s.logRulesError(s.editRules(func(r *savedRules) {
 		for topic, offset := range below {
 			rule, messages, newest := r.of(topic), int64(0), int64(0)

@@ -54,6 +54,9 @@ type Options struct {
 	// BeforeDelete, if set, may copy records before the log below an offset is deleted. An error prevents the
 	// deletion. It must return soon after stop is closed.
 	BeforeDelete func(below int64, stop <-chan struct{}) error
+	// BeforeExpiry, if set, is called before retention takes the records of topics below log offsets from their queues.
+	// setting is ByDisk, ByLogTime or ByTopicTime. After a failure the call is repeated.
+	BeforeExpiry func(setting string, below func(topic string) int64)
 	// InDoubt, if set, stops all retention while it returns true, even on a full disk.
 	InDoubt func() bool
 	// OnRulesSaved, if set, is called after each write of RetentionFile. It must not change a rule.

@@ -37,6 +37,35 @@ func DefaultRetention() Retention {
 	}
 }
 
+// NextDeletion returns the first wall time from ms on at which expired files are deleted from a disk this full.
+func (r *Retention) NextDeletion(ms int64, used float64) int64 {
+	const quarter, twoDays = 900_000, 48 * 3_600_000 // the hours of every time zone begin at a quarter
+	for end := ms + twoDays; ms < end && used <= r.MaxRatio && !slices.Contains(r.DeleteHours, time.UnixMilli(ms).Hour()); {
+		ms += quarter - ms%quarter
+	}
+	return ms
+}
+
+// The settings by which retention takes records.
+const (
+	ByDisk      = "diskSpaceCleanForciblyRatio"
+	ByLogTime   = "fileReservedTime"
+	ByTopicTime = "reserve.time"
+)
+
+// beforeExpiry calls Options.BeforeExpiry with the offsets of some topics, and one for all others.
+func (s *Store) beforeExpiry(setting string, below map[string]int64, others int64) {
+	if s.opts.BeforeExpiry == nil || (len(below) == 0 && others == 0) {
+		return
+	}
+	s.opts.BeforeExpiry(setting, func(topic string) int64 {
+		if offset, own := below[topic]; own {
+			return offset
+		}
+		return others
+	})
+}
+
 // Pin is the oldest record still needed. Retention keeps its file and all later ones.
 type Pin struct {
 	CommitLogOffset int64
@@ -67,6 +96,9 @@ func (s *Store) cleanLoop() {
 		}
 	}
 }
+
+// Retention returns the settings in force.
+func (s *Store) Retention() Retention { return *s.retention.Load() }
 
 // SetRetention replaces the retention settings and applies them at once.
 func (s *Store) SetRetention(r Retention) {
@@ -132,8 +164,8 @@ func (s *Store) deleteNext(manual bool) bool {
 		return true
 	}
 	force := r.ForceEnabled && used > r.ForceRatio
-	due := manual || used > r.MaxRatio ||
-		slices.Contains(r.DeleteHours, time.UnixMilli(clock.WallMillis(s.opts.Clock)).Hour())
+	now := clock.WallMillis(s.opts.Clock)
+	due := manual || r.NextDeletion(now, used) == now
 	if !force && !due {
 		s.pinned.Store(nil)
 		return false
@@ -195,7 +227,13 @@ func (s *Store) deleteOldest(force bool, used float64) bool {
 			return false
 		}
 	}
-	if err := s.leaveFile(files[0].start, files[1].start); err != nil {
+	setting := ByLogTime
+	level, what := logrus.InfoLevel, "deleted an expired log file"
+	if force && !s.expired(files[1]) {
+		setting = ByDisk
+		level, what = logrus.WarnLevel, "deleted an unexpired log file: disk usage exceeds diskSpaceCleanForciblyRatio"
+	}
+	if err := s.leaveFile(files[0].start, files[1].start, setting); err != nil {
 		s.notePin(Pin{CommitLogOffset: files[0].start, What: "messages with a longer reserve.time cannot be carried: " + err.Error()})
 		return false
 	}
@@ -204,20 +242,21 @@ func (s *Store) deleteOldest(force bool, used float64) bool {
 		s.opts.Log.WithError(err).WithField("file", files[0].name).Error("a log file cannot be deleted")
 		return false
 	}
-	level, what := logrus.InfoLevel, "deleted an expired log file"
-	if force && !s.expired(files[1]) {
-		level, what = logrus.WarnLevel, "deleted an unexpired log file: disk usage exceeds diskSpaceCleanForciblyRatio"
-	}
 	s.opts.Log.WithFields(logrus.Fields{"file": files[0].name, "used": fmt.Sprintf("%.1f %%", used*100)}).Log(level, what)
 	return true
 }
 
 // leaveFile carries the records that outlive the first log file, and notes that the other topics begin after it.
-func (s *Store) leaveFile(from, to int64) error {
+func (s *Store) leaveFile(from, to int64, setting string) error {
 	long := s.longTopics()
 	if err := s.carryOrTake(long, from, to); err != nil {
 		return err
 	}
+	spared := make(map[string]int64)
+	for topic := range long {
+		spared[topic] = 0
+	}
+	s.beforeExpiry(setting, spared, to)
 	s.commitLog.damage.distrust(to)
 	err := s.editRules(func(r *savedRules) {
 		r.LogStart = to
@@ -249,15 +288,27 @@ func (s *Store) needed(below int64) (pin Pin, needed bool) {
 	return pin, false
 }
 
-// expired reports whether the file before next has expired, judged by the first record of next.
+// expired reports whether the file before next has expired.
 func (s *Store) expired(next *file) bool {
+	age, ok := s.FileAge(next.start - 1)
+	return ok && age >= s.retention.Load().ReservedMs
+}
+
+// FileAge returns the age of the log file with an offset, judged by the first record of the next file. The last file has none.
+func (s *Store) FileAge(logOffset int64) (ms int64, ok bool) {
 	defer pagefault.Arm().Ignore()
+	files := *s.commitLog.files.Load()
+	i := slices.IndexFunc(files, func(f *file) bool { return f.start > logOffset })
+	if i < 0 || files[i].start >= s.LogEnd() {
+		return 0, false
+	}
+	next := files[i]
 	if next.hold() != nil {
-		return false
+		return 0, false
 	}
 	defer next.drop()
 	v, err := message.Parse(next.b)
-	return err == nil && clock.FromWall(s.opts.Clock, v.StoreTimestamp)+s.retention.Load().ReservedMs <= s.opts.Clock.NowMillis()
+	return s.opts.Clock.NowMillis() - clock.FromWall(s.opts.Clock, v.StoreTimestamp), err == nil
 }
 
 func (s *Store) notePin(pin Pin) {

@@ -12,22 +12,28 @@ func (s *Store) ExpireTopics() (below map[string]int64, err error) {
 	if s.rules.topics.Len() == 0 || s.inDoubt() {
 		return nil, nil
 	}
-	below = make(map[string]int64)
-	err = s.editRules(func(r *savedRules) {
-		now := s.opts.Clock.NowMillis()
-		for topic, rule := range r.Topics {
-			if rule.ReserveMs == 0 || now < s.rules.quiet[topic] {
-				continue
-			}
-			found := s.firstYoung(topic, now-rule.ReserveMs, now)
-			s.rules.quiet[topic] = found.storedMs + rule.ReserveMs
-			if found.hides {
-				below[topic] = found.offset
-			}
+	below = s.expiredTopics()
+	s.beforeExpiry(ByTopicTime, below, 0)
+	return below, s.editRules(func(r *savedRules) { r.hide(below, s.Published()) })
+}
+
+// expiredTopics returns, for each topic with records past its time, the log offset after these.
+func (s *Store) expiredTopics() map[string]int64 {
+	s.rules.mu.Lock()
+	defer s.rules.mu.Unlock()
+	below := make(map[string]int64)
+	now := s.opts.Clock.NowMillis()
+	for topic, rule := range s.rules.topics.All() {
+		if rule.ReserveMs == 0 || now < s.rules.quiet[topic] || s.closing() {
+			continue
 		}
-		r.hide(below, s.Published())
-	})
-	return below, err
+		found := s.firstYoung(topic, now-rule.ReserveMs, now)
+		s.rules.quiet[topic] = found.storedMs + rule.ReserveMs
+		if found.hides {
+			below[topic] = found.offset
+		}
+	}
+	return below
 }
 
 // HasExpired reports whether a topic has readable records that are older than its time.

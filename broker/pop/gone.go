@@ -1,6 +1,25 @@
 package pop
 
-import "slices"
+import (
+	"math"
+	"slices"
+)
+
+// FlightsBetween counts the unordered messages in flight in the offsets [from, to). first is the lowest, or math.MaxInt64.
+func (s *Service) FlightsBetween(k Key, from, to int64) (messages, first int64) {
+	first = math.MaxInt64
+	if w := s.find(k); w != nil && from < to {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.flights.each(from, to, func(offset int64, e *entry) bool {
+			if e.state&leaving == 0 {
+				messages, first = messages+1, min(first, offset)
+			}
+			return true
+		})
+	}
+	return messages, first
+}
 
 // dropGone ends the flights of messages that a purge or retention has taken from their queues. They cannot return, so
 // they must not block a queue or count as lag.

@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -55,6 +56,8 @@ type ConsumeStats struct {
 	// Obstacles and Consumed, a rate per second, are for requests with showWaiting. They may be nil.
 	Obstacles func(group string) finding.Obstacles
 	Consumed  func(group, topic string) float64
+	// Losses returns the unread messages that retention has taken from a group. It may be nil.
+	Losses func(group string) []diskuse.Loss
 	// DelayedIn returns the number of pending delayed messages of at least the given topics. It may be nil.
 	DelayedIn func(topics []string) map[string]int64
 	// Delayed is used without DelayedIn.
@@ -141,7 +144,18 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 			return err
 		}
 	}
-	return c.addDelayed(ex, shown)
+	return cmp.Or(c.addLosses(ex, req), c.addDelayed(ex, shown))
+}
+
+// addLosses adds what retention has taken from a group to the answer for all its topics.
+func (c *ConsumeStats) addLosses(ex *remoting.Exchange, req *remoting.GetConsumeStatsRequest) error {
+	if c.Losses == nil || req.ConsumerGroup == "" || req.Topic != "" || req.TopicList != "" {
+		return nil
+	}
+	if losses := c.Losses(req.ConsumerGroup); len(losses) > 0 {
+		return addMember(ex, "unreadDeleted", losses)
+	}
+	return nil
 }
 
 func (c *ConsumeStats) meter() lag.Meter {

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -160,13 +161,13 @@ func (r *RuntimeInfo) addStore(t map[string]string) {
 	t["commitLogMinOffset"], t["commitLogMaxOffset"] = decimal(first), decimal(end)
 	t["earliestMessageTimeStamp"] = decimal(r.earliest(first))
 	t["dispatchBehindBytes"] = decimal(call(r.DispatchBehind))
-	t["remainHowManyDataToFlush"] = humanBytes(call(r.Unflushed))
+	t["remainHowManyDataToFlush"] = diskuse.Bytes(call(r.Unflushed))
 
 	space := r.space()
 	shown := strconv.FormatFloat(space.Ratio(), 'f', 2, 64)
 	t["commitLogDiskRatio"], t["consumeQueueDiskRatio"] = shown, shown
 	t["commitLogDiskRatio_"+r.CommitLogDir] = shown
-	t["commitLogDirCapacity"] = fmt.Sprintf("Total : %s, Free : %s.", humanBytes(space.Used+space.Free), humanBytes(space.Free))
+	t["commitLogDirCapacity"] = fmt.Sprintf("Total : %s, Free : %s.", diskuse.Bytes(space.Used+space.Free), diskuse.Bytes(space.Free))
 }
 
 // space returns the disk usage, or zeros if it is unknown.
@@ -232,18 +233,6 @@ func javaDouble(v float64) string {
 		s += ".0"
 	}
 	return s
-}
-
-// humanBytes returns a size as RocketMQ prints it: "798 B", "236.5 GiB".
-func humanBytes(n int64) string {
-	if n < 1024 {
-		return decimal(n) + " B"
-	}
-	v, unit := float64(n), -1
-	for v >= 1024 && unit < 5 {
-		v, unit = v/1024, unit+1
-	}
-	return fmt.Sprintf("%.1f %ciB", v, "KMGTPE"[unit])
 }
 
 // formatUptime prints a duration as RocketMQ does.

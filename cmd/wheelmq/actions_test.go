@@ -64,6 +64,7 @@ func actionCases() []actionCase {
 		{operations.Purge, then(topic, send+"}}"), "topics purge NAME", "?topic=NAME", "purge?topic=NAME", stored, "messages:0"},
 		{operations.Skip, then(topic, send+"}}", "groups create NAME --topic NAME --start earliest"), "groups skip NAME NAME 0 0 --broker broker-b",
 			skipped, "skip" + skipped, "purge?topic=%25DLQ%25NAME", "messages:1"},
+		{operations.AcceptLoss, then(topic, "groups create NAME"), "disk accept-loss NAME", "?group=NAME", "accept-loss?group=NAME", stored, "messages:0"},
 		{operations.ChangeAttributes, []string{"PUT /test/groups/NAME"}, "groups pause NAME", `?group=NAME {"paused":true}`,
 			"pause-group?group=NAME", "attributes?group=NAME&broker=broker-a", "value:true"},
 		{operations.CreateUser, nil, "users create NAME --generate", ` {"name":"NAME"}`, "create-user?user=NAME", user, "users:[ disabled:false"},

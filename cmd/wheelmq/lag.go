@@ -184,6 +184,11 @@ func (f *lagFlags) show(cmd *cobra.Command, seen, before *lagSample, queues bool
 		default:
 			out.groupLags(seen, before)
 		}
+		for _, g := range seen.Groups {
+			for _, loss := range g.UnreadDeleted {
+				out.row(loss.Broker + ": " + loss.String())
+			}
+		}
 		out.laneNotes(seen.Lanes)
 		if queues {
 			out.pace(seen.Groups[0].Pace)

@@ -48,7 +48,7 @@ func command() *cobra.Command {
 		serveCommand("broker", "Run a broker alone, registered with namesrvAddr", parts{withoutNameServer: true}),
 		serveCommand("namesrv", "Run a name server alone", parts{withoutBroker: true}),
 		serveCommand("proxy", "Run the gRPC proxy alone, in front of any RocketMQ", parts{withoutNameServer: true, withoutBroker: true}),
-		controllerCommand(), healthcheckCommand(), configCommand(), backupCommand(), restoreCommand(), scrubCommand(),
+		controllerCommand(), healthcheckCommand(), configCommand(), backupCommand(), restoreCommand(), scrubCommand(), diskCommand(),
 	)
 	addGroup(root, "Daily work, on any RocketMQ:",
 		topicsCommand(), groupsCommand(), lagCommand(), offsetsCommand(), usersCommand(), aclCommand(),

@@ -146,3 +146,26 @@ func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
 	l.expect(exitDown, "repeat it only with --broker broker-b", "topics purge orders")
 	l.expect(0, "would lose 0 messages", "topics purge orders --dry-run --broker broker-a")
 }
+
+func TestDisk_RanksAndReportsLossesOnAllGroups(t *testing.T) {
+	l, a, b := newLabOfTwo(t)
+	l.topic("orders")
+	l.expect(0, "", "groups create billing --topic orders --start earliest")
+	l.expect(0, "", "send orders hello --count 2") // one to each group
+	l.expect(0, "", "send orders later --in 1h")
+	l.await("disk", "PENDING FOR")
+	l.expect(0, "broker-b: the disk is", "disk")
+	l.visit(a, "GET /console/disk", http.StatusOK, "broker-a", "broker-b", "Estimated size", "topic?topic=orders")
+	l.expect(0, "frees no space", "topics purge orders --dry-run")
+
+	l.expect(0, "", "config set cleanResourceInterval=100")
+	l.expect(0, "", "topics create orders --set reserve.time=1s")
+	const lost = ": retention has deleted 1 message of orders that group billing had not read"
+	l.await("lag", "broker-a"+lost)
+	l.await("lag billing", "broker-b"+lost)
+	assert.Len(t, printed[lagSample](l, "lag billing").Groups[0].UnreadDeleted, 2)
+	l.visit(b, "GET /console/group?group=billing", http.StatusOK, lost, "Accept the loss")
+	l.expect(exitNotFound, "", "disk accept-loss biling")
+	l.expect(0, "2 unread messages", "disk accept-loss billing")
+	assert.Len(t, printed[lagSample](l, "lag billing").Groups[0].UnreadDeleted, 0)
+}

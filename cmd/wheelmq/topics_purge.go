@@ -61,6 +61,9 @@ func (t *adminClient) purge(cmd *cobra.Command, topic string, dryRun, yes bool) 
 		if done.Pending > 0 {
 			out.row(plural.Count(done.Pending, "delayed message is|delayed messages are") + " still pending; see wheelmq timers cancel --topic")
 		}
+		if done.Messages > 0 {
+			out.row("a purge frees no space in the commit log until its files expire; see wheelmq disk")
+		}
 	})
 }
 

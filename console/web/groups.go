@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
@@ -98,6 +99,7 @@ type groupDetail struct {
 	admin.Group
 	Rate          float64
 	Expired       int64
+	Losses        []diskuse.Loss
 	Queues        listing[admin.QueueLag]
 	Blocked       []admin.QueueLag
 	Members       listing[admin.Member]
@@ -115,7 +117,7 @@ func loadGroup(r *request) (any, error) {
 	}
 	r.Title = group.Name
 	r.offerTabs(groupTabs)
-	d := &groupDetail{Group: group, Rate: lag.TPS, Expired: lag.Expired, Queues: paginate(r, lag.Queues)}
+	d := &groupDetail{Group: group, Rate: lag.TPS, Expired: lag.Expired, Losses: lag.UnreadDeleted, Queues: paginate(r, lag.Queues)}
 	d.Members, d.Subscriptions = paginateBy(r, "members", group.Members), paginateBy(r, "subscriptions", group.Subscriptions)
 	d.Attributes = attributeCard{Of: control.Owner{Group: group.Name}, Rows: group.Attributes, Names: subscription.Attributes().Names()}
 	if d.Lanes, err = r.admin.KnownLanes(r.ctx, group.Name, r.Tab == "lanes"); err != nil {

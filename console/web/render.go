@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/console/locale"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
@@ -43,6 +44,7 @@ var renderers = sync.Pool{New: func() any {
 		"question": func() string { return x.T(acts[x.Name].question) },
 		"number":   locale.Number,
 		"rate":     locale.Rate,
+		"size":     diskuse.Bytes,
 		"link":     link,
 		"abridge":  abridge,
 		"excerpt":  excerpt,

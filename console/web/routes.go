@@ -70,6 +70,7 @@ var screens = map[string]screen{
 	"transactions": {covers: allGroups, title: "Transactions", load: inTurn(loadTransactions)},
 	"connections":  {covers: allGroups, title: "Connections", load: loadConnections},
 	"replicas":     {covers: allGroups, title: "Cluster", load: loadCluster},
+	"disk":         {covers: allGroups, title: "Disk", load: loadDisk},
 	"users":        {covers: allGroups, title: "Users", load: loadUsers},
 	"user":         {covers: allGroups, title: "User", section: "users", load: loadUser},
 	"config":       {covers: operations.AnyGroup, title: "Configuration", load: loadConfig},
@@ -121,6 +122,7 @@ var acts = map[string]act{
 	},
 	"pause-group":  {action: operations.ChangeAttributes, body: pauseOf, next: "group", form: "group", tab: "members", done: "The pause has begun."},
 	"resume-group": {action: operations.ChangeAttributes, body: resumptionOf, next: "group", tab: "members", done: "The pause has ended."},
+	"accept-loss":  {action: operations.AcceptLoss, next: "group", done: "The loss is no longer reported."},
 	"lane-open":    {covers: allGroups, needs: toChange, do: openLane, form: "group", tab: "lanes", done: "The lane is open."},
 	"lane-close": {
 		covers: allGroups, needs: toChange, do: closeLane, tab: "lanes", done: "The lane is closed.",
@@ -156,7 +158,7 @@ var acts = map[string]act{
 
 var navigation = []string{
 	home, "delays", "named", "topics", "groups", "dead", "parked", "jobs",
-	"transactions", "connections", "replicas", "users", "config", "test",
+	"transactions", "connections", "replicas", "disk", "users", "config", "test",
 }
 
 type navigationItem struct{ Name, Title string }

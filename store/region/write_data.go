@@ -38,7 +38,7 @@ func (o OS) WriteData(name string, size, at int64, b []byte) error {
 		return o.WriteData(name, size, at, b)
 	}
 	if err != nil {
-		return fmt.Errorf("region: %w", wrapNoSpace(&fs.PathError{Op: "write", Path: path, Err: err}))
+		return fmt.Errorf("region: %w", WrapNoSpace(&fs.PathError{Op: "write", Path: path, Err: err}))
 	}
 	return nil
 }

@@ -15,7 +15,7 @@ var (
 	Purge = add((*View).purge, Action{
 		Route: "POST purge", About: "empty a topic without deleting it", Example: "?topic=orders&storedBefore=-1h",
 		Button: Button{
-			On: "topic", Label: "Purge", Done: "The topic was purged.",
+			On: "topic", Label: "Purge", Done: "The topic was purged. That frees no space in the commit log until its files expire.",
 			Question: "All messages that the topic holds will be deleted. Pending delayed messages, retries and dead letters stay.",
 		},
 	})

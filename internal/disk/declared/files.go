@@ -66,6 +66,7 @@ var Files = []File{
 	{"reserve", "carried", CarriedSeed | NoExport, "messages that have outlived the log may be gone, which wheelmq scrub start finds out"},
 	{"reserve", "config/wheelmqRetention.json", CarriedSeed | DroppedByExport,
 		"purged messages may be back, and a reserve.time below fileReservedTime must be set again"},
+	{"space", "config/wheelmqUnread.json", DroppedByExport, ""},
 	{"scrub", "config/wheelmqScrub.json", 0, ""},
 	{"history", "history", NoBackup | NoExport, ""},
 	{"seed", "seed", NoBackup, ""},

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
@@ -33,6 +34,7 @@ type Left struct {
 	Groups  *subscription.Table
 	Clients *client.Registry
 	Light   offset.Light
+	Pops    *pop.Service
 	Expiry  *expiry.Service
 
 	mu   sync.Mutex // one count at a time; guards runs
@@ -85,13 +87,8 @@ func (l *Left) Each(visit func(Rest)) {
 // pairs returns who reads what, without the offsets in Light.
 func (l *Left) pairs() map[pair]bool {
 	begun := l.Meter.Offsets.Begun()
-	groups := slices.AppendSeq(l.Clients.Groups(""), maps.Keys(begun))
-	for name := range l.Groups.Rows() {
-		groups = append(groups, name)
-	}
-	slices.Sort(groups)
 	pairs := make(map[pair]bool)
-	for _, group := range slices.Compact(groups) {
+	for _, group := range l.groups(slices.Collect(maps.Keys(begun))) {
 		names := slices.Concat(begun[group], l.Meter.Lanes.OpenTopics(group))
 		if online := l.Clients.Group([]byte(group)); online != nil {
 			names = append(names, online.Topics()...)
@@ -101,6 +98,16 @@ func (l *Left) pairs() map[pair]bool {
 		}
 	}
 	return pairs
+}
+
+// groups adds the groups that are defined or connected to some names.
+func (l *Left) groups(names []string) []string {
+	names = append(names, l.Clients.Groups("")...)
+	for name := range l.Groups.Rows() {
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // count is one call of Each.

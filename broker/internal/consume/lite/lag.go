@@ -144,6 +144,21 @@ func (s *Service) measure(version lagVersion) {
 	}
 }
 
+// EachUnread visits the lite topics of the wanted parents in which a group is behind. It may wait for the disk.
+func (s *Service) EachUnread(wanted func(parent string) bool, visit func(group, parent string, q *store.ConsumeQueue)) error {
+	groups := s.liteGroups()
+	maps.DeleteFunc(groups, func(_ string, config *subscription.Config) bool { return !wanted(subscription.LiteParent(config)) })
+	_, err := s.eachFollowed(groups, func(group string, at place) {
+		if at.unread() == 0 {
+			return
+		}
+		if q := s.opts.Store.Queue([]byte(at.name), 0); q != nil {
+			visit(group, subscription.LiteParent(groups[group]), q)
+		}
+	})
+	return err
+}
+
 // inFlight counts the messages of the batches that are out.
 func (s *Service) inFlight() map[groupKey]int64 {
 	counts := make(map[groupKey]int64)

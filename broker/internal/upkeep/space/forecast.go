@@ -1,0 +1,213 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"sort"
+
+	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+const (
+	minuteMs, hourMs = 60_000, 3_600_000
+	never            = math.MaxInt64 / 4 // a time from now that sums cannot overflow
+
+	ageAheadMs, growthAheadMs = 24 * hourMs, 6 * hourMs // how far a forecast looks
+	steps, stepMs             = 3, 5 * minuteMs         // the growth is the least of these steps, so that a burst does not count
+	nearRatio                 = 0.05                    // a disk this close to its limit is filling
+	keepsUpMs                 = 5000                    // a group with younger messages is in no danger
+	pauseFactor               = 50                      // a forecast rests this many times as long as it has worked
+)
+
+// A mark is the bytes that the disk had taken until a time, including the log files deleted since.
+type mark struct{ atMs, bytes int64 }
+
+// An outlook says when log files will go. Its results are ms from now.
+type outlook struct {
+	store.Retention
+	region.Space
+	store  *store.Store
+	nowMs  int64
+	growth float64 // bytes per ms
+	limit  float64 // the ratio at which trouble begins
+	forces bool    // that trouble is early deletion, not refusal
+}
+
+func (s *Service) outlook() (*outlook, error) {
+	st := s.opts.Store
+	space, err := st.LogSpace()
+	if err != nil {
+		return nil, fmt.Errorf("measure the disk: %w", err)
+	}
+	o := &outlook{Retention: st.Retention(), Space: space, store: st, nowMs: clock.WallMillis(s.opts.Clock)}
+	o.limit, o.forces = o.WarnRatio, o.ForceEnabled && !o.Keep && o.ForceRatio <= o.WarnRatio
+	if o.forces {
+		o.limit = o.ForceRatio
+	}
+	// A log file takes its space at once, so the last term spreads that over the time of its writing.
+	o.growth = s.growth(mark{s.opts.Clock.NowMillis(), space.Used + st.MinCommitLogOffset() + st.LogEnd()%st.CommitLogFileSize()})
+	return o, nil
+}
+
+func (s *Service) growth(now mark) float64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if n := len(s.marks); n == 0 || now.atMs-s.marks[n-1].atMs >= stepMs {
+		s.marks = append(s.marks[max(0, n-steps):], now)
+	}
+	if len(s.marks) <= steps {
+		return 0
+	}
+	least := math.Inf(1)
+	for i, m := range s.marks[1:] {
+		least = min(least, float64(m.bytes-s.marks[i].bytes)/float64(m.atMs-s.marks[i].atMs))
+	}
+	return max(0, least)
+}
+
+// fullIn returns when the disk passes its limit although all log files before that of an offset are gone.
+func (o *outlook) fullIn(logOffset int64) int64 {
+	freed := logOffset - logOffset%o.store.CommitLogFileSize() - o.store.MinCommitLogOffset()
+	room := o.limit*float64(o.Used+o.Free) - float64(o.Used-freed)
+	if room <= 0 {
+		return 0
+	}
+	return int64(min(room/o.growth, never))
+}
+
+// expiresIn returns when the log file of an offset expires. The result is negative if it has.
+func (o *outlook) expiresIn(logOffset int64) int64 {
+	if age, ok := o.store.FileAge(logOffset); ok && !o.Keep {
+		return o.ReservedMs - age
+	}
+	return never
+}
+
+// dueIn returns when retention deletes a file that expires in some ms.
+func (o *outlook) dueIn(ms int64) int64 {
+	return o.NextDeletion(o.nowMs+max(0, ms), o.Ratio()) - o.nowMs
+}
+
+// endOf returns the end of the first log files that meet a condition. The file that is being written never does.
+func (o *outlook) endOf(meets func(logOffset int64) bool) int64 {
+	first, size := o.store.MinCommitLogOffset(), o.store.CommitLogFileSize()
+	return first + size*int64(sort.Search(int((o.store.LogEnd()-first)/size), func(i int) bool { return !meets(first + int64(i)*size) }))
+}
+
+// goesIn returns when and why retention deletes the log file of an offset, or never if that is far ahead.
+func (o *outlook) goesIn(logOffset int64) (ms int64, setting string) {
+	byAge, byDisk := o.dueIn(o.expiresIn(logOffset)), o.fullIn(logOffset)
+	switch {
+	case o.forces && byDisk < min(byAge, growthAheadMs):
+		return byDisk, store.ByDisk
+	case byAge < ageAheadMs:
+		return byAge, store.ByLogTime
+	}
+	return never, ""
+}
+
+// summary says how full the disk is, and whether that needs attention.
+func (o *outlook) summary() (text string, filling bool) {
+	text = fmt.Sprintf("the disk is %.0f %% full, and above %.0f %% sends are refused", o.Ratio()*100, o.limit*100)
+	if o.forces {
+		text = fmt.Sprintf("the disk is %.0f %% full, and above %.0f %% the oldest messages go early", o.Ratio()*100, o.limit*100)
+	}
+	ms := o.fullIn(o.endOf(func(at int64) bool { return o.expiresIn(at) <= o.fullIn(at) }))
+	if ms > 0 && ms < min(growthAheadMs, o.ReservedMs) {
+		return fmt.Sprintf("%s, which at this rate begins in %s", text, roughly(ms)), true
+	}
+	return text, o.Ratio() >= o.limit-nearRatio
+}
+
+func roughly(ms int64) string {
+	if ms >= 90*minuteMs {
+		return "about " + plural.Count((ms+hourMs/2)/hourMs, "hour")
+	}
+	return "about " + plural.Count(max(1, ms/minuteMs), "minute")
+}
+
+// Wake has the loop call Forecast.
+func (s *Service) Wake() { s.loop.Wake() }
+
+// Forecast renews the warnings, and returns the pause before the next time.
+func (s *Service) Forecast() (pauseMs int64) {
+	s.forecasting.Lock()
+	defer s.forecasting.Unlock()
+	began := s.opts.WireClock.NowMillis()
+	var warnings []finding.Finding
+	if o, err := s.outlook(); err == nil { // the store reports a disk that does not answer
+		if text, filling := o.summary(); filling {
+			warnings = append(warnings, finding.DiskFilling.Found(text, "add space, or see what would free some with wheelmq disk"))
+		}
+		warnings = append(warnings, s.atRisk(o)...)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.warnings = warnings
+	return max(s.opts.Store.Retention().IntervalMs, min(pauseFactor*(s.opts.WireClock.NowMillis()-began), stepMs))
+}
+
+// endangered returns the log offset below which the messages of each topic go soon, and the same for the log's files.
+func (o *outlook) endangered() (below func(topic string) int64, logEnd int64) {
+	logEnd = o.endOf(func(at int64) bool {
+		ms, _ := o.goesIn(at)
+		return ms < never
+	})
+	own := make(map[string]int64)
+	return func(topic string) int64 {
+		rule, _ := o.store.RuleOf(topic)
+		if _, known := own[topic]; !known && rule.ReserveMs > 0 {
+			own[topic] = o.store.StoredBefore(topic, o.nowMs-rule.ReserveMs+min(ageAheadMs, rule.ReserveMs/2))
+		}
+		if rule.ReserveMs > o.ReservedMs || logEnd == o.store.MinCommitLogOffset() {
+			return own[topic]
+		}
+		return max(own[topic], logEnd)
+	}, logEnd
+}
+
+// atRisk warns of the groups whose oldest unread message goes soon.
+func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
+	below, logEnd := o.endangered()
+	if s.opts.Standby() || (logEnd == o.store.MinCommitLogOffset() && len(o.store.TopicRules()) == 0) {
+		return nil
+	}
+	for of, unread := range s.unread(nil, below) {
+		waited := o.nowMs - unread.StoredMs
+		left, setting := o.goesIn(unread.LogOffset)
+		rule, _ := o.store.RuleOf(of.Topic)
+		if rule.ReserveMs > 0 && (rule.ReserveMs > o.ReservedMs || unread.LogOffset >= logEnd || rule.ReserveMs-waited < left) {
+			left, setting = rule.ReserveMs-waited, store.ByTopicTime
+		}
+		behind := waited >= max(left, keepsUpMs) || (setting == store.ByDisk && waited >= steps*stepMs)
+		if behind && unread.StoredMs > 0 {
+			list = append(list, finding.UnreadAtRisk.Found(
+				fmt.Sprintf("at this rate, unread messages of group %s in %s go in %s because of %s: %d at risk",
+					of.Group, of.Topic, roughly(left), setting, unread.Messages), o.cure(of, setting, rule)).About(of.Group, of.Topic))
+		}
+	}
+	slices.SortFunc(list, func(a, b finding.Finding) int { return cmp.Compare(a.Evidence, b.Evidence) })
+	return list[:min(len(list), maxFindings)]
+}
+
+// cure advises a time that puts the messages beyond the forecast.
+func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule) string {
+	const longer = "let the group catch up, or keep the messages longer with "
+	switch setting {
+	case store.ByTopicTime:
+		hours := (rule.ReserveMs+min(2*rule.ReserveMs, 2*ageAheadMs))/hourMs + 1
+		return fmt.Sprintf(longer+"wheelmq topics create %s --set reserve.time=%dh", plaintext.ShellWord(of.Topic), hours)
+	case store.ByLogTime:
+		age, _ := o.store.FileAge(o.store.MinCommitLogOffset())
+		return fmt.Sprintf(longer+"wheelmq config set fileReservedTime=%d", (max(age, o.ReservedMs)+2*ageAheadMs)/hourMs)
+	}
+	return "let the group catch up, add space, or see what would free some with wheelmq disk"
+}

@@ -1,0 +1,95 @@
+package space
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// maxItems bounds a ranking.
+const maxItems = 20
+
+// Usage measures the disk, and ranks the given estimates. Usage reads all directories of the store.
+func (s *Service) Usage(topics, pending []diskuse.Item, pin store.Pinner) (diskuse.Usage, error) {
+	o, err := s.outlook()
+	if err != nil {
+		return diskuse.Usage{}, err
+	}
+	sizes, err := s.fileSizes(o.Used)
+	all := total(pending)
+	for i, item := range pending {
+		// Far timers may have outlived the log, from which the estimates come.
+		pending[i].Bytes = cmp.Or(item.Bytes, max(all.Bytes, sizes["timer"])/max(1, all.Messages)*item.Messages)
+	}
+	u := diskuse.Usage{UsedBytes: o.Used, FreeBytes: o.Free, Pending: ranked(pending)}
+	u.Summary, _ = o.summary()
+	others := o.Used
+	for name, bytes := range sizes {
+		u.Files = append(u.Files, diskuse.Item{Name: name, Bytes: bytes})
+		others -= bytes
+	}
+	u.Files = ranked(append(u.Files, diskuse.Item{Name: "other programs' files", Bytes: others}))
+	_, carried := o.store.Carried()
+	stored := o.store.LogEnd() - o.store.MinCommitLogOffset() + carried
+	if hidden := stored - total(topics).Bytes; hidden > stored/4 { // less may be the error of the estimates
+		topics = append(topics, diskuse.Item{Name: "purged, expired or deleted messages", Bytes: hidden})
+	}
+	u.Topics = ranked(topics)
+	u.Remedies = ranked(append(s.logRemedies(o, pin),
+		diskuse.Item{Name: "remove other programs' files", Bytes: others, AtMs: o.nowMs},
+		diskuse.Item{Name: "shorten the reserve.time of the topics that outlive the log", Bytes: carried, AtMs: o.nowMs}))
+	return u, err
+}
+
+// logRemedies says what waiting, a shorter fileReservedTime and the end of a pin would free of the log.
+func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskuse.Item) {
+	first, size := o.store.MinCommitLogOffset(), o.store.CommitLogFileSize()
+	limit, reached := o.store.LogEnd()/size*size, first
+	if pin, ok := oldestPin(); ok && pin.CommitLogOffset < limit {
+		pinned := max(first, pin.CommitLogOffset/size*size)
+		list = append(list, diskuse.Item{Name: "end what pins the log: " + pin.What, Bytes: limit - pinned})
+		limit = pinned
+	}
+	offer := func(name string, reservedMs, inMs int64) {
+		end := min(limit, o.endOf(func(at int64) bool { return o.expiresIn(at)-o.ReservedMs+reservedMs <= inMs }))
+		if end <= reached || o.Keep {
+			return
+		}
+		reached = end
+		item := diskuse.Item{Name: name, Bytes: end - first, AtMs: o.nowMs + inMs}
+		for of, unread := range s.unread(nil, func(string) int64 { return end }) {
+			if rule, _ := o.store.RuleOf(of.Topic); rule.ReserveMs <= reservedMs {
+				item.Messages += unread.Messages
+			}
+		}
+		list = append(list, item)
+	}
+	offer("wait for the oldest log files to expire", o.ReservedMs, o.dueIn(o.expiresIn(first)))
+	reached = o.endOf(func(at int64) bool { return o.expiresIn(at) <= o.dueIn(0) })
+	for hours := o.ReservedMs / hourMs / 2; hours > 0; hours /= 2 {
+		offer(fmt.Sprintf("wheelmq config set fileReservedTime=%d", hours), hours*hourMs, o.dueIn(0))
+	}
+	return list
+}
+
+// ranked returns the largest items in order, and one item for the rest.
+func ranked(items []diskuse.Item) []diskuse.Item {
+	items = slices.DeleteFunc(append([]diskuse.Item{}, items...), func(i diskuse.Item) bool { return i.Bytes <= 0 && i.Messages == 0 })
+	slices.SortFunc(items, func(a, b diskuse.Item) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name)) })
+	if len(items) > maxItems {
+		return append(items[:maxItems], total(items[maxItems:]))
+	}
+	return items
+}
+
+func total(items []diskuse.Item) diskuse.Item {
+	sum := diskuse.Item{Name: "all the others"}
+	for _, item := range items {
+		sum.Bytes += item.Bytes
+		sum.Messages += item.Messages
+	}
+	return sum
+}

@@ -1,0 +1,74 @@
+package broker
+
+import (
+	"slices"
+
+	"github.com/wheelmq/wheelmq/broker/internal/upkeep/space"
+	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/metrics"
+)
+
+func (b *Broker) assembleSpace() error {
+	o := b.opts
+	opts := space.Options{
+		Store: b.store, Left: b.newLeft(), Config: b.tables(), Standby: b.Standby, Clock: o.Clock, WireClock: o.WireClock,
+		Log: o.Log.WithField("part", "space"),
+	}
+	if o.Memory == nil {
+		opts.Dir = o.Config.StorePathRootDir
+	}
+	s := space.New(opts)
+	b.space = s
+	b.add(service{
+		name: "space", start: s.Start, close: s.Close, save: s.Save, findings: s.Findings, topics: s, groups: s,
+		parts:  []slavesync.Part{{Name: "unread", Version: s.Changes, Export: s.Export, Import: s.Import}},
+		follow: func(_, _ *config.Config) { s.Wake() },
+	})
+	return metrics.Register(o.Metrics, "space", s.Table())
+}
+
+func (b *Broker) beforeExpiry(setting string, below func(topic string) int64) {
+	if b.space != nil {
+		b.space.Count(setting, below)
+	}
+}
+
+// AcceptLoss ends the report of the unread messages that a group has lost to retention, and returns their number.
+func (b *Broker) AcceptLoss(group string) int64 { return b.space.Accept(group) }
+
+// DiskUsage says what fills the disk, and what would free space. It reads all directories of the store.
+func (b *Broker) DiskUsage() (diskuse.Usage, error) {
+	var topics []diskuse.Item
+	for _, name := range b.store.QueueTopics() {
+		_, stored := b.extent(name)
+		topics = append(topics, diskuse.Item{Name: name, Messages: stored, Bytes: stored * meanSize(b.store.Queues(name), stored)})
+	}
+	return b.space.Usage(topics, b.pendingBytes(), b.oldestPending)
+}
+
+// pendingProbes is the number of records in each queue of delayed messages by which their sizes are estimated.
+const pendingProbes = 256
+
+// pendingBytes estimates the pending delayed messages of each topic. Bytes is 0 for a topic that no probe has met.
+func (b *Broker) pendingBytes() (list []diskuse.Item) {
+	bytes, probes := make(map[string]int64), make(map[string]int64)
+	var v message.View
+	for _, q := range slices.Concat(b.store.Queues(message.TopicTimer), b.store.Queues(message.TopicSchedule)) {
+		for at, stride := q.Max()-1, (q.Max()-q.Min())/pendingProbes|1; at >= q.Min(); at -= stride {
+			if u, ok := q.Unit(at); ok {
+				_ = b.store.With(u.CommitLogOffset, u.Size, &v, func() { // an estimate can do without a record
+					topic, _ := message.PropertyGet(v.Properties, message.PropertyRealTopic)
+					bytes[string(topic)] += int64(u.Size)
+					probes[string(topic)]++
+				})
+			}
+		}
+	}
+	for topic, n := range b.delayed() {
+		list = append(list, diskuse.Item{Name: topic, Messages: n, Bytes: n * bytes[topic] / max(1, probes[topic])})
+	}
+	return list
+}

@@ -1,0 +1,243 @@
+package broker_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+)
+
+// newSpaceLab has log files of 1 MiB, which retention deletes unasked.
+func newSpaceLab(t *testing.T) *lab {
+	t.Parallel()
+	l := newLab(t)
+	l.expires = true
+	l.config.MappedFileSizeCommitLog, l.config.MaxMessageSize = 1<<20, 200_000
+	l.config.FlushIntervalCommitLog, l.config.FlushCommitLogThoroughInterval = 5, 5
+	l.openUntilTheEnd()
+	l.setQueues("T", 2, 2)
+	l.mustEditGroup("G")
+	l.mustEditGroup("quick")
+	return l
+}
+
+// wantFound requires one finding of a kind for each text, which is a part of its evidence.
+func (l *lab) wantFound(kind finding.Kind, texts ...string) []finding.Finding {
+	l.t.Helper()
+	l.broker.Forecast()
+	found := slices.DeleteFunc(l.broker.Findings(), func(f finding.Finding) bool { return f.Kind != kind })
+	require.Equal(l.t, len(found), len(texts), "%v", found)
+	chinese := locale.Locale{Language: locale.Chinese, Zone: time.UTC}
+	for i, f := range found {
+		require.Contains(l.t, f.Evidence, texts[i])
+		require.NotEqual(l.t, chinese.Server(f.Evidence), f.Evidence)
+		require.NotEqual(l.t, chinese.Server(f.Cure), f.Cure)
+	}
+	return found
+}
+
+func (l *lab) fillDiskTo(percent int64) {
+	l.broker.Store().CheckSpace()
+	l.disk.SetLimit(1 << 40)
+	l.disk.SetLimit(rig.Made(l.disk.Space()).Used * 100 / percent)
+}
+
+func (l *lab) awaitDeletion() {
+	await.Until(l.t, "retention", func() bool {
+		require.NoError(l.t, l.broker.Save())
+		l.broker.Store().DeleteExpired()
+		return l.broker.Store().MinCommitLogOffset() > 0
+	})
+}
+
+func (l *lab) leaveTwoUnread() {
+	l.mustEditGroup("G")
+	l.sendAll("T", "a", "b", "c")
+	l.commit("G", "T", 1)
+}
+
+func TestSpace_CountsWhatAGroupWouldStillHaveGot(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		given func(*lab)
+		want  []string
+	}{
+		"a pull":    {(*lab).leaveTwoUnread, []string{"2 messages of T that group G"}},
+		"all read":  {func(l *lab) { l.leaveTwoUnread(); l.commit("G", "T", 3) }, nil},
+		"a purge":   {func(l *lab) { l.leaveTwoUnread(); l.purge("T") }, nil},
+		"carried":   {func(l *lab) { l.leaveTwoUnread(); l.editTopic("T", "+reserve.time=90d") }, nil},
+		"expired":   {func(l *lab) { l.leaveTwoUnread(); l.editTopic("T", "+message.ttl=1s"); l.advance(time.Minute) }, nil},
+		"broadcast": {func(l *lab) { l.leaveTwoUnread(); l.join("G", "CONSUME_PASSIVELY", "BROADCASTING", "*", "T") }, nil},
+		"moved on":  {func(l *lab) { l.leaveTwoUnread(); l.passively("G", "new") }, nil},
+		"in flight": {func(l *lab) { l.sendAll("T", "a", "b", "c"); l.acknowledge(l.receive("G", 2, false)[1]) }, []string{"2 messages of T"}},
+		"in order":  {func(l *lab) { l.sendAll("T", "a", "b", "c"); l.receive("G", 2, true) }, []string{"3 messages of T"}},
+		"a retry":   {func(l *lab) { l.sendAll("T", "a"); l.receive("G", 1, false); l.advance(time.Hour) }, []string{"1 message of %RETRY%G"}},
+		"just pulled": {func(l *lab) {
+			l.leaveTwoUnread()
+			l.passively("G", "T")
+			l.pullAt("G", "T", 0, 1, 1, "*")
+		}, []string{"1 message of T"}},
+		"a filter, sampled": {func(l *lab) {
+			l.sendTagged(slices.Repeat([]string{"a", "b"}, 2100)...)
+			l.commit("G", "T", 0)
+			l.pullAt("G", "T", 0, 0, 1, "b")
+		}, []string{"2100 messages of T"}},
+		"lite topics": {func(l *lab) {
+			l.makeParent("")
+			l.bind("G")
+			l.sendLite("a.0", "a.1", "b.0")
+			l.commit("G", lightname.OfLite("T", "a"), 1)
+		}, []string{"1 message of T"}},
+		"a light queue": {func(l *lab) { l.publish("a", "%LMQ%q"); l.commit("G", "%LMQ%q", 0) }, []string{"1 message of %LMQ%q"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := newSpaceLab(t)
+			c.given(l)
+			l.fillLog()
+			keep := l.broker.Store().Retention()
+			keep.ReservedMs = 0
+			l.broker.Store().SetRetention(keep)
+			l.awaitDeletion()
+			l.wantFound(finding.UnreadDeleted, c.want...)
+		})
+	}
+}
+
+func TestSpace_ALaneAndItsBaseCountTheirOwn(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.setLane("G", "gray", "open")
+	l.gray("x")
+	l.editTopic("T", "+reserve.time=1s")
+	l.advance(time.Second)
+	l.wantFound(finding.UnreadDeleted, "2 messages of T that group G had", "1 message of T")
+}
+
+func TestSpace_ALossOutlastsTheEventsUntilItEnds(t *testing.T) {
+	t.Parallel()
+	for event, end := range map[string]func(*lab){
+		"restart":            func(l *lab) { l.advance(day) },
+		"kill":               func(l *lab) { l.removeGroup("G", false) },
+		"backup and restore": func(l *lab) { l.removeTopic("T") },
+		"promotion":          func(l *lab) { require.Equal(l.t, l.broker.AcceptLoss("G"), 2); l.kill() },
+	} {
+		t.Run(event, func(t *testing.T) {
+			r := newReserveTrial(t, event == "backup and restore")
+			r.leaveTwoUnread()
+			r.advance(time.Minute)
+			r.editTopic("T", "+reserve.time=30s")
+			r.commit("G", "T", 3)
+			r.undergo(events[event])
+			r.wantFound(finding.UnreadDeleted, "because of reserve.time")
+			assert.Equal(t, r.figure("wheelmq_unread_deleted_messages_total", "G"), 2)
+			end(r.lab)
+			r.wantFound(finding.UnreadDeleted)
+		})
+	}
+}
+
+func TestSpace_ANewMasterDoesNotCountAgain(t *testing.T) {
+	t.Parallel()
+	r := newReserveTrial(t, false)
+	r.leaveTwoUnread()
+	r.fillLog()
+	r.pair.sync()
+	r.expire(r.lab)
+	r.pair.sync()
+	r.pair.slave.wantFound(finding.UnreadDeleted)
+	r.lab = r.pair.failover()
+	r.expire(r.lab)
+	r.wantFound(finding.UnreadDeleted, "2 messages")
+}
+
+func TestSpace_WarnsByAgeUntilTheCure(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.commit("quick", "T", 3)
+	l.fillLog()
+	cureOf := func(found []finding.Finding) string { return found[0].Cure[strings.LastIndex(found[0].Cure, " ")+1:] }
+	l.editTopic("T", "+reserve.time=8h")
+	l.advance(3 * time.Hour)
+	l.wantFound(finding.UnreadAtRisk)
+	l.advance(2 * time.Hour)
+	l.editTopic("T", "+"+cureOf(l.wantFound(finding.UnreadAtRisk, "group G in T go in about 3 hours because of reserve.time: 2")))
+	l.wantFound(finding.UnreadAtRisk)
+
+	l.editTopic("T", "-reserve.time")
+	l.mustConfigure(fmt.Sprintf("deleteWhen=%02d", time.UnixMilli(l.clock.NowMillis()).Add(70*time.Hour).Hour()))
+	l.advance(45 * time.Hour)
+	l.wantFound(finding.UnreadAtRisk) // the file expires within a day, but goes later
+	l.advance(10 * time.Hour)
+	l.mustConfigure(cureOf(l.wantFound(finding.UnreadAtRisk, "because of fileReservedTime")))
+	l.wantFound(finding.UnreadAtRisk)
+}
+
+func TestSpace_WarnsOfGrowthButNotOfABurst(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.fillLog()
+	l.fillDiskTo(10)
+	percent := rig.Made(l.disk.Space()).Used / 10
+	for i, growth := range []int64{0, 0, 20, 0, 0, 2, 2, 2} {
+		l.wantFound(finding.DiskFilling)
+		l.wantFound(finding.UnreadAtRisk)
+		size := int(1 + growth*percent)
+		other := rig.Made(l.disk.Open(fmt.Sprint("other", i), size))
+		require.NoError(t, other.Reserve(0, size))
+		require.NoError(t, other.Close())
+		l.advance(5 * time.Minute)
+	}
+	l.send("fresh", 0, "x", 0)
+	l.commit("quick", "fresh", 0)
+	l.wantFound(finding.DiskFilling, "at this rate begins in about 2 hours")
+	l.wantFound(finding.UnreadAtRisk, "about 2 hours because of diskSpaceCleanForciblyRatio")
+	l.fillDiskTo(5)
+	l.wantFound(finding.DiskFilling)
+	l.wantFound(finding.UnreadAtRisk)
+}
+
+func TestSpace_AFillingDisk(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.fillLog()
+	l.fillDiskTo(78)
+	l.wantFound(finding.DiskFilling)
+	l.fillDiskTo(82)
+	l.wantFound(finding.DiskFilling, "above 85 % the oldest messages go early")
+	l.fillDiskTo(87)
+	l.awaitDeletion()
+	l.wantFound(finding.UnreadDeleted, "because of diskSpaceCleanForciblyRatio")
+	l.fillDiskTo(100)
+	l.mustConfigure("cleanFileForciblyEnable=false")
+	l.wantFound(finding.DiskFilling, "above 90 % sends are refused")
+	l.disk.SetLimit(0)
+}
+
+func TestSpace_RanksAndAdvises(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.fillLog()
+	l.advance(10 * time.Hour)
+	l.send("small", 0, "x", 18)
+	l.send("large", 0, strings.Repeat("x", 9000), 18)
+	l.sendAll("other", slices.Repeat([]string{strings.Repeat("x", 200_000)}, 6)...)
+	u := rig.Made(l.broker.DiskUsage())
+	assert.Equal(t, fmt.Sprint(u.Topics[0].Name, u.Topics[0].Bytes/100_000, u.Pending[0].Name, u.Pending[0].Bytes/1000), "other24large9")
+	for _, want := range []string{"pins the log: delay level 18", "to expire 1048576 2 ", "fileReservedTime=9 1048576 2 "} {
+		assert.Contains(t, fmt.Sprint(u.Remedies), want)
+	}
+	l.purge("other")
+	assert.Contains(t, rig.Made(l.broker.DiskUsage()).Topics[0].Name, "purged")
+	l.mustConfigure("fileReservedTime=9")
+	l.awaitDeletion()
+	l.wantFound(finding.UnreadDeleted, "2 messages")
+}

@@ -1,0 +1,51 @@
+package main
+
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
+)
+
+func diskCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "disk", Short: "Show what fills the disks, and what would free space", Args: cobra.NoArgs,
+		Long: "Show what fills the disk of each master's commit log, and what would free how much and when.\n" +
+			"The sizes of topics and of pending messages are estimates from samples.\n\n" + askCodes,
+	}
+	t := newAdminClient(cmd)
+	cmd.RunE = performing(t, operations.ShowDisks, func(out *table, got *operations.Disks) {
+		for _, u := range got.Disks {
+			out.disk(&u)
+		}
+		out.row("Purging or deleting a topic frees nothing in the commit log, whose files all topics share.")
+	})
+	accept := &cobra.Command{
+		Use: "accept-loss GROUP", Short: "End the report of unread messages that retention has deleted", Args: cobra.ExactArgs(1),
+	}
+	accept.RunE = performing(t, operations.AcceptLoss, func(out *table, got *operations.AcceptedLoss) {
+		out.row("the loss of " + plural.Count(got.Messages, "unread message") + " is no longer reported")
+	})
+	cmd.AddCommand(accept)
+	return cmd
+}
+
+func (t *table) disk(u *diskuse.Usage) {
+	t.row(u.Broker + ": " + u.Summary)
+	ranking := func(items []diskuse.Item, heads ...string) {
+		for i, item := range items {
+			if i == 0 {
+				t.row("")
+				t.row(heads...)
+			}
+			cells := []string{diskuse.Bytes(item.Bytes), number(item.Messages), instantOrDash(item.AtMs)}
+			t.row(append(cells[:len(heads)-1], item.Name)...)
+		}
+	}
+	ranking(u.Files, "SIZE", "FILES")
+	ranking(u.Topics, "ESTIMATE", "MESSAGES", "TOPIC")
+	ranking(u.Pending, "ESTIMATE", "MESSAGES", "PENDING FOR")
+	ranking(u.Remedies, "FREES UP TO", "UNREAD LOST", "WHEN", "REMEDY")
+	t.row("")
+}
