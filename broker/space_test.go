@@ -81,6 +81,11 @@ func TestSpace_CountsWhatAGroupWouldStillHaveGot(t *testing.T) {
 		"in flight": {func(l *lab) { l.sendAll("T", "a", "b", "c"); l.acknowledge(l.receive("G", 2, false)[1]) }, []string{"2 messages of T"}},
 		"in order":  {func(l *lab) { l.sendAll("T", "a", "b", "c"); l.receive("G", 2, true) }, []string{"3 messages of T"}},
 		"a retry":   {func(l *lab) { l.sendAll("T", "a"); l.receive("G", 1, false); l.advance(time.Hour) }, []string{"1 message of %RETRY%G"}},
+		"a broadcast that has ended": {func(l *lab) {
+			l.sendAll("T", "a", "b")
+			defer l.join("G", "CONSUME_PASSIVELY", "BROADCASTING", "*", "T").leave()
+			l.pullAt("G", "T", 0, 0, 32, "*")
+		}, nil},
 		"just pulled": {func(l *lab) {
 			l.leaveTwoUnread()
 			l.passively("G", "T")
@@ -232,7 +237,7 @@ func TestSpace_RanksAndAdvises(t *testing.T) {
 	l.sendAll("other", slices.Repeat([]string{strings.Repeat("x", 200_000)}, 6)...)
 	u := rig.Made(l.broker.DiskUsage())
 	assert.Equal(t, fmt.Sprint(u.Topics[0].Name, u.Topics[0].Bytes/100_000, u.Pending[0].Name, u.Pending[0].Bytes/1000), "other24large9")
-	for _, want := range []string{"pins the log: delay level 18", "to expire 1048576 2 ", "fileReservedTime=9 1048576 2 "} {
+	for _, want := range []string{"can expire: delay level 18", "to expire 1048576 2 ", "fileReservedTime=9 1048576 2 "} {
 		assert.Contains(t, fmt.Sprint(u.Remedies), want)
 	}
 	l.purge("other")

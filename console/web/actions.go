@@ -31,6 +31,8 @@ func (a act) performAction(r *request) (string, error) {
 		return link(a.next, "id", result.ID), err
 	case control.Resent:
 		return link(a.next, "id", result.OffsetMsgID), err
+	case control.Purged:
+		return link(a.next, "topic", r.Get("topic"), "removed", strconv.FormatInt(result.Messages, 10)), err
 	case control.NamedTimer:
 		return link(a.next, "topic", result.Topic, "key", result.Key), err
 	case operations.UserList:

@@ -113,7 +113,7 @@ func (r *request) Get(name string) string { return strings.TrimSpace(r.form.Get(
 
 // Here links to this screen with some fields replaced.
 func (r *request) Here(pairs ...any) string {
-	defaults := []any{"done", "", "missed", "", "again", "", "hidden", "", "kept", "", "lang", "", "theme", ""}
+	defaults := []any{"done", "", "removed", "", "missed", "", "again", "", "hidden", "", "kept", "", "lang", "", "theme", ""}
 	return link("./"+url.PathEscape(r.Name)+"?"+r.form.Encode(), append(defaults, pairs...)...)
 }
 

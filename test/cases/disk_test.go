@@ -106,6 +106,20 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 	})
 }
 
+func TestFullDisk_TakesAShorterRetention(t *testing.T) {
+	t.Parallel()
+	const updateBrokerConfig = 25
+	dir, ballast := smallDisk(t, 40, 1)
+	_, c := onDisk(t, dir, nil)
+	suite.Eventually(t, slow, "the reserve", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "store", "reserve", "7"))
+		return err == nil
+	})
+	require.Error(t, os.WriteFile(ballast, make([]byte, 40<<20), 0o600), "the disk is not full")
+	wantCode(t, "the change", c.Call(t, updateBrokerConfig, nil, []byte("fileReservedTime=24")), wire.Success)
+	require.NoError(t, os.Remove(ballast))
+}
+
 // TestDiskRatio_RefusesAndAcceptsByItself covers a report: sends were still refused when the disk had space again.
 func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	t.Parallel()

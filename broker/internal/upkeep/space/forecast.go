@@ -200,14 +200,15 @@ func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
 
 // cure advises a time that puts the messages beyond the forecast.
 func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule) string {
-	const longer = "let the group catch up, or keep the messages longer with "
 	switch setting {
 	case store.ByTopicTime:
 		hours := (rule.ReserveMs+min(2*rule.ReserveMs, 2*ageAheadMs))/hourMs + 1
-		return fmt.Sprintf(longer+"wheelmq topics create %s --set reserve.time=%dh", plaintext.ShellWord(of.Topic), hours)
+		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq topics create %s --set reserve.time=%dh",
+			plaintext.ShellWord(of.Topic), hours)
 	case store.ByLogTime:
 		age, _ := o.store.FileAge(o.store.MinCommitLogOffset())
-		return fmt.Sprintf(longer+"wheelmq config set fileReservedTime=%d", (max(age, o.ReservedMs)+2*ageAheadMs)/hourMs)
+		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq config set fileReservedTime=%d",
+			(max(age, o.ReservedMs)+2*ageAheadMs)/hourMs)
 	}
 	return "let the group catch up, add space, or see what would free some with wheelmq disk"
 }

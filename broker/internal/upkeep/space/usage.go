@@ -9,8 +9,8 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// maxItems bounds a ranking.
-const maxItems = 20
+// The lengths of the rankings.
+const maxItems, maxFiles = 20, 6
 
 // Usage measures the disk, and ranks the given estimates. Usage reads all directories of the store.
 func (s *Service) Usage(topics, pending []diskuse.Item, pin store.Pinner) (diskuse.Usage, error) {
@@ -24,21 +24,21 @@ func (s *Service) Usage(topics, pending []diskuse.Item, pin store.Pinner) (disku
 		// Far timers may have outlived the log, from which the estimates come.
 		pending[i].Bytes = cmp.Or(item.Bytes, max(all.Bytes, sizes["timer"])/max(1, all.Messages)*item.Messages)
 	}
-	u := diskuse.Usage{UsedBytes: o.Used, FreeBytes: o.Free, Pending: ranked(pending)}
+	u := diskuse.Usage{UsedBytes: o.Used, FreeBytes: o.Free, Pending: ranked(maxItems, pending)}
 	u.Summary, _ = o.summary()
 	others := o.Used
 	for name, bytes := range sizes {
 		u.Files = append(u.Files, diskuse.Item{Name: name, Bytes: bytes})
 		others -= bytes
 	}
-	u.Files = ranked(append(u.Files, diskuse.Item{Name: "other programs' files", Bytes: others}))
+	u.Files = ranked(maxFiles, append(u.Files, diskuse.Item{Name: "other programs' files", Bytes: others}))
 	_, carried := o.store.Carried()
 	stored := o.store.LogEnd() - o.store.MinCommitLogOffset() + carried
 	if hidden := stored - total(topics).Bytes; hidden > stored/4 { // less may be the error of the estimates
 		topics = append(topics, diskuse.Item{Name: "purged, expired or deleted messages", Bytes: hidden})
 	}
-	u.Topics = ranked(topics)
-	u.Remedies = ranked(append(s.logRemedies(o, pin),
+	u.Topics = ranked(maxItems, topics)
+	u.Remedies = ranked(maxItems, append(s.logRemedies(o, pin),
 		diskuse.Item{Name: "remove other programs' files", Bytes: others, AtMs: o.nowMs},
 		diskuse.Item{Name: "shorten the reserve.time of the topics that outlive the log", Bytes: carried, AtMs: o.nowMs}))
 	return u, err
@@ -50,7 +50,9 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 	limit, reached := o.store.LogEnd()/size*size, first
 	if pin, ok := oldestPin(); ok && pin.CommitLogOffset < limit {
 		pinned := max(first, pin.CommitLogOffset/size*size)
-		list = append(list, diskuse.Item{Name: "end what pins the log: " + pin.What, Bytes: limit - pinned})
+		list = append(list, diskuse.Item{
+			Name: "unpin log files, so that they can expire: " + pin.What, Bytes: limit - pinned, Messages: s.cost(limit, o.ReservedMs),
+		})
 		limit = pinned
 	}
 	offer := func(name string, reservedMs, inMs int64) {
@@ -59,13 +61,7 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 			return
 		}
 		reached = end
-		item := diskuse.Item{Name: name, Bytes: end - first, AtMs: o.nowMs + inMs}
-		for of, unread := range s.unread(nil, func(string) int64 { return end }) {
-			if rule, _ := o.store.RuleOf(of.Topic); rule.ReserveMs <= reservedMs {
-				item.Messages += unread.Messages
-			}
-		}
-		list = append(list, item)
+		list = append(list, diskuse.Item{Name: name, Bytes: end - first, Messages: s.cost(end, reservedMs), AtMs: o.nowMs + inMs})
 	}
 	offer("wait for the oldest log files to expire", o.ReservedMs, o.dueIn(o.expiresIn(first)))
 	reached = o.endOf(func(at int64) bool { return o.expiresIn(at) <= o.dueIn(0) })
@@ -75,12 +71,22 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 	return list
 }
 
+// cost counts the unread messages that would go with the log below an offset, if the log were kept for reservedMs.
+func (s *Service) cost(below, reservedMs int64) (messages int64) {
+	for of, unread := range s.unread(nil, func(string) int64 { return below }) {
+		if rule, _ := s.opts.Store.RuleOf(of.Topic); rule.ReserveMs <= reservedMs {
+			messages += unread.Messages
+		}
+	}
+	return messages
+}
+
 // ranked returns the largest items in order, and one item for the rest.
-func ranked(items []diskuse.Item) []diskuse.Item {
+func ranked(most int, items []diskuse.Item) []diskuse.Item {
 	items = slices.DeleteFunc(append([]diskuse.Item{}, items...), func(i diskuse.Item) bool { return i.Bytes <= 0 && i.Messages == 0 })
 	slices.SortFunc(items, func(a, b diskuse.Item) int { return cmp.Or(cmp.Compare(b.Bytes, a.Bytes), cmp.Compare(a.Name, b.Name)) })
-	if len(items) > maxItems {
-		return append(items[:maxItems], total(items[maxItems:]))
+	if len(items) > most {
+		return append(items[:most], total(items[most:]))
 	}
 	return items
 }
