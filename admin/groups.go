@@ -36,7 +36,8 @@ type Group struct {
 	Refused *finding.Finding `json:"refused,omitempty"`
 	Pops    bool             `json:"pops,omitempty"` // the members share the queues, whatever their ConsumeType
 
-	Attributes []attribute.Setting `json:"attributes,omitempty"`
+	RetryDelays string              `json:"retryDelays,omitempty"` // for people; empty for the default policy
+	Attributes  []attribute.Setting `json:"attributes,omitempty"`
 	// Lanes is for the result of Client.Lanes, which a caller may add.
 	Lanes []Lane `json:"lanes,omitempty"`
 }
@@ -158,7 +159,8 @@ func (c *Client) groupConfigs(ctx context.Context, brokers []Broker) (map[string
 func (c *Client) group(ctx context.Context, brokers []Broker, config *groupConfig) (Group, GroupLag, error) {
 	g := Group{
 		Name: config.GroupName, Consuming: config.ConsumeEnable, Orderly: config.ConsumeMessageOrderly, MaxRetries: config.RetryMaxTimes,
-		Members: []Member{}, Subscriptions: []Subscription{}, Attributes: config.attributes.Settings(),
+		RetryDelays: retryDelaysText(config.GroupRetryPolicy),
+		Members:     []Member{}, Subscriptions: []Subscription{}, Attributes: config.attributes.Settings(),
 	}
 	if lite := subscription.LiteOf(&config.SubscriptionGroupConfig); lite.Parent != "" {
 		g.Lite = &LiteBinding{Parent: lite.Parent, Exclusive: lite.Exclusive, Wildcard: lite.Wildcard}

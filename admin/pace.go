@@ -28,7 +28,9 @@ func (p *Pace) with(other *Pace, broker string) *Pace {
 		}
 	}
 	if other.MaxReceiveTPS > 0 {
-		p.MaxReceiveTPS = cmp.Or(p.MaxReceiveTPS, other.MaxReceiveTPS)
+		if p.MaxReceiveTPS == 0 {
+			p.MaxReceiveTPS, p.ExactReceiveTPS = other.MaxReceiveTPS, other.ExactReceiveTPS
+		}
 		note(&p.LimitOnlyOn)
 	}
 	if other.Paused != nil {
@@ -83,6 +85,11 @@ func (p *Pace) Member(clientID string) *remoting.Pause {
 	return nil
 }
 
+// Limit writes the messages a second of a Pace that is not nil.
+func (p *Pace) Limit() string {
+	return strconv.FormatFloat(cmp.Or(p.ExactReceiveTPS, float64(p.MaxReceiveTPS)), 'f', -1, 64)
+}
+
 // String returns a few words, such as "paused, at most 1000/s", or "".
 func (p *Pace) String() string {
 	if p == nil {
@@ -96,7 +103,7 @@ func (p *Pace) String() string {
 		words = append(words, plural.Count(n, "member")+" paused")
 	}
 	if p.MaxReceiveTPS > 0 {
-		words = append(words, onlyOn(fmt.Sprintf("at most %d/s", p.MaxReceiveTPS), p.LimitOnlyOn))
+		words = append(words, onlyOn(fmt.Sprintf("at most %s/s", p.Limit()), p.LimitOnlyOn))
 	}
 	return strings.Join(words, ", ")
 }

@@ -43,6 +43,8 @@ type TopicChange struct {
 	Attributes attribute.Values
 	// Reordered, if set, is called for each broker at which an ordered topic gets another number of queues.
 	Reordered func()
+	// Check may refuse the change before it begins. exists says whether any broker has the topic. Check may be nil.
+	Check func(ctx context.Context, exists bool) error
 }
 
 // ChangeTopic is PutTopic for any settings.
@@ -63,6 +65,11 @@ func (c *Client) ChangeTopic(ctx context.Context, name string, change TopicChang
 			return 0, err
 		}
 		model = cmp.Or(current[i], model)
+	}
+	if change.Check != nil {
+		if err := change.Check(ctx, slices.Contains(current, model)); err != nil {
+			return 0, err
+		}
 	}
 	if first := slices.Index(current, model); first >= 0 && slices.Contains(current, nil) {
 		inherited, err := c.inheritable(ctx, brokers[first], *model)

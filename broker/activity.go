@@ -14,6 +14,9 @@ func (b *Broker) Rates() (in, out [3]float64) {
 	return b.stats.Totals().PutTPS, [3]float64{last.rate(last.out[:1]), last.rate(last.out[:oneMinute]), last.rate(last.out[:])}
 }
 
+// UptimeMs returns how long the broker has run, by the machine's clock.
+func (b *Broker) UptimeMs() int64 { return b.opts.WireClock.NowMillis() - b.stats.Totals().BootMs }
+
 // TopicRate returns the messages per second that a topic received in the last minute.
 func (b *Broker) TopicRate(topic string) float64 { return b.stats.PutTPS(topic) }
 

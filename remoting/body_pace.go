@@ -12,6 +12,8 @@ type GroupPace struct {
 	PausedMembers []Pause `json:"pausedMembers,omitempty"` // by client ID
 	// LimitOnlyOn is to MaxReceiveTPS what Pause.OnlyOn is to a pause.
 	LimitOnlyOn []string `json:"limitOnlyOn,omitempty"`
+	// ExactReceiveTPS is a limit that is no whole number. MaxReceiveTPS then has it rounded up.
+	ExactReceiveTPS float64 `json:"exactReceiveTps,omitempty"`
 }
 
 // A Pause holds a consumer group or one of its members back.

@@ -30,7 +30,7 @@ func (e *examiner) checkBinding(ctx context.Context, c *admin.Client, b admin.Br
 		if _, err := c.Route(ctx, parent); errors.Is(err, admin.ErrNotFound) {
 			parent += ", which does not exist,"
 		}
-		e.report.fail(WrongBinding, fmt.Sprintf("%s binds the lite group %s to %s and not to %s: wheelmq groups create %s --lite-parent %s",
+		e.report.fail(WrongBinding, fmt.Sprintf("%s binds the lite group %s to %s and not to %s: wheelmq groups set %s --lite-parent %s",
 			b.Name, e.Group, parent, e.Topic, plaintext.ShellWord(e.Group), plaintext.ShellWord(e.Topic)))
 	}
 }

@@ -23,7 +23,7 @@ func (e *examiner) checkPace(ctx context.Context, c *admin.Client) {
 	if lag.Pace == nil {
 		return
 	}
-	if n := lag.Pace.MaxReceiveTPS; n > 0 {
-		e.report.ok(fmt.Sprintf("max.receive.tps limits %s to %d a second, and %d wait for their turn", group, n, lag.Lag-lag.InFlight))
+	if lag.Pace.MaxReceiveTPS > 0 {
+		e.report.ok(fmt.Sprintf("max.receive.tps limits %s to %s a second, and %d wait for their turn", group, lag.Pace.Limit(), lag.Lag-lag.InFlight))
 	}
 }

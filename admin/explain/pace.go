@@ -15,10 +15,10 @@ func heldBack(g *admin.Group) string {
 	case g.AllPaused():
 		return "; each of its members is paused"
 	case g.Pace.MaxReceiveTPS > 0 && len(g.Members) > 0:
-		return fmt.Sprintf("; max.receive.tps limits the group to %d a second, and %d wait for their turn",
-			g.Pace.MaxReceiveTPS, g.Lag-g.InFlight)
+		return fmt.Sprintf("; max.receive.tps limits the group to %s a second, and %d wait for their turn",
+			g.Pace.Limit(), g.Lag-g.InFlight)
 	case g.Pace.MaxReceiveTPS > 0:
-		return fmt.Sprintf("; once it has members, max.receive.tps limits the group to %d a second", g.Pace.MaxReceiveTPS)
+		return fmt.Sprintf("; once it has members, max.receive.tps limits the group to %s a second", g.Pace.Limit())
 	case g.Lite != nil || g.MessageModel == "BROADCASTING": // nobody takes over from such a member
 		return "; the group has " + g.Pace.String()
 	}

@@ -2,8 +2,10 @@ package subscription
 
 import (
 	"errors"
+	"fmt"
 	"maps"
 	"math"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -23,6 +25,7 @@ const (
 
 const (
 	maxPausedMembers = 256
+	leastLimit       = 0.01 // messages a second
 	// ToolsGroup is the group of mqadmin, dashboards and wheelmq tail.
 	ToolsGroup = "TOOLS_CONSUMER"
 )
@@ -32,7 +35,8 @@ const Forever = int64(math.MaxInt64)
 
 // Pace is what a group's attributes say about its limit and its pauses. Times are ms on the wall clock.
 type Pace struct {
-	PerSecond int64            // 0: no limit
+	PerSecond int64            // Limit, rounded up
+	Limit     float64          // messages a second; 0: no limit
 	Until     int64            // the end of the group's pause; 0: none
 	Members   map[string]int64 // the ends of the members' pauses, by client ID
 }
@@ -43,8 +47,9 @@ func PaceOf(attributes map[string]string) (p Pace) {
 		id, ofMember := strings.CutPrefix(name, PausedMember)
 		switch {
 		case name == MaxReceiveTPS:
-			if n, err := strconv.ParseInt(value, 10, 64); err == nil && n > 0 {
-				p.PerSecond = min(n, config.MaxTPS)
+			if n, err := strconv.ParseFloat(value, 64); err == nil && n >= leastLimit {
+				p.Limit = min(n, config.MaxTPS)
+				p.PerSecond = int64(math.Ceil(p.Limit))
 			}
 		case name == Paused:
 			p.Until, _ = parsePause(value) // Update has checked it
@@ -71,7 +76,7 @@ func (p Pace) IsZero() bool { return p.PerSecond == 0 && p.Until == 0 && len(p.M
 
 // At returns p without the pauses that have ended by then.
 func (p Pace) At(now int64) Pace {
-	left := Pace{PerSecond: p.PerSecond}
+	left := Pace{PerSecond: p.PerSecond, Limit: p.Limit}
 	if p.Until > now {
 		left.Until = p.Until
 	}
@@ -136,6 +141,16 @@ func parsePause(text string) (until int64, _ error) {
 			"wheelmq groups pause --until also takes +2h")
 	}
 	return read.At.UnixMilli(), nil
+}
+
+// limitForm has three decimals only below one, because 1.000 and 2.500 are thousands in many countries.
+var limitForm = regexp.MustCompile(`^\+?(\d+(\.\d\d?)?|0?\.\d{1,3})$`)
+
+func checkLimit(text string) error {
+	if n, _ := strconv.ParseFloat(text, 64); !limitForm.MatchString(text) || n < leastLimit || n > config.MaxTPS {
+		return fmt.Errorf("it is not in range(%v, %d), or not a plain number such as 1000, 2.5 or 0.017", leastLimit, config.MaxTPS)
+	}
+	return nil
 }
 
 func checkPause(text string) error {

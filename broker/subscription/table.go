@@ -21,7 +21,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
@@ -264,7 +263,7 @@ var attributes = attribute.Kinds{
 	liteResetOnUnsubscribe: {Check: checkBoolean},
 	liteQuota:              {Min: -1, Max: math.MaxInt32},
 	liteEvents:             attribute.From(10),
-	MaxReceiveTPS:          {Min: 1, Max: config.MaxTPS},
+	MaxReceiveTPS:          {Check: checkLimit},
 	Paused:                 {Check: checkPause},
 	PausedMember:           {Check: checkPause},
 }

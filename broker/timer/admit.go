@@ -78,7 +78,7 @@ type Limits struct {
 	MaxDelayMs, CongestNum int64
 	StartDeliverTime       bool
 
-	refusal *remoting.Error // for an invalid or too distant time
+	refusal *remoting.Error // for a too distant time, or a cancel that is too late
 }
 
 // Limit replaces the limits.
@@ -214,7 +214,7 @@ func (a *Admission) due(req *request, born int64) (due message.Due, now int64, e
 	}
 	at, err := strconv.ParseInt(string(req.absolute), 10, 64)
 	if err != nil {
-		return due, 0, a.limits.Load().refusal
+		return due, 0, notWhole(req.absolute, "the time is in milliseconds since 1970")
 	}
 	at = min(max(at, 0), math.MaxInt64/2)
 	if a.opts.Virtual {
@@ -230,11 +230,16 @@ func (a *Admission) due(req *request, born int64) (due message.Due, now int64, e
 	return message.Due{Ms: at, Wall: true}, clock.WallMillis(a.opts.Clock), nil
 }
 
+// notWhole begins as RocketMQ's refusal, which then blames the longest delay.
+func notWhole(value []byte, unit string) error {
+	return remoting.Errorf(remoting.MessageIllegal, "timer message illegal, %.40q is not a whole number of 64 bits: %s", string(value), unit)
+}
+
 // delay returns the relative delay in ms and refuses one that would overflow.
 func (a *Admission) delay(req *request) (int64, error) {
 	n, err := strconv.ParseInt(string(req.relative), 10, 64)
 	if err != nil {
-		return 0, a.limits.Load().refusal
+		return 0, notWhole(req.relative, "TIMER_DELAY_SEC counts seconds, and TIMER_DELAY_MS milliseconds")
 	}
 	if n > math.MaxInt64/2/req.unit {
 		a.opts.Differences.Use(difference.TimerDelayOverflow)

@@ -61,6 +61,7 @@ func TestContext_KeepsItsCredentialsToItsAddress(t *testing.T) {
 	assert.True(t, !strings.Contains(listed, "hush") && strings.Contains(listed, `"current": true`), "the list: %s", listed)
 	expect(t, 0, "SEND_OK", "send orders hello --in 1h")
 	expect(t, 0, "1 in all", "timers list")
+	expect(t, 0, " --context prod", "timers cancel --topic orders --yes")
 	expect(t, 0, "orders", "__complete tail o")
 	expect(t, 1, "pass --access-key", "topics --access-key root --secret-key wrong")
 	expect(t, exitRefused, "--access-key", "send orders hello"+l.unsigned)

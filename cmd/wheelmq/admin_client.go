@@ -8,12 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/url"
 	"os"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,7 +42,7 @@ func newAdminClient(cmd *cobra.Command) *adminClient {
 	f := new(askFlags)
 	f.add(cmd)
 	cmd.Flag("json").Usage = "print the server's answer as JSON"
-	cmd.Flag("namesrv").Usage = "name servers host:port;host:port, in place of --http (or $" + namesrvEnv + ", if no server runs on this machine)"
+	cmd.Flag("namesrv").Usage = "name servers host:port;host:port, in place of --http (or $" + namesrvEnv + ")"
 	cmd.Flag("timeout").Usage = "with -n, how long a server may be silent"
 	t := f.adminClient(cmd)
 	cmd.PersistentFlags().StringVar(&t.addr, "http", "127.0.0.1:"+defaultOf("httpPort"), "host:port of the server's HTTP port")
@@ -56,8 +54,8 @@ func (f *askFlags) adminClient(cmd *cobra.Command) *adminClient {
 	t := &adminClient{askFlags: f}
 	addTokenFlag(cmd, &t.token)
 	cmd.PersistentFlags().StringVar(&t.broker, "broker", "", "cover only the broker group of this name")
-	cmd.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error {
-		if err := locate(cmd); err != nil { // this hook replaces the root's
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		if err := chooseServer(cmd, args); err != nil { // this hook replaces the root's
 			return err
 		}
 		t.leftOut = &leftOut{out: cmd.ErrOrStderr()}
@@ -67,8 +65,7 @@ func (f *askFlags) adminClient(cmd *cobra.Command) *adminClient {
 	return t
 }
 
-// chooseWay decides between a server's HTTP port and the name servers. Without either flag it keeps to the HTTP port of
-// this machine, unless nothing listens there and the environment names name servers.
+// chooseWay decides between a server's HTTP port and the name servers. The HTTP port of this machine comes last.
 func (t *adminClient) chooseWay(cmd *cobra.Command) error {
 	if !hasFlag(cmd, "http") {
 		t.namesrv = t.nameServers()
@@ -80,18 +77,10 @@ func (t *adminClient) chooseWay(cmd *cobra.Command) error {
 	switch {
 	case t.store != "" && t.namesrv+t.broker != "":
 		return errors.New("--store reads one stopped store: it takes neither --namesrv nor --broker")
-	case !given && t.store == "" && t.namesrv == "" && os.Getenv(namesrvEnv) != "" && nobodyListens(t.addr):
+	case !given && t.store == "" && t.namesrv == "":
 		t.namesrv = os.Getenv(namesrvEnv)
 	}
 	return nil
-}
-
-func nobodyListens(addr string) bool {
-	conn, err := net.DialTimeout("tcp", addr, admin.DefaultTimeout)
-	if err == nil {
-		_ = conn.Close() // nothing was sent
-	}
-	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
 // connect returns the cluster of the name servers. Its connections last as long as the program.

@@ -46,10 +46,15 @@ func applyContext(cmd *cobra.Command) error {
 		return nil
 	}
 	file, err := loadContexts()
-	if err != nil || cmp.Or(name, file.Current) == "" {
+	if err != nil {
 		return err
 	}
-	saved, err := file.find(cmp.Or(name, file.Current))
+	name = cmp.Or(name, file.Current)
+	file.warnOfUnknown(cmd, name)
+	if name == "" {
+		return nil
+	}
+	saved, err := file.find(name)
 	if err != nil {
 		return err
 	}
@@ -62,7 +67,12 @@ func applyContext(cmd *cobra.Command) error {
 			return fmt.Errorf("%s: %w", file.path, err)
 		}
 	}
-	return cmd.Flags().SetAnnotation("context", appliedContext, []string{cmp.Or(name, file.Current)})
+	if hasFlag(cmd, "server") && addressOf(cmd) == "" { // the command would go to this machine
+		if err := cmp.Or(file.requireServer(name), cmd.Flags().Set("server", saved.address())); err != nil {
+			return err
+		}
+	}
+	return cmd.Flags().SetAnnotation("context", appliedContext, []string{name})
 }
 
 // contextOf returns the name of the context whose flags the command has taken, or "".
@@ -112,9 +122,10 @@ func listContexts(cmd *cobra.Command, _ []string) error {
 		User    string `json:"user,omitempty"`
 		Current bool   `json:"current"`
 	}
+	file.warnOfUnknown(cmd, file.names()...)
 	rows := []row{}
 	for _, name := range file.names() {
-		rows = append(rows, row{name, file.Contexts[name]["server"], file.Contexts[name]["access-key"], name == file.Current})
+		rows = append(rows, row{name, file.Contexts[name].address(), file.Contexts[name]["access-key"], name == file.Current})
 	}
 	return printResult(cmd, rows, func(out *table) {
 		out.row("CONTEXT", "SERVER", "USER", "IN USE")
@@ -158,13 +169,13 @@ func useContext(_ *cobra.Command, file *contextFile, args []string) (string, err
 	}
 	saved, err := file.find(args[0])
 	file.Current = args[0]
-	done := "commands without an address now go to " + saved["server"]
+	done := "commands without an address now go to " + saved.address()
 	for _, name := range []string{contextEnv, namesrvEnv} {
 		if os.Getenv(name) != "" {
 			done += ", but not while $" + name + " is set"
 		}
 	}
-	return done, err
+	return done, cmp.Or(err, file.requireServer(args[0]))
 }
 
 func deleteContext(_ *cobra.Command, file *contextFile, args []string) (string, error) {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -9,6 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/config"
 )
@@ -18,12 +22,16 @@ const contextsFileEnv = "WHEELMQ_CONTEXTS_FILE"
 // A savedContext holds the values of flags by their names.
 type savedContext map[string]string
 
+// address also finds the other flags that a person may have written into the file.
+func (s savedContext) address() string { return cmp.Or(s["server"], s["namesrv"], s["http"]) }
+
 // contextFile is the user's file of contexts.
 type contextFile struct {
 	Current  string                  `json:"current,omitempty"`
 	Contexts map[string]savedContext `json:"contexts"`
 
-	path string // "" without a home
+	path    string                     // "" without a home
+	members map[string]json.RawMessage // as they were read
 }
 
 // loadContexts returns no contexts for a user without a file, or without a home.
@@ -38,7 +46,7 @@ func loadContexts() (*contextFile, error) {
 	}
 	text, err := config.ReadText(f.path)
 	if err == nil && text != "" {
-		err = json.Unmarshal([]byte(text), f)
+		err = cmp.Or(json.Unmarshal([]byte(text), f), json.Unmarshal([]byte(text), &f.members))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("the contexts in %s: %w", f.path, err)
@@ -56,6 +64,32 @@ func (f *contextFile) find(name string) (savedContext, error) {
 		return saved, nil
 	}
 	return nil, &exitError{exitNotFound, fmt.Errorf("there is no context %q%s; wheelmq context lists them", name, didYouMean("", name, f.names()))}
+}
+
+func (f *contextFile) requireServer(name string) error {
+	if f.Contexts[name].address() == "" {
+		return fmt.Errorf(`the context %q in %s has no "server": save it again with wheelmq context add`, name, f.path)
+	}
+	return nil
+}
+
+// warnOfUnknown names the members without an effect, of the file itself and of some contexts.
+func (f *contextFile) warnOfUnknown(cmd *cobra.Command, contexts ...string) {
+	warn := func(member string, known []string) {
+		if !slices.Contains(known, member) {
+			cmd.PrintErrf("wheelmq: warning: %s has the unknown member %q%s\n", f.path, member, didYouMean("", member, known))
+		}
+	}
+	for _, member := range slices.Sorted(maps.Keys(f.members)) {
+		warn(strings.ToLower(member), []string{"current", "contexts"}) // the decoder ignores their case
+	}
+	for _, name := range contexts {
+		for _, member := range slices.Sorted(maps.Keys(f.Contexts[name])) {
+			if !hasFlag(cmd, member) {
+				warn(member, allFlagNames(cmd.Root()))
+			}
+		}
+	}
 }
 
 // save replaces the file with one that only its owner may read.

@@ -68,7 +68,7 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 		cmd.SetContext(ctx)
 		err = do(cmd, controllerClient{c, dialer}, args)
 		if errors.Is(err, controllers.ErrNoLeader) && dialer.TLS == nil {
-			err = fmt.Errorf("%w; if the controllers need TLS, pass --context or --tls-ca: -a ignores the context in use", err)
+			err = fmt.Errorf("%w; if the controllers need TLS, pass --context or --tls-ca, or --tls for a public authority: -a ignores the context in use", err)
 		}
 		return withExitCode(err)
 	}

@@ -28,6 +28,7 @@ func groupsCommand() *cobra.Command {
 		return groupList(ctx, cmd, c)
 	})
 	cmd.AddCommand(f.createGroup(), f.deleteGroup(), f.pauseGroup(), f.resumeGroup(), f.skipMessage())
+	cmd.AddCommand(asSet(f.createGroup(), "consumer group", "wheelmq groups set billing --set max.receive.tps=1000"))
 	return cmd
 }
 
@@ -105,6 +106,9 @@ func groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name
 			out.row("delayed:", number(g.Delayed[topic]), topic)
 		}
 		out.row("retries:", strconv.Itoa(int(g.MaxRetries))+" at most")
+		if g.RetryDelays != "" {
+			out.row("retry delays:", g.RetryDelays)
+		}
 		out.row("given up:", number(g.Dead))
 		out.laneNotes(g.Lanes)
 		out.attributes(g.Attributes)

@@ -22,6 +22,7 @@ func (f *askFlags) createGroup() *cobra.Command {
 	}
 	flags := cmd.Flags()
 	retries := flags.Int32("max-retries", 16, "retries before a message becomes a dead letter")
+	delays := flags.String("retry-delays", "default", "the waits before the retries, such as 1s,30s,5m; the last one repeats")
 	orderly := flags.Bool("orderly", false, "deliver FIFO topics in order to pop and gRPC consumers")
 	consume := flags.Bool("consume", true, "with =false the consumer group receives nothing")
 	topic := flags.String("topic", "", "the topic in which --start counts")
@@ -42,13 +43,28 @@ func (f *askFlags) createGroup() *cobra.Command {
 		if err != nil {
 			return err
 		}
+		policy, err := admin.ParseRetryDelays(*delays)
+		if err != nil {
+			return fmt.Errorf("--retry-delays: %w", err)
+		}
 		start, err := planStart(ctx, cmd, c, args[0], *topic)
 		if err != nil {
+			return err
+		}
+		spread, err := c.GroupSpread(ctx, args[0], "")
+		if err != nil {
+			return err
+		}
+		p := put{cmd: cmd, kind: "consumer group", name: args[0], list: c.GroupNames}
+		if err := p.check(ctx, len(spread.Having) > 0); err != nil {
 			return err
 		}
 		err = c.PutGroupWith(ctx, args[0], values, func(g *remoting.SubscriptionGroupConfig) {
 			if flags.Changed("max-retries") {
 				g.RetryMaxTimes = *retries
+			}
+			if flags.Changed("retry-delays") {
+				g.GroupRetryPolicy = policy
 			}
 			if flags.Changed("orderly") {
 				g.ConsumeMessageOrderly = *orderly
@@ -60,8 +76,10 @@ func (f *askFlags) createGroup() *cobra.Command {
 		if err != nil {
 			return nameKnown(err, subscription.Attributes())
 		}
-		err = start()
-		return printAnswer(cmd, map[string]string{"created": args[0]}, err, func(out *table) { out.row(args[0], "is there") })
+		if err := start(); err != nil {
+			return err
+		}
+		return p.print(map[string]any{})
 	})
 	return cmd
 }

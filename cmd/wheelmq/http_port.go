@@ -10,6 +10,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 )
@@ -81,6 +82,9 @@ func refusedHTTP(addr string, status int, body []byte) error {
 	}
 	if status == http.StatusUnauthorized {
 		said.Error += " (pass --access-key and --secret-key, or --token)"
+	}
+	if strings.HasSuffix(said.Error, "use HTTPS") {
+		said.Error += " (pass --tls, or --tls-ca for your own authority)"
 	}
 	return actionFailed(operations.KindNamed(said.Kind, said.Cause), said.Error)
 }

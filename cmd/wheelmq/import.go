@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -9,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strconv"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -17,9 +17,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
-	"github.com/wheelmq/wheelmq/internal/text/textlines"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -30,6 +30,7 @@ type importFlags struct {
 	fromLine       int
 	newIDs, dryRun bool
 	skipRefused    bool
+	readTime       func(text string) (ms int64, err error)
 }
 
 // importResult counts the messages of an import.
@@ -48,12 +49,13 @@ func importCommand() *cobra.Command {
 		Use: "import [FILE]", Short: "Send the messages of a file of JSON lines", Args: cobra.MaximumNArgs(1),
 		Long: "Send the lines that wheelmq export or tail --json has printed, in their order, from FILE or stdin.\n" +
 			`A line of your own looks like {"topic":"orders","text":"hello","tags":"a","keys":"k1 k2","properties":{"n":"1"}}.` + "\n" +
+			"It may have the members of a list over HTTP, such as delay and name, and the file may be such a list.\n" +
 			"A file is checked whole before anything is sent. A pipe is sent as it comes.\n\n" + sendCodes,
 		Example: "  wheelmq import orders.jsonl\n  wheelmq tail orders --json | wheelmq import --topic copy",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&f.topic, "topic", "t", "", "send all to this topic, instead of each to its own")
-	cmd.Flags().IntVar(&f.fromLine, "from-line", 1, "begin with this line, to continue an import that has failed")
+	cmd.Flags().IntVar(&f.fromLine, "from-line", 1, "begin with this line or entry of a list, to continue an import that has failed")
 	cmd.Flags().BoolVar(&f.newIDs, "new-ids", false, "give the messages new IDs, instead of keeping theirs")
 	cmd.Flags().BoolVar(&f.dryRun, "dry-run", false, "check and count the lines, and send nothing")
 	cmd.Flags().BoolVar(&f.skipRefused, "skip-refused", false, "name the lines that a broker refuses as illegal, and go on")
@@ -65,6 +67,7 @@ func (f *importFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	if err := refuseEmpty(cmd, "topic"); err != nil {
 		return err
 	}
+	f.readTime = timeReader(ctx, cmd, c)
 	input := cmd.InOrStdin()
 	if len(args) == 1 && args[0] != "-" {
 		file, err := os.Open(args[0])
@@ -116,20 +119,21 @@ func (f *importFlags) check(ctx context.Context, input io.Reader) (total int, er
 
 // A lineError is the failure of one line.
 type lineError struct {
+	unit   string
 	number int
 	err    error
 }
 
 // Error implements error.
-func (e *lineError) Error() string { return fmt.Sprintf("line %d: %v", e.number, e.err) }
+func (e *lineError) Error() string { return fmt.Sprintf("%s %d: %v", e.unit, e.number, e.err) }
 
 // Unwrap returns the cause.
 func (e *lineError) Unwrap() error { return e.err }
 
 // each gives visit every message, with the topic that it goes to.
 func (f *importFlags) each(ctx context.Context, input io.Reader, visit func(number int, line *messageline.Line) error) error {
-	return textlines.Each(input, func(number int, text []byte) error {
-		if number < f.fromLine || len(bytes.TrimSpace(text)) == 0 {
+	return messageline.Each(input, func(unit string, number int, text []byte) error {
+		if number < f.fromLine {
 			return nil
 		}
 		line, err := f.parse(text)
@@ -137,7 +141,7 @@ func (f *importFlags) each(ctx context.Context, input io.Reader, visit func(numb
 			err = visit(number, &line)
 		}
 		if err != nil {
-			return &lineError{number, err}
+			return &lineError{unit, number, err}
 		}
 		return nil
 	})
@@ -155,6 +159,11 @@ func (f *importFlags) parse(text []byte) (messageline.Line, error) {
 	case message.IsDerived(line.Topic):
 		return line, fmt.Errorf("it is from %s: name its target with --topic, or use wheelmq dlq resend", line.Topic)
 	}
+	if line.At != nil {
+		if line.DueMs, err = f.readTime(string(*line.At)); err != nil {
+			return line, fmt.Errorf("%.100q is not a time: %w", *line.At, err)
+		}
+	}
 	if f.newIDs {
 		line.MsgID = ""
 	}
@@ -164,6 +173,18 @@ func (f *importFlags) parse(text []byte) (messageline.Line, error) {
 		}
 	}
 	return line, topic.ValidateName(line.Topic)
+}
+
+// timeReader reads due times as a list over HTTP does: in UTC, and from the brokers' clock.
+func timeReader(ctx context.Context, cmd *cobra.Command, c *admin.Client) func(string) (int64, error) {
+	noteZone := sync.OnceFunc(func() { cmd.PrintErrln("wheelmq: warning: a time names no zone, and is read in UTC") })
+	return func(text string) (int64, error) {
+		read, err := instant.Parse(text, brokerNow(ctx, c, text, instant.Parse).UTC())
+		if read.ZoneAssumed {
+			noteZone()
+		}
+		return read.At.UnixMilli(), err
+	}
 }
 
 func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Client, input io.Reader, total int) (r importResult, err error) {
@@ -214,7 +235,7 @@ func (r *importResult) count(sent *admin.Sent, m *admin.ToSend) {
 		return
 	}
 	r.Sent++
-	if m.DeliverMs > (clock.Real{}).NowMillis() || (m.DeliverMs == 0 && (asksForTimer(m.Properties) || asksForLevel(m.Properties))) {
+	if m.DelayMs > 0 || m.DeliverMs > (clock.Real{}).NowMillis() || (m.DeliverMs == 0 && (asksForTimer(m.Properties) || asksForLevel(m.Properties))) {
 		r.Pending++
 	}
 }

@@ -268,3 +268,30 @@ func TestTail_WaitsForANewTopic(t *testing.T) {
 	require.NoError(t, tail.Process.Signal(os.Interrupt))
 	assert.NoError(t, tail.Wait(), "after the signal")
 }
+
+func TestImport_TakesWhatAListOverHTTPTakes(t *testing.T) {
+	l, a := newLabOfOne(t)
+	due := localNow().Unix() + 7200
+	list := fmt.Sprintf(`[
+		{"text":"1.0","delay":1800000.0,"name":"cart","ttl":"1h","dedupKey":"d","lane":"gray","dueMs":null},
+		{"text":"again","dedupKey":"d"}, {"text":"now","messageGroup":"m"}, {"text":"at","at":"+2h"},
+		{"text":"frame","dueMs":%d000.0}, {"text":"spark","dueMs":%g}]`, due, float64(due*1000))
+	l.expect(0, "sent: 5 messages due later: 4 dropped as duplicates: 1", "import -t orders "+savedAs(t, list))
+	for _, want := range []string{`"text":"1.0"`, `"WMQ_TIMER_KEY":"cart"`, `"WMQ_LANE":"gray"`, `"__SHARDINGKEY":"m"`, fmt.Sprint(due, "000")} {
+		l.await("export orders", want)
+	}
+	for text, want := range map[string]string{
+		`[{"text":"a"},{"text":"a","at":"soon"}]`: `nothing is sent: entry 2: "soon" is not a time`,
+		`{"text":"a","at":""}`:                    "is not a time",
+		`{"text":"a","at":"+1h","delay":"1h"}`:    "both a delay and a time",
+		`{"text":"a","ttl":5}`:                    "line 1: ttl:",
+		`[{"text":"a"}`:                           "or one array",
+	} {
+		l.expect(1, want, "import -t orders "+savedAs(t, text))
+	}
+	l.expect(0, "read in UTC", "import --dry-run -t orders "+savedAs(t, `{"text":"a","at":"tomorrow 9am"}`))
+	l.expect(exitRefused, `"1.5" is not a whole number`, "send orders x -p TIMER_DELAY_SEC=1.5")
+
+	l.visit(a, "GET /console/delays?topic=orders&from=&to=", http.StatusOK, "<h2>4 messages", `"change?action=cancel&amp;topic=orders"`)
+	l.visit(a, "GET /console/delays?topic=orders&span=1h", http.StatusOK, "<h2>1 message", "3 more are due after")
+}

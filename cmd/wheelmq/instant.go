@@ -36,14 +36,19 @@ func readInstant(
 func readBrokerInstant(
 	ctx context.Context, cmd *cobra.Command, c *admin.Client, flag string, parse func(string, time.Time) (instant.Reading, error),
 ) (ms int64, err error) {
-	text, now := cmd.Flag(flag).Value.String(), localNow()
+	return readInstant(cmd, flag, parse, brokerNow(ctx, c, flagText(cmd, flag), parse))
+}
+
+// brokerNow returns the present from which a text counts. It asks the brokers only if their clock matters.
+func brokerNow(ctx context.Context, c *admin.Client, text string, parse func(string, time.Time) (instant.Reading, error)) time.Time {
+	now := localNow()
 	if r, _ := parse(text, now); r.Relative || instant.NeedsClock(text, now) {
 		// This machine's clock serves for RocketMQ and for a user who may not ask. The command itself meets any other failure.
 		if ms, err := c.MessageClock(ctx); err == nil && ms != 0 {
 			now = time.UnixMilli(ms)
 		}
 	}
-	return readInstant(cmd, flag, parse, now)
+	return now
 }
 
 // instant reads the value of a flag; "" yields 0. A relative time counts from the server's clock, which may be virtual.

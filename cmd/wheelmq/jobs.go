@@ -83,7 +83,7 @@ func (t *adminClient) runJob(cmd *cobra.Command, action *operations.Action, args
 	var j control.Job
 	body, err := t.call(cmd, action, values, content, &j)
 	if err != nil || detach {
-		return t.show(cmd, body, err, func(out *table) { out.job(&j) })
+		return t.show(cmd, body, err, func(out *table) { out.job(&j, sameServer(cmd)) })
 	}
 	fmt.Fprintf(cmd.ErrOrStderr(), "job %d is running; Ctrl-C stops it\n", j.ID)
 	return t.watchJob(cmd, number(j.ID), interrupts)
@@ -92,9 +92,9 @@ func (t *adminClient) runJob(cmd *cobra.Command, action *operations.Action, args
 func (t *adminClient) watchJob(cmd *cobra.Command, id string, interrupts chan os.Signal) error {
 	j, body, err := t.awaitJob(cmd, id, interrupts)
 	if exitCodeOf(err) == exitUnreachable {
-		return fmt.Errorf("%w; a running job continues when the server does: wheelmq jobs watch %s", err, id)
+		return fmt.Errorf("%w; a running job continues when the server does: wheelmq jobs watch %s", err, id+sameServer(cmd))
 	}
-	switch err := t.show(cmd, body, err, func(out *table) { out.job(&j) }); {
+	switch err := t.show(cmd, body, err, func(out *table) { out.job(&j, sameServer(cmd)) }); {
 	case err != nil:
 		return err
 	case j.Error != "":
@@ -136,7 +136,7 @@ func (t *adminClient) awaitJob(
 	}
 }
 
-func (t *table) job(j *control.Job) {
+func (t *table) job(j *control.Job, at string) {
 	t.row(fmt.Sprintf("job %d (%s) %s: %d of %s",
 		j.ID, changeText(j), j.State, j.Changed, plural.Count(j.Total, "message")))
 	if len(j.Brokers) > 0 {
@@ -149,9 +149,9 @@ func (t *table) job(j *control.Job) {
 		t.row(number(j.Moved) + " missed: moved to another broker group")
 	}
 	if (j.State == bulk.Stopped || j.State == bulk.Failed) && j.UndoneBy == 0 {
-		t.row("to continue: wheelmq jobs resume " + number(j.ID))
+		t.row("to continue: wheelmq jobs resume " + number(j.ID) + at)
 	}
 	if j.CanUndo {
-		t.row("to undo: wheelmq jobs undo " + number(j.ID))
+		t.row("to undo: wheelmq jobs undo " + number(j.ID) + at)
 	}
 }

@@ -41,7 +41,7 @@ func command() *cobra.Command {
 		Use: "wheelmq", Short: "A RocketMQ-compatible server", Version: version, SilenceUsage: true, SilenceErrors: true,
 		Args: cobra.NoArgs, RunE: wantsCommand("serve"),
 	}
-	root.PersistentPreRunE = func(cmd *cobra.Command, _ []string) error { return locate(cmd) }
+	root.PersistentPreRunE = chooseServer
 	root.SetVersionTemplate("wheelmq {{.Version}}\n")
 	addGroup(root, "Servers:",
 		serveCommand("serve", "Run name server and broker in one process", parts{}),

@@ -72,7 +72,7 @@ func sendCommand() *cobra.Command {
 	cmd.Flags().Var(newDuration(&f.ttl, 0), "ttl", "do not deliver it later than this time after it is due")
 	cmd.Flags().Int32Var(&f.queue, "queue", -1, "queue to send to; round robin if unset")
 	cmd.Flags().StringVar(&f.file, "file", "", "file with the body, - for stdin")
-	cmd.Flags().BoolVar(&f.lines, "lines", false, "each line that is not empty is a message")
+	cmd.Flags().BoolVar(&f.lines, "lines", false, "each line that is not blank is a message")
 	cmd.Flags().IntVar(&f.count, "count", 1, "number of times to send it")
 	cmd.MarkFlagsMutuallyExclusive("level", "in", "at")
 	cmd.MarkFlagsMutuallyExclusive("level", "spread")

@@ -248,6 +248,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	link := func(page, pattern string) string {
 		return html.UnescapeString(regexp.MustCompile(pattern + `"\./([^"]+)"`).FindStringSubmatch(page)[1])
 	}
+	l.visit(slave, "GET /console/replicas", http.StatusOK, "<td>Slave</td>", "<td>Master</td>", "% used", "<td>"+version+"</td>")
 	first := l.visit(slave, "GET /console/topic?topic=orders", http.StatusOK)
 	second := l.visit(slave, "GET /console/"+link(first, `rel="next" href=`), http.StatusOK)
 	rows := regexp.MustCompile(`href="(message\?id=[^"]+)"`).FindAllStringSubmatch(first+second, -1)
@@ -344,7 +345,7 @@ func TestSeveralGroups_WithoutANameServer(t *testing.T) {
 	expect(t, 0, "0 in all", "timers count --http "+lone.ready.HTTP)
 }
 
-func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t *testing.T) {
+func TestChooseWay_TakesTheNameServersOfTheEnvironmentAlsoBesideALocalServer(t *testing.T) {
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory")
 	t.Setenv(namesrvEnv, s.ready.NameServer)
 	way := func() string {
@@ -353,7 +354,7 @@ func TestChooseWay_TakesTheNameServersOfTheEnvironmentOnlyWithoutALocalServer(t 
 		require.NoError(t, client.chooseWay(cmd))
 		return client.namesrv
 	}
-	assert.Equal(t, way(), "", "the way although the HTTP port answers")
+	assert.Equal(t, way(), s.ready.NameServer, "the way although the HTTP port answers")
 	s.stop(t)
 	assert.Equal(t, way(), s.ready.NameServer)
 }

@@ -151,3 +151,10 @@ func flagNames(cmd *cobra.Command) (names []string) {
 	})
 	return names
 }
+
+func allFlagNames(root *cobra.Command) (names []string) {
+	eachCommand(root, func(cmd *cobra.Command) {
+		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { names = append(names, flag.Name) })
+	})
+	return names
+}

@@ -58,6 +58,7 @@ func topicsCommand() *cobra.Command {
 		return f.topicQueues(ctx, cmd, c, args[0])
 	})
 	cmd.AddCommand(f.createTopic(), f.purgeTopic(), f.deleteTopic())
+	cmd.AddCommand(asSet(f.createTopic(), "topic", "wheelmq topics set audit --set reserve.time=90d"))
 	return cmd
 }
 
@@ -211,6 +212,8 @@ func (f *askFlags) createTopic() *cobra.Command {
 		change.Reordered = sync.OnceFunc(func() {
 			cmd.PrintErrln("wheelmq: warning: the topic's keys move to other queues, so new messages can overtake unconsumed ones")
 		})
+		p := put{cmd: cmd, kind: "topic", name: args[0], list: c.TopicNames}
+		change.Check = p.check
 		hidden, err := c.ChangeTopic(ctx, args[0], change)
 		if hidden > 0 {
 			fmt.Fprintf(cmd.ErrOrStderr(), "the shrink hides %s from consumers; the former number of queues shows them again\n",
@@ -219,7 +222,7 @@ func (f *askFlags) createTopic() *cobra.Command {
 		if err != nil {
 			return nameKnown(err, topic.Attributes())
 		}
-		return printResult(cmd, map[string]any{"created": args[0], "hidden": hidden}, func(out *table) { out.row(args[0], "is there") })
+		return p.print(map[string]any{"hidden": hidden})
 	})
 	return cmd
 }

@@ -19,7 +19,7 @@ var attributeTexts = []attributeText{
 	{"lite.topic.expiration", "Life of an idle lite topic", "The minutes without a send after which a lite topic is deleted."},
 	{"cleanup.policy", "Cleanup policy", "It is accepted for RocketMQ's tools, and has no effect."},
 	{"queue.type", "Queue type", "It is accepted for RocketMQ's tools, and has no effect."},
-	{"max.receive.tps", "Receive limit", "The messages a second that all members receive together."},
+	{"max.receive.tps", "Receive limit", "The messages a second that all members receive together, such as 1000 or 0.5."},
 	{"expired.to.dlq", "Keep expired messages", "With true, expired messages become dead letters."},
 	{"paused", "Pause", "Either true, or the time with its zone at which the pause ends."},
 	{"paused.member.", "Pause of a member", "Either true, or the time with its zone at which the pause ends."},

@@ -121,7 +121,14 @@ func groupChange(r *request) func(*remoting.SubscriptionGroupConfig) {
 	form := newGroupForm(r)
 	retries := r.small("retries")
 	orderly, consume := r.chosen(form.Orderly), r.chosen(form.Consume)
+	policy, err := admin.ParseRetryDelays(cmp.Or(r.Get("delays"), "default"))
+	if err != nil {
+		r.bad = r.invalid("“%s” is not a list of delays. Write 1s,30s,5m, or default.", r.Get("delays"))
+	}
 	return func(g *remoting.SubscriptionGroupConfig) {
+		if r.Get("delays") != "" {
+			g.GroupRetryPolicy = policy
+		}
 		if retries != nil {
 			g.RetryMaxTimes = *retries
 		}

@@ -135,12 +135,27 @@ func loadHistory(r *request, kind history.Kind, name string) (*historyCard, erro
 			steps[(p.AtMs-q.FromMs)/q.StepMs] = &h.Points[i]
 		}
 	}
+	if first := slices.IndexFunc(steps, func(p *history.Point) bool { return p != nil }); first > 0 && !recordedBefore(r, q) {
+		steps = steps[first:]
+		card.FromMs += int64(first) * q.StepMs
+		card.ToMs = max(card.ToMs, card.FromMs+leastSteps*q.StepMs)
+	}
 	card.Gaps = card.bands(r, steps, func(p *history.Point) bool { return p == nil })
 	card.Partial = card.bands(r, steps, func(p *history.Point) bool { return p != nil && p.Partial })
 	for _, m := range r.measures(kind) {
 		card.Charts = append(card.Charts, card.draw(r, &m, steps))
 	}
 	return card, nil
+}
+
+// leastSteps is the width of a history that has just begun.
+const leastSteps = 5
+
+// recordedBefore tells an outage at the start of a range from a server that is younger than the range.
+func recordedBefore(r *request, q history.Query) bool {
+	week, _ := history.Last("week", q.Key, r.NowMs)
+	h, err := r.view.History(r.ctx, week)
+	return err != nil || (len(h.Points) > 0 && h.Points[0].AtMs+week.StepMs <= q.FromMs) // in doubt the gap shows
 }
 
 func (r *request) unrecorded(u history.Unrecorded) string {

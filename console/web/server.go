@@ -5,11 +5,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/console/chart"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
@@ -96,7 +98,16 @@ type brokerRow struct {
 
 type clusterDetail struct {
 	Brokers  []brokerRow
+	Machines []operations.Machine
 	Replicas []replica.Status
+}
+
+// Space writes the use of a machine's disk.
+func (r *request) Space(m operations.Machine) string {
+	if m.Disk.Free >= math.MaxInt64/2 { // a store in memory without a limit
+		return "–"
+	}
+	return r.T("%s used, %s free", fmt.Sprintf("%.0f %%", 100*m.Disk.Ratio()), chart.Bytes(float64(m.Disk.Free)))
 }
 
 func loadCluster(r *request) (any, error) {
@@ -115,6 +126,11 @@ func loadCluster(r *request) (any, error) {
 	var d clusterDetail
 	for _, sum := range sums {
 		d.Brokers = append(d.Brokers, brokerRow{sum.Member, sum.Output, states[sum.Name]})
+	}
+	patience, cancel := context.WithTimeout(r.ctx, searchTime()) // a silent slave must not hold the page up
+	defer cancel()
+	if d.Machines, err = r.cluster().Machines(patience); err != nil {
+		return nil, err
 	}
 	d.Replicas, err = replicasOf(r)
 	return d, err

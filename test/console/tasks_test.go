@@ -178,7 +178,7 @@ func TestTheTenTasksOfADayTakeFourClicksEach(t *testing.T) {
 			c.onEach("a retry", func(server *control.Control) bool { return server.Stored(message.PrefixRetry+"mailer") == 1 })
 		}},
 		{"cancel delays", func() {
-			c.visit("delays").fill("topic", "reminders").press("Filter").press("Cancel delivery").sees("300 messages")
+			c.visit("delays").fill("topic", "reminders").fill("to", "2030-03-06T09:00").press("Filter").press("Cancel delivery").sees("300 messages")
 			c.press("Cancel delivery").sees("done")
 			c.onEach("only the distant reminder", func(server *control.Control) bool {
 				pending, err := server.Pending(t.Context())

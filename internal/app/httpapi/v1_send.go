@@ -14,6 +14,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -218,7 +219,7 @@ func (c *messageCall) readList() ([]proxy.Outgoing, error) {
 }
 
 func (c *messageCall) readEntry(entry []byte) (out proxy.Outgoing, err error) {
-	var d draft
+	var d messageline.Draft
 	if err := decodeJSON(entry, &d); err != nil {
 		return out, err
 	}

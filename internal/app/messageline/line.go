@@ -18,8 +18,10 @@ import (
 // Line is the JSON form of a message.
 type Line struct {
 	admin.Message
-	Text  string `json:"text,omitempty"`  // the body, when it is text
-	DueMs int64  `json:"dueMs,omitempty"` // of a pending message, in Unix milliseconds
+	At      *Time `json:"-"` // a due time that Parse leaves to its caller, who has a clock
+	delayMs int64
+	Text    string `json:"text,omitempty"`  // the body, when it is text
+	DueMs   int64  `json:"dueMs,omitempty"` // of a pending message, in Unix milliseconds
 }
 
 // Of returns the line of a stored message.

@@ -9,7 +9,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
+	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -22,20 +25,41 @@ import (
 // earliestDueMs lies in 1973. A smaller number counts seconds, or is a delay.
 const earliestDueMs = 100_000_000_000
 
-const members = "text, body, binary, topic, tags, keys, properties, liteTopic and dueMs"
+const members = "text, body, binary, topic, tags, keys, properties, liteTopic, dueMs, at, delay, name, dedupKey, ttl, messageGroup and lane"
 
 var (
 	errNotUTF8 = errors.New("it is not UTF-8: save the file as UTF-8")
 	errGzip    = errors.New("the file is compressed: pipe it through gzip -dc")
-	errShape   = errors.New("want one JSON object on each line, as jq -c prints it; for an array, use jq -c '.[]'")
+	errShape   = errors.New("want one JSON object on each line, as jq -c prints it, or one array of them")
 	errBase64  = errors.New(`"body" is base64; write text as "text"`)
 )
 
 // Parse reads a line that Of or a person has written. Its body is then in Body.
 func Parse(text []byte) (Line, error) {
+	line, err := parse(text)
+	if err != nil && bytes.ContainsRune(text, '.') {
+		return parse(plainNumbers(text))
+	}
+	return line, err
+}
+
+var stringOrFloat = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|\d+\.\d+(?:[eE]\+?\d+)?`)
+
+// plainNumbers rewrites the numbers 5.0 and 1.5e3 in JSON as 5 and 1500. A data frame makes floats of a column with gaps.
+func plainNumbers(text []byte) []byte {
+	return stringOrFloat.ReplaceAllFunc(text, func(token []byte) []byte {
+		if n, err := strconv.ParseFloat(string(token), 64); err == nil {
+			return strconv.AppendFloat(nil, n, 'f', -1, 64)
+		}
+		return token
+	})
+}
+
+func parse(text []byte) (Line, error) {
+	type stored struct{ admin.Message } // one level down, so that the Draft gets the members that both have
 	var read struct {
-		Line
-		Binary bool `json:"binary"`
+		Draft
+		stored
 	}
 	if bytes.HasPrefix(text, []byte("\x1f\x8b")) {
 		return Line{}, errGzip
@@ -54,17 +78,37 @@ func Parse(text []byte) (Line, error) {
 	if _, err := decoder.Token(); !errors.Is(err, io.EOF) {
 		return Line{}, errShape
 	}
-	line := read.Line
-	switch {
-	case line.Text != "" && line.Body != nil && line.Text != string(line.Body):
-		return Line{}, errors.New(`"text" and "body" differ: remove the one that you did not edit`)
-	case line.Text != "":
-		line.Body = []byte(line.Text)
-	case !line.wasStored() && !read.Binary && line.Body != nil:
-		// Many a word is valid base64.
-		return Line{}, fmt.Errorf(`%w, or add "binary":true`, errBase64)
+	line := Line{Message: read.Message}
+	if err := line.take(&read.Draft); err != nil {
+		return Line{}, err
 	}
 	return line, line.check()
+}
+
+// take fills in the members that a person may write.
+func (l *Line) take(d *Draft) error {
+	if d.Text != nil && *d.Text == "" {
+		d.Text = nil
+	}
+	if d.Text == nil && d.Body != nil && !d.Binary && !l.wasStored() { // many a word is valid base64
+		return fmt.Errorf(`%w, or add "binary":true`, errBase64)
+	}
+	err := cmp.Or(d.Complete(), d.Set(message.PropertyShardingKey, d.MessageGroup))
+	switch {
+	case d.Delay != nil:
+		l.delayMs = time.Duration(*d.Delay).Milliseconds()
+	case d.At != nil:
+		l.At = d.At
+	case d.DueMs != nil && json.Unmarshal([]byte(*d.DueMs), &l.DueMs) != nil:
+		l.At = d.DueMs
+	}
+	l.Body, l.Properties = d.Body, d.Properties
+	l.Tags, l.Keys = d.Tags, d.Keys
+	l.LiteTopic = d.LiteTopic
+	if d.Text != nil {
+		l.Text = *d.Text
+	}
+	return err
 }
 
 // explain words an error of the decoder for the author of the line.
@@ -75,9 +119,12 @@ func explain(err error) error {
 	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
 		return fmt.Errorf("the member %.60s is unknown: want %s", name, members)
 	}
+	if _, ok := errors.AsType[*json.SyntaxError](err); ok || errors.Is(err, io.ErrUnexpectedEOF) {
+		return fmt.Errorf("%w: %w", errShape, err)
+	}
 	wrong, ok := errors.AsType[*json.UnmarshalTypeError](err)
 	if !ok {
-		return fmt.Errorf("%w: %w", errShape, err)
+		return err
 	}
 	if wrong.Field == "" {
 		return fmt.Errorf("it is a JSON %.40s: %w", wrong.Value, errShape)
@@ -124,11 +171,11 @@ func (l *Line) Redirect(topic string) {
 	l.Topic = topic
 }
 
-// ToSend returns the message of a line that Parse has read. It waits only if the line has DueMs.
+// ToSend returns the message of a line that Parse has read. It waits only if the line has DueMs or a delay.
 func (l *Line) ToSend() *admin.ToSend {
 	m := &admin.ToSend{
 		Tags: cmp.Or(l.Tags, l.Properties[message.PropertyTags]), Keys: cmp.Or(l.Keys, l.Properties[message.PropertyKeys]),
-		Properties: make(map[string]string), DeliverMs: l.DueMs, QueueID: -1, Body: l.Body,
+		Properties: make(map[string]string), DeliverMs: l.DueMs, DelayMs: l.delayMs, QueueID: -1, Body: l.Body,
 	}
 	for name, value := range l.Properties {
 		if value != "" && !hasOwnField(name) && !(l.wasStored() && property.Import.Drops([]byte(name))) {

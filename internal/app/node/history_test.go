@@ -59,8 +59,8 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 	h := l.nameServer.history("range=week&broker=broker-b")
 	assert.True(t, h.StepMs == 3_600_000 && h.has(func(p history.Point) bool { return p.Lag == 2 }), "one group: %+v", h)
 	for _, path := range []string{"overview?history=day", "topic?topic=T&tab=history", "group?group=G&history=week"} {
-		if page := a.visit(visit{"GET " + path, "", "", 200}); !strings.Contains(page, "highest 3<") || !strings.Contains(page, "No record") {
-			t.Errorf("%s lacks the sum or the gap", path)
+		if page := a.visit(visit{"GET " + path, "", "", 200}); !strings.Contains(page, "highest 3<") || strings.Contains(page, `class="gap" x="0%"`) {
+			t.Errorf("%s lacks the sum, or begins before its servers", path)
 		}
 	}
 	b.stop()
@@ -70,6 +70,14 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 	off := l.add("historyMaxSeries=0")
 	page := a.visit(visit{"GET overview", "", "", 200})
 	assert.Contains(t, page, "switched off on "+off.name, "the overview does not name the group without a history")
+}
+
+func TestHistory_ShowsAnOutageAtTheStartOfTheRange(t *testing.T) {
+	g := startPaced(t, 1)
+	g.Control().Broker().SampleHistory(60_000)
+	g.advance(3 * time.Hour)
+	g.Control().Broker().SampleHistory(60_000)
+	assert.Contains(t, g.visit(visit{"GET overview", "", "", 200}), `class="gap" x="0%"`)
 }
 
 func TestHistory_HasTheLatenessOfEachTopic(t *testing.T) {

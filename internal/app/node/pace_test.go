@@ -63,6 +63,23 @@ func TestLimit_HoldsForEveryWayToConsume(t *testing.T) {
 	}
 }
 
+func TestLimit_BelowOneASecond(t *testing.T) {
+	t.Parallel()
+	for name, start := range ways {
+		t.Run(name, func(t *testing.T) {
+			g := startPaced(t, 2)
+			g.setGroup("max.receive.tps=0.1")
+			g.fill(20)
+			p := g.newPoller("a")
+			start(p)
+			g.awaitHeld(1)
+			awaitGot(t, 1, 1, p)
+			g.advance(35 * time.Second)
+			awaitGot(t, 4, 4, p)
+		})
+	}
+}
+
 func TestPause_HoldsEveryWayToConsumeUntilItsEnd(t *testing.T) {
 	t.Parallel()
 	for name, start := range ways {

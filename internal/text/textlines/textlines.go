@@ -10,6 +10,8 @@ import (
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
+
+	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
 // MaxLine is the length of the longest line in bytes. It holds the largest frame as JSON, both as text and as base64.
@@ -21,7 +23,7 @@ const (
 	markUTF16BE = "\xfe\xff"
 )
 
-// Each calls visit for every line that is not empty, with its number from 1. A line ends with LF or CRLF, has no byte
+// Each calls visit for every line that is not blank, with its number from 1. A line ends with LF, CRLF or CR, has no byte
 // order mark, and is valid only during the call. Text in UTF-16 with a byte order mark becomes UTF-8.
 func Each(from io.Reader, visit func(number int, line []byte) error) error {
 	buffered := bufio.NewReader(from)
@@ -35,12 +37,13 @@ func Each(from io.Reader, visit func(number int, line []byte) error) error {
 	}
 	lines := bufio.NewScanner(from)
 	lines.Buffer(nil, MaxLine)
+	lines.Split(splitLine)
 	number := 0
 	for lines.Scan() && lines.Err() == nil { // after an error the scanner still yields the part that it has
 		number++
 		// Files that were joined have a mark in the middle.
 		line := bytes.TrimPrefix(lines.Bytes(), []byte(markUTF8))
-		if len(line) == 0 {
+		if len(bytes.TrimLeftFunc(line, typedlist.IsBlank)) == 0 {
 			continue
 		}
 		if err := visit(number, line); err != nil {
@@ -51,4 +54,13 @@ func Each(from io.Reader, visit func(number int, line []byte) error) error {
 		return fmt.Errorf("line %d is longer than %d MiB", number+1, MaxLine>>20)
 	}
 	return lines.Err()
+}
+
+// splitLine is bufio.ScanLines that also ends a line at a lone CR.
+func splitLine(data []byte, atEOF bool) (advance int, line []byte, err error) {
+	first, _, _ := bytes.Cut(data, []byte("\n"))
+	if i := bytes.IndexByte(first, '\r'); i >= 0 && i < len(first)-1 {
+		return i + 1, data[:i], nil
+	}
+	return bufio.ScanLines(data, atEOF)
 }

@@ -23,9 +23,10 @@ func read(from io.Reader) (lines []string, err error) {
 func TestEach_ReadsFilesAsPeopleSaveThem(t *testing.T) {
 	for _, text := range []string{
 		"a\n\n订\n", "a\r\n\r\n订", "\ufeffa\r\n\r\n订\r\n\r\n", "\ufeffa\n\ufeff\n\ufeff订\n",
+		"a\r\r订\r", "a\r \t\u3000\r\n订\n\x1a",
 		"\xff\xfea\x00\r\x00\n\x00\n\x00\xa2\x8b", "\xfe\xff\x00a\x00\n\x00\n\x8b\xa2",
 	} {
-		got, err := read(strings.NewReader(text))
+		got, err := read(iotest.OneByteReader(strings.NewReader(text)))
 		assert.True(t, err == nil && slices.Equal(got, []string{"1:a", "3:订"}), "%q reads as %q, %v", text, got, err)
 	}
 }

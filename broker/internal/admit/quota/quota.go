@@ -120,7 +120,7 @@ func (s *Service) set(limits *rowmap.Map[Limit], key pace.Key, perSecond int64) 
 		s.opts.Rates.Remove(key)
 		return nil
 	}
-	bucket := s.opts.Rates.Set(key, perSecond)
+	bucket := s.opts.Rates.Set(key, float64(perSecond))
 	l := cmp.Or(limits.Get(key.Name), &Limit{key: key, bucket: bucket})
 	setting := map[string]string{ofTopic: topic.MaxSendTPSAttribute, ofUser: "userMaxSendTps"}[key.Kind]
 	l.refusal.Store(&remoting.Error{

@@ -26,7 +26,7 @@ type borrowRequest struct {
 
 type want struct {
 	Key
-	PerSecond int64 `json:"perSecond"` // for a lender that lacks the limit
+	PerSecond int64 `json:"perSecond"` // for a lender that lacks the limit; rounded down
 	Amount    int64 `json:"amount"`    // millionths of a message
 }
 
@@ -57,7 +57,9 @@ func (r *Rates) lend(_ context.Context, request *borrowRequest, _ []byte) (borro
 		r.see(request.From)
 	}
 	for i, w := range request.Wants {
-		if w.PerSecond < 1 || w.PerSecond > config.MaxTPS {
+		own := r.buckets[w.Key]
+		belowOne := own != nil && own.perSecond == 0 // only a holder of r.mu writes perSecond
+		if (w.PerSecond < 1 && !belowOne) || w.PerSecond > config.MaxTPS {
 			continue
 		}
 		e := r.entry(w.Key, w.PerSecond)

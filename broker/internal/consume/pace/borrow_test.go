@@ -32,6 +32,27 @@ func TestLend_GivesOnlyWhatIsSpareAndIgnoresImpossibleWants(t *testing.T) {
 	}
 }
 
+func TestARateBelowOneIsShared(t *testing.T) {
+	for _, both := range []bool{false, true} {
+		n := newNetwork(t, 2, 0.5)
+		n.nodes[0].hungry, n.nodes[1].hungry = true, both
+		var taken int64
+		for range 9 {
+			taken += n.second()
+		}
+		rig.Check(t).Is(taken, 4)
+	}
+}
+
+func TestARateBelowOneKeepsItsTokenForALateCaller(t *testing.T) {
+	n := newNetwork(t, 2, 0.1)
+	n.second()
+	_, readyAt := n.nodes[0].bucket.Take(1)
+	n.clock.Set(readyAt + 5000)
+	taken, _ := n.nodes[0].bucket.Take(32)
+	rig.Check(t).Is(taken, 1)
+}
+
 func TestOutages_AreEachLoggedOnce(t *testing.T) {
 	c, a := rig.Check(t), newNetwork(t, 2, 1000).nodes[0]
 	a.opts.Log = c.Log

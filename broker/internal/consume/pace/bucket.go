@@ -31,6 +31,7 @@ type Bucket struct {
 
 	mu         sync.Mutex // guards the fields below
 	perSecond  int64
+	fraction   int64 // thousandths of a message a second, on top of perSecond
 	parts      int64 // this broker earns one of that many parts of the rate; 0 for none
 	tokens     int64 // negative after Reserve
 	filled     int64 // when tokens was computed
@@ -52,20 +53,24 @@ func (b *Bucket) fill() (now int64) {
 	return now
 }
 
+// wholePerMs is what all broker groups earn together.
+func (b *Bucket) wholePerMs() int64 { return b.perSecond*(token/1000) + b.fraction }
+
 func (b *Bucket) perMs() int64 {
 	if b.parts == 0 {
 		return 0
 	}
-	return max(1, b.perSecond*(token/1000)/b.parts)
+	return max(1, b.wholePerMs()/b.parts)
 }
 
 // capacity is the whole burst for a short bucket, and otherwise this broker's part of the burst.
 func (b *Bucket) capacity(now int64) int64 {
-	burst := token + b.perSecond*(token/1000)*burstMs
+	burst := token + b.wholePerMs()*burstMs
 	switch {
 	case now < b.shortUntil:
 	case b.parts == 0:
 		burst = 0
+	case b.refused && b.perSecond == 0: // a token takes so long that its caller may be between two polls
 	default:
 		burst /= b.parts
 	}

@@ -44,7 +44,7 @@ func (g *Gate) set(settings subscription.Pace) {
 	g.removed = settings.IsZero()
 	key := Key{receiveKind, g.name}
 	if settings.PerSecond > 0 {
-		b := g.opts.Rates.Set(key, settings.PerSecond)
+		b := g.opts.Rates.Set(key, settings.Limit)
 		b.change(func() { b.received = g.kick.Wake })
 		g.bucket = b
 	} else if g.bucket != nil {

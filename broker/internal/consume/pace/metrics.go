@@ -37,7 +37,7 @@ func (g *Gate) values() []float64 {
 		b.change(func() { borrowed = float64(b.borrowed / token) })
 	}
 	return []float64{
-		float64(g.settings.PerSecond), paused, float64(len(g.settings.Members)), float64(len(g.waiting) + len(g.paused)),
+		g.settings.Limit, paused, float64(len(g.settings.Members)), float64(len(g.waiting) + len(g.paused)),
 		borrowed, float64(g.held),
 	}
 }

@@ -2,6 +2,7 @@ package pace
 
 import (
 	"context"
+	"math"
 	"sync"
 	"sync/atomic"
 
@@ -68,13 +69,14 @@ func (r *Rates) Start() {
 	r.borrowing.Start()
 }
 
-// Set returns the bucket of a key, with a rate from 1 to config.MaxTPS. A key keeps its bucket until Remove.
-func (r *Rates) Set(key Key, perSecond int64) *Bucket {
+// Set returns the bucket of a key, with a rate of up to config.MaxTPS. A key keeps its bucket until Remove.
+func (r *Rates) Set(key Key, perSecond float64) *Bucket {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	e := r.entry(key, perSecond)
+	thousandths := int64(math.Round(perSecond * 1000))
+	e := r.entry(key, thousandths/1000)
 	e.askedAt = 0
-	e.change(func() { e.perSecond = perSecond })
+	e.change(func() { e.perSecond, e.fraction = thousandths/1000, thousandths%1000 })
 	return e.Bucket
 }
 

@@ -40,7 +40,7 @@ type node struct {
 	hungry bool
 }
 
-func newNetwork(t *testing.T, brokers int, perSecond int64) *network {
+func newNetwork(t *testing.T, brokers int, perSecond float64) *network {
 	n := &network{t: t, clock: clock.NewVirtual(1_000_000)}
 	for i := range brokers {
 		b, running := &node{net: n}, tasks.New(n.clock)

@@ -22,6 +22,9 @@ func (s *Service) Status(group string) *remoting.GroupPace {
 		return nil
 	}
 	status := &remoting.GroupPace{MaxReceiveTPS: settings.PerSecond}
+	if settings.Limit < float64(settings.PerSecond) {
+		status.ExactReceiveTPS = settings.Limit
+	}
 	if settings.Until != 0 {
 		status.Paused = new(pauseOf("", settings.Until))
 	}

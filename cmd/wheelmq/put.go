@@ -1,0 +1,71 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+)
+
+// asSet turns a command create into the command set, which has the same flags and refuses an unknown name.
+func asSet(create *cobra.Command, kind, example string) *cobra.Command {
+	create.Use = strings.Replace(create.Use, "create", "set", 1)
+	create.Short, create.Example = "Change the given settings of a "+kind+" that exists", "  "+example
+	return create
+}
+
+// A put is one run of create or set, for a topic or a consumer group.
+type put struct {
+	cmd        *cobra.Command
+	kind, name string
+	list       func(context.Context) ([]string, error)
+	existed    bool
+	similar    string // an existing name for which a new one may be a typo
+}
+
+// check runs before the change. exists says whether any broker has the name.
+func (p *put) check(ctx context.Context, exists bool) error {
+	p.existed = exists
+	var names []string
+	if !exists {
+		names, _ = p.list(ctx) // a user who may not list them does without the hint
+		names = slices.DeleteFunc(names, func(name string) bool { return name == p.name || len(name) < 3 })
+		p.similar = config.Nearest(p.name, names)
+	}
+	switch {
+	case p.cmd.Name() == "create":
+	case !exists:
+		return fmt.Errorf("%s %q: %w (%s create makes one)%s",
+			p.kind, p.name, admin.ErrNotFound, p.cmd.Parent().CommandPath(), didYouMean("", p.name, names))
+	case !p.hasSettings():
+		return fmt.Errorf("name what to change, as in %s", strings.TrimSpace(p.cmd.Example))
+	}
+	return nil
+}
+
+func (p *put) hasSettings() (given bool) {
+	p.cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { given = given || flag.Changed })
+	return given
+}
+
+// print says what has happened. The member "created" of create also names what existed, as in the releases.
+func (p *put) print(result map[string]any) error {
+	result[either(p.cmd.Name() == "create", "created", "changed")] = p.name
+	result["existed"] = p.existed
+	if p.similar != "" {
+		p.cmd.PrintErrln(plaintext.Line(fmt.Sprintf("wheelmq: warning: %s is new, and resembles the %s %s; %s set changes only what exists",
+			p.name, p.kind, p.similar, p.cmd.Parent().CommandPath())))
+	}
+	done := "is created"
+	if p.existed {
+		done = either(p.hasSettings(), "is changed", "exists already")
+	}
+	return printResult(p.cmd, result, func(out *table) { out.row(p.name, done) })
+}

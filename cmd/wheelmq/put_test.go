@@ -1,0 +1,40 @@
+package main
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
+
+func TestSet_ChangesOnlyWhatExists(t *testing.T) {
+	l, a, _ := newLabOfTwo(t)
+	for kind, setting := range map[string]string{"groups": "max.receive.tps=0.5", "topics": "reserve.time=90d"} {
+		l.expect(0, "billing is created", kind+" create billing")
+		l.expect(0, "billing exists already", kind+" create billing")
+		l.expect(0, "billing is changed", kind+" set billing --set "+setting)
+		l.await(kind+" billing", setting)
+		l.expect(1, "name what to change", kind+" set billing")
+		l.expect(exitNotFound, "did you mean billing?", kind+" set biling --set "+setting)
+		l.expect(0, "billing; wheelmq "+kind+" set changes only what exists biling is created", kind+" create biling --set "+setting)
+		l.expect(0, `"created": "biling", "existed": true`, kind+" create biling --json")
+		l.expect(0, "set is created", kind+" create set")
+		l.await(kind+" set --json", `"set"`)
+	}
+	l.expect(0, "at most 0.5/s", "groups billing")
+	l.visit(a, "GET /console/groups", http.StatusOK, "at most 0.5 a second")
+	for _, rate := range []string{"0", "0.001", "1.000", "NaN", "100000001"} {
+		l.expect(exitRefused, "not in range(0.01", "groups set billing --set max.receive.tps="+rate)
+	}
+
+	l.expect(1, `"30" is no delay`, "groups set billing --retry-delays 1s,30")
+	l.expect(0, "", "groups set billing --retry-delays 1s,30s")
+	l.expect(0, "", "groups set billing --max-retries 3")
+	l.expect(0, "3 at most retry delays: 1s, 30s", "groups billing")
+	l.visit(a, "POST /console/group-settings?group=billing&delays=soon", http.StatusBadRequest, "not a list of delays", "1s, 30s")
+	l.visit(a, "POST /console/group-settings?group=billing&delays=2s+5s", http.StatusOK)
+	l.expect(0, "3 at most retry delays: 2s, 5s", "groups billing")
+	l.expect(0, "", "groups set billing --retry-delays default")
+	assert.Equal(t, printed[admin.Group](l, "groups billing").RetryDelays, "")
+}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"cmp"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+)
+
+// readers are the last words of the commands that change nothing on a server. A command with subcommands only reads too.
+var readers = strings.Fields("backup check count disk doctor export find healthcheck histogram lag lateness list msg print show tail watch why")
+
+func changesServer(cmd *cobra.Command) bool {
+	onlyShows := flagText(cmd, "dry-run") == "true" || flagText(cmd, "status") == "true"
+	return !onlyShows && !cmd.HasSubCommands() && !slices.Contains(readers, cmd.Name())
+}
+
+// chooseServer is locate for a command that is about to run. Before a change it names a server that the command line does not
+// show. It writes to stderr, because scripts read stdout.
+func chooseServer(cmd *cobra.Command, _ []string) error {
+	typed := addressOf(cmd) != "" || len(changedFlags(cmd, []string{"store", "controller"})) > 0 || cmd.Use == cmd.Name()+" HOST:PORT"
+	if err := locate(cmd); err != nil || cmd.Flag("context") == nil || typed || !changesServer(cmd) {
+		return err
+	}
+	addr, source := addressOf(cmd), "context "+contextOf(cmd)
+	switch {
+	case !hasFlag(cmd, "server"):
+		addr, source = flagText(cmd, "controller"), "-a names other controllers"
+	case addr != "":
+	case os.Getenv(namesrvEnv) != "":
+		addr, source = os.Getenv(namesrvEnv), "$"+namesrvEnv
+	default:
+		addr, source = cmp.Or(flagText(cmd, "http"), new(askFlags).nameServers()), "this machine"
+	}
+	cmd.PrintErrln(oneLine("server: " + addr + " (" + source + ")"))
+	return nil
+}
+
+// addressOf returns the address that the command line or a context has given, or "".
+func addressOf(cmd *cobra.Command) (addr string) {
+	for _, flag := range changedFlags(cmd, addressFlags) {
+		addr = cmp.Or(addr, flagText(cmd, flag))
+	}
+	return addr
+}
+
+// sameServer returns the flag that keeps a suggested command from another server, where a job may have the same number.
+func sameServer(cmd *cobra.Command) string {
+	switch {
+	case contextOf(cmd) != "":
+		return " --context " + plaintext.ShellWord(contextOf(cmd))
+	case addressOf(cmd) != "":
+		return " --" + changedFlags(cmd, addressFlags)[0] + " " + plaintext.ShellWord(addressOf(cmd))
+	}
+	return ""
+}
