@@ -142,25 +142,25 @@ func (c *RefusedClient) Insists() bool { return c.attempts >= insistingAttempts 
 // Finding describes the client. It never repeats an unknown access key, which may be a password in the wrong place.
 func (c *RefusedClient) Finding() finding.Finding {
 	r := c.last
-	cause, cure := "its credentials are missing or not valid", r.Advice()
+	why, cure := "its credentials are missing or not valid", r.Advice()
 	switch {
 	case r.Actions != 0:
-		cause = fmt.Sprintf("user %s lacks %s on %s", r.User, r.Actions, plaintext.Line(r.Resource.String()))
+		why = fmt.Sprintf("user %s lacks %s on %s", r.User, r.Actions, plaintext.Line(r.Resource.String()))
 	case r.Reason == WrongSignature:
-		cause = fmt.Sprintf("it has a wrong password for user %s", r.User)
+		why = fmt.Sprintf("it has a wrong password for user %s", r.User)
 	case r.Reason == DisabledUser:
-		cause, cure = fmt.Sprintf("user %s is disabled", r.User), cure+" "+plaintext.ShellWord(r.User)
+		why, cure = fmt.Sprintf("user %s is disabled", r.User), cure+" "+plaintext.ShellWord(r.User)
 	}
 	if c.Group == "" {
 		if r.Actions == Pub|Sub {
 			cure = "a consumer needs Sub instead; for a producer, " + cure
 		}
-		return finding.ClientRefused.Found(fmt.Sprintf("a client of topic %s at %s is refused: %s", c.Topic, r.from, cause), cure).About("", c.Topic)
+		return finding.ClientRefused.Found(fmt.Sprintf("a client of topic %s at %s is refused: %s", c.Topic, r.from, why), cure).About("", c.Topic)
 	}
 	// A check stops at the first missing permission, and a consumer needs two.
 	if r.Reason == NoPermission && !r.PlainACL && (r.Resource.Name == c.Group || r.Resource.Name == c.Topic) && ordinaryName.MatchString(c.Topic) {
 		cure = fmt.Sprintf("grant the permission: wheelmq acl grant %s --consumer %s --group %s",
 			plaintext.ShellWord(r.User), plaintext.ShellWord(c.Topic), plaintext.ShellWord(c.Group))
 	}
-	return finding.ConsumerRefused.Found(fmt.Sprintf("a consumer of group %s at %s is refused: %s", c.Group, r.from, cause), cure).About(c.Group, "")
+	return finding.ConsumerRefused.Found(fmt.Sprintf("a consumer of group %s at %s is refused: %s", c.Group, r.from, why), cure).About(c.Group, "")
 }

@@ -41,7 +41,7 @@ func (b *Broker) holderOf(k pop.Key, q *lag.Queue) (h holder, held bool) {
 	group, topic := []byte(k.Group), []byte(k.Topic)
 	online := cmp.Or(b.clients.Group(group), new(client.ConsumerGroup))
 	if head, ok := b.pops.Head(k, abandonedMs); ok {
-		return holder{online.ClientID(head.ConnID), head.Offset, head.Offset + 1, head.Skipped}, true
+		return holder{cmp.Or(head.ClientID, online.ClientID(head.ConnID)), head.Offset, head.Offset + 1, head.Skipped}, true
 	}
 	h = holder{online.ClientID(b.offsets.Puller(group, topic, k.QueueID)), q.Committed, q.Pulled, b.offsets.SkipPending(k.Group, k.Topic, k.QueueID)}
 	// A client with a full buffer does not pull, so after a restart only its lock tells of it.

@@ -24,7 +24,8 @@ type block struct {
 	attempt  string // attemptId of the pop, or ""
 	msgs     []orderedMessage
 	notified bool   // held pops were woken for its expiry
-	connID   uint64 // for Head, as is skipped; the journal keeps neither
+	connID   uint64 // for Head, like the fields below; the journal keeps none of them
+	clientID string
 	skipped  bool
 }
 
@@ -153,7 +154,7 @@ func (w *Window) Counts(attemptID string, offset int64) int {
 
 func (w *Window) handedInOrder(p *Pop) (end int64, err error) {
 	due := p.due()
-	b := &block{popTime: p.PopTime, attempt: p.AttemptID, connID: p.ConnID, msgs: make([]orderedMessage, len(p.Offsets))}
+	b := &block{popTime: p.PopTime, attempt: p.AttemptID, connID: p.ConnID, clientID: p.ClientID, msgs: make([]orderedMessage, len(p.Offsets))}
 	w.mu.Lock()
 	for i, offset := range p.Offsets {
 		b.msgs[i] = orderedMessage{offset: offset, due: due, count: w.block.count(p.AttemptID, offset)}

@@ -2,9 +2,10 @@ package pop
 
 // Head is the first unacknowledged message of an ordered pop.
 type Head struct {
-	Offset  int64
-	ConnID  uint64 // as in Pop; 0 after a restart
-	Skipped bool   // an earlier message of the same pop was skipped
+	Offset   int64
+	ConnID   uint64 // as in Pop; 0 after a restart
+	ClientID string // as in Pop
+	Skipped  bool   // an earlier message of the same pop was skipped
 }
 
 // Head reports false without an ordered pop, or if its messages have been visible again for graceMs.
@@ -18,7 +19,7 @@ func (s *Service) Head(k Key, graceMs int64) (_ Head, ok bool) {
 	if w.block == nil || w.block.until()+graceMs < s.opts.Clock.NowMillis() {
 		return Head{}, false
 	}
-	return Head{w.block.next(), w.block.connID, w.block.skipped}, true
+	return Head{w.block.next(), w.block.connID, w.block.clientID, w.block.skipped}, true
 }
 
 // Skip acknowledges a popped message in the consumer's place. It reports false if the message waits for no acknowledgement.

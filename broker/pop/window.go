@@ -25,6 +25,7 @@ type Pop struct {
 	Order       bool
 	AttemptID   string // of an ordered pop, or ""
 	ConnID      uint64 // the consumer's connection
+	ClientID    string // if "", that of the connection's heartbeats
 	// WallOffsetMs is how far PopTime, which is wall time, is ahead of the message clock.
 	WallOffsetMs int64
 }

@@ -2,11 +2,13 @@ package main
 
 import (
 	"net/http"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -28,6 +30,14 @@ func TestGroups_ShowARefusedConsumerAndSkipAMessage(t *testing.T) {
 	l.expect(0, "skip 0 refused", "groups")
 	l.visitAs("root", "hush", "/console/group?group=skip", "", http.StatusOK, "user shop lacks Sub on Group:skip")
 	l.visitAs("root", "hush", "/console/groups", "", http.StatusOK, ">refused<")
+	await.Until(t, "findings", func() bool {
+		l.visitAs("shop", "secret", receive, " ", http.StatusForbidden)
+		l.visitAs("shop", "typo", "/api/v1/topics/orders/messages", "x", http.StatusUnauthorized)
+		report := l.visitAs("root", "hush", "/health", "", http.StatusOK)
+		assert.False(t, strings.Contains(report, "shop"), "/health may be open, and names a user: %s", report)
+		return strings.Contains(report, "consumer-refused") && strings.Contains(report, "client-refused")
+	})
+	l.visitAs("root", "hush", "/console/overview", "", http.StatusOK, grant)
 	l.expect(0, "", grant)
 	l.expect(0, "consumes: offline", "groups skip")
 	for _, password := range []string{"typo", "secret"} {

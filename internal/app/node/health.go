@@ -10,6 +10,9 @@ func (i *Instance) Health() health.Report {
 	report := i.diagnose()
 	report.Findings = finding.Shorten(report.Findings, shownFindings)
 	finding.Unquote(report.Findings)
+	for i, f := range report.Findings {
+		report.Findings[i] = f.Anonymous()
+	}
 	return report
 }
 

@@ -15,12 +15,11 @@ type Blocked struct {
 	Skipped bool `json:"skipped,omitempty"`
 }
 
-// Anonymous returns a finding without users, addresses, IDs and the names that strangers chose, for a reader without a login.
+// Anonymous returns a finding without users, addresses and IDs, for a reader without a login.
 func (f Finding) Anonymous() Finding {
 	switch f.Kind {
 	case ConsumerRefused, ClientRefused:
 		f.Evidence, f.Cure = "access control refuses a client", "wheelmq doctor names the client and the cure"
-		f.Group, f.Topic = "", ""
 	case QueueBlocked:
 		f.Evidence = "group " + f.Group + " is blocked in a queue of " + f.Topic
 	}
