@@ -27,6 +27,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	verbUsage := readVerbAsName(cmd, args)
 	if ran, err := cmd.ExecuteC(); err != nil {
 		err = suggest(ran, err)
+		if exitCodeOf(err) == exitUnreachable && hasFlag(ran, "server") && tlsOf(ran) == (tlsFlags{}) && hungUp.MatchString(err.Error()) {
+			err = fmt.Errorf("%w; if the server needs TLS, pass --tls", err)
+		}
 		if verbUsage != "" {
 			err = fmt.Errorf("%w; or did you mean %s?", err, verbUsage)
 		}

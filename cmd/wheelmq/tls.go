@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"net/http"
 	"os"
+	"regexp"
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
@@ -12,6 +13,9 @@ import (
 )
 
 const keyPasswordEnv = "WHEELMQ_TLS_KEY_PASSWORD"
+
+// hungUp matches how a port that enforces TLS answers plaintext. The error of an action is only text.
+var hungUp = regexp.MustCompile(`remoting client: (EOF|.*connection reset)`)
 
 // tlsFlags make a command call a server over TLS. Each flag implies --tls.
 type tlsFlags struct {

@@ -203,7 +203,7 @@ func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule) str
 	switch setting {
 	case store.ByTopicTime:
 		hours := (rule.ReserveMs+min(2*rule.ReserveMs, 2*ageAheadMs))/hourMs + 1
-		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq topics create %s --set reserve.time=%dh",
+		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq topics set %s --set reserve.time=%dh",
 			plaintext.ShellWord(of.Topic), hours)
 	case store.ByLogTime:
 		age, _ := o.store.FileAge(o.store.MinCommitLogOffset())
