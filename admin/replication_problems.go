@@ -132,8 +132,9 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	answering := g.where(func(r *Replica) bool { return r.Error == "" })
 	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
 	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Upstream != nil && r.Upstream.Connected })
+	routed := g.where(func(r *Replica) bool { return r.routed })
 	switch none := g.Name + " has no master that answers"; {
-	case len(g.where(func(r *Replica) bool { return r.routed && r.refused() })) > 0: // the master answers, but tells nothing
+	case len(routed) > 0 && routed[0].refused(): // the master answers, but tells nothing
 	case len(masters) > 1:
 		t.problem(finding.NoMaster, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
 			"if that lasts, stop the one with the lower epoch")
@@ -158,6 +159,9 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 		longest := slices.MaxFunc(answering, func(a, b *Replica) int { return cmp.Compare(a.MaxOffset, b.MaxOffset) })
 		t.problem(finding.NoMaster, none,
 			"start the master; if it is lost, run wheelmq promote --force "+plaintext.ShellWord(longest.Address))
+	case len(routed) > 0:
+		t.problem(finding.NoMaster, fmt.Sprintf("clients are told that %s is at %s, but no master answers there", g.Name, routed[0].Address),
+			"if that broker runs well, correct its brokerIP1 or advertise; otherwise restart it")
 	default:
 		t.problem(finding.NoMaster, none, "start the master, and the controllers if the group has them")
 	}

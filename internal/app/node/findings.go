@@ -66,7 +66,7 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	case "auth", "inner credentials", "tls":
 		return finding.Access.Found(evidence, "correct the user or the file; the server's log has the details")
 	case "damage", "disk", "tables", "kvConfig":
-		return finding.Damage.Found(evidence, "check the disk, then run wheelmq scrub start --wait")
+		return finding.Damage.Found(evidence, "check the disk, and keep a replica connected, which repairs records; the runbook has the other cases")
 	case "schedule", "timers", "watchdog":
 		return finding.Delays.Found(evidence, "remove the cause, and the overdue messages are delivered at once")
 	case "parked":

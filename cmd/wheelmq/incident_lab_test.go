@@ -1,0 +1,182 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"html"
+	"io"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/signature"
+)
+
+// An incidentLab is two broker groups with users, in this process so that a test can let time pass. The consumer group billing
+// reads the topic orders. Incidents happen on broker-b, and the console is that of broker-a.
+type incidentLab struct {
+	groupsLab
+	virtual           bool
+	names, a, b       *wheelmq.Instance
+	slave             *wheelmq.Instance
+	store, slaveStore string // of broker-b
+	namesPort         string
+	unsigned          string       // at, without a user
+	conn              *client.Conn // the last client of broker-b
+}
+
+func newIncidentLab(t *testing.T, virtual bool) *incidentLab {
+	t.Parallel()
+	calllimit.Raise(await.Patience)
+	l := &incidentLab{groupsLab: groupsLab{T: t}, virtual: virtual, store: t.TempDir(), namesPort: freePort(t)}
+	l.names = l.serve(t.TempDir(), "")
+	l.unsigned = " -n " + l.names.NameServerAddr() + " --timeout " + await.Patience.String()
+	l.at = l.unsigned + " --access-key root --secret-key hush"
+	l.a, l.b = l.serve(t.TempDir(), "brokerName=broker-a"), l.serve(l.store, "brokerName=broker-b")
+	l.slaveStore = t.TempDir()
+	l.furnish()
+	return l
+}
+
+func (l *incidentLab) furnish() {
+	l.topic("orders")
+	l.run("groups create billing")
+	l.dial("root", "hush")
+	l.commit(0)
+}
+
+// serve starts a broker, or without settings the name server.
+func (l *incidentLab) serve(store, settings string) *wheelmq.Instance {
+	cfg := wheelmq.Config{Config: config.Default(), WithoutBroker: settings == "", WithoutNameServer: settings != "", EventLoops: 1,
+		Log: testlog.Quiet(), Test: &wheelmq.TestConfig{VirtualClock: l.virtual && settings != "", ExpireFiles: true}}
+	cfg.StorePathRootDir = store
+	if settings != "" {
+		cfg.NamesrvAddr = "127.0.0.1:" + l.namesPort
+	}
+	for setting := range strings.FieldsSeq(`bindAddress=127.0.0.1 brokerIP1=127.0.0.1 listenPort=0 httpPort=0 grpcPort=0
+		mappedFileSizeCommitLog=1048576 maxMessageSize=500000 maxIndexNum=1000 maxHashSlotNum=100 cleanResourceInterval=200
+		authenticationEnabled=true authorizationEnabled=true initAuthenticationUser={"username":"root","password":"hush"}
+		innerClientAuthenticationCredentials={"accessKey":"inner","secretKey":"hush-inner"} namesrvListenPort=` + l.namesPort + " " + settings) {
+		require.Value(cfg.Set(setting))(l)
+	}
+	s := require.Value(wheelmq.Start(l.Context(), cfg))(l)
+	l.Cleanup(func() { l.stop(s) })
+	if settings != "" && !strings.Contains(settings, "advertise") {
+		l.await("cluster", s.BrokerAddr())
+	}
+	return s
+}
+
+func (l *incidentLab) stop(s *wheelmq.Instance) { _ = s.Close(context.Background()) } // an incident may spoil the stop
+
+// restart starts broker-b again, with other settings.
+func (l *incidentLab) restart(settings string) {
+	l.stop(l.b)
+	l.b = l.serve(l.store, "brokerName=broker-b "+settings)
+}
+
+func (l *incidentLab) addSlave() {
+	l.slave = l.serve(l.slaveStore, "brokerName=broker-b brokerRole=SLAVE brokerId=1")
+	l.await("cluster", " 0 B")
+	l.awaitSound()
+}
+
+func (l *incidentLab) run(lines ...string) {
+	l.Helper()
+	for _, line := range lines {
+		succeeds(l.T, strings.Fields(line+l.at)...)
+	}
+}
+
+// pass lets minutes go by on broker-b.
+func (l *incidentLab) pass(minutes int) {
+	for range minutes {
+		require.Value(l.b.Control().Advance(l.Context(), time.Minute))(l)
+		l.b.Control().Broker().SampleHistory(60_000)
+	}
+}
+
+func (l *incidentLab) dial(user, password string) {
+	conn := require.Value(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(l.Context(), l.b.BrokerAddr()))(l)
+	l.Cleanup(func() { _ = conn.Close() })
+	l.conn = conn
+}
+
+// call sends a request of the last client, with fields such as "topic=orders queueId=0", and returns the code of the answer.
+func (l *incidentLab) call(code int32, fields, body string) int32 {
+	pairs := strings.FieldsFunc(fields, func(c rune) bool { return c == ' ' || c == '=' })
+	return require.Value(l.conn.Exchange(l.Context(), code, headers.Fields(pairs...), []byte(body)))(l).Code
+}
+
+func (l *incidentLab) accepted(code int32) { require.Equal(l, code, remoting.Success) }
+
+// send sends to broker-b, with properties such as "DELAY:1,TAGS:a".
+func (l *incidentLab) send(properties, body string) *remoting.Command {
+	return l.request(l.b.BrokerAddr(), remoting.SendMessageV2, body, "a", "shop", "b", "orders", "c", "TBW102", "d", "1", "e", "0", "g", "1", "h", "0",
+		"f", either(strings.Contains(properties, "TRAN_MSG"), "4", "0"), "i", strings.NewReplacer(":", "\x01", ",", "\x02").Replace(properties))
+}
+
+func (l *incidentLab) join(tag string) {
+	l.dial("root", "hush")
+	l.accepted(l.call(remoting.HeartBeat, "", `{"clientID":"host@`+tag+`","consumerDataSet":[{"groupName":"billing","messageModel":"CLUSTERING",`+
+		`"consumeType":"CONSUME_PASSIVELY","subscriptionDataSet":[{"topic":"orders","subString":"`+tag+`","subVersion":1}]}]}`))
+}
+
+func (l *incidentLab) pull(group string) int32 {
+	return l.call(remoting.PullMessage, "consumerGroup="+group+" topic=orders queueId=0 queueOffset=0 maxMsgNums=9 sysFlag=4 subscription=* "+
+		"commitOffset=0 suspendTimeoutMillis=0 subVersion=1", "")
+}
+
+func (l *incidentLab) commit(offset int) {
+	l.accepted(l.call(remoting.UpdateConsumerOffset, fmt.Sprint("consumerGroup=billing topic=orders queueId=0 commitOffset=", offset), ""))
+}
+
+func (l *incidentLab) fetch(s *wheelmq.Instance, method, path, body string) string {
+	request := require.Value(http.NewRequestWithContext(l.Context(), method, "http://root:hush@"+s.HTTPAddr()+path, strings.NewReader(body)))(l)
+	reply := require.Value(http.DefaultClient.Do(request))(l)
+	defer reply.Body.Close()
+	return string(require.Value(io.ReadAll(reply.Body))(l))
+}
+
+var overviewFinding = regexp.MustCompile(`data-kind="([a-z-]+)">\s*<span><b>(.*)</b>`)
+
+// overview returns the kind and the text of the first finding.
+func (l *incidentLab) overview() string {
+	page := l.fetch(l.a, http.MethodGet, "/console/overview", "")
+	if found := overviewFinding.FindStringSubmatch(page); found != nil {
+		return found[1] + " " + html.UnescapeString(found[2])
+	}
+	return either(strings.Contains(page, "Nothing needs attention"), "nothing", page)
+}
+
+// awaitFirst waits until the first line of doctor and the first finding of the overview match, and returns doctor's lines.
+func (l *incidentLab) awaitFirst(ofDoctor, ofOverview string, meanwhile func(*incidentLab)) (lines []string) {
+	l.Helper()
+	for end := time.Now().Add(await.Patience); ; time.Sleep(200 * time.Millisecond) {
+		if meanwhile != nil {
+			meanwhile(l)
+		}
+		_, output := execute(slices.Concat([]string{"doctor"}, strings.Fields(l.at))...)
+		lines = strings.Split(output, "\n")
+		if regexp.MustCompile(ofDoctor).MatchString(lines[0]) && regexp.MustCompile(ofOverview).MatchString(l.overview()) {
+			return lines
+		}
+		if time.Now().After(end) {
+			l.Fatalf("want %q first; the overview has %.300q, and doctor says\n%s", ofOverview, l.overview(), output)
+		}
+	}
+}
+
+func (l *incidentLab) awaitSound() { l.awaitFirst(`^ok|is missing on`, "^nothing$", nil) }

@@ -1,0 +1,241 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+type step = func(*incidentLab)
+
+// An incident is what goes wrong, how it is named, and how it is mended.
+type incident struct {
+	kind, says   string // says is a regular expression
+	cause, again step   // again is a client that keeps trying
+	mend         step   // what the cure asks for in words
+	paste        bool   // the last command of the cure is then run as it is printed
+	realTime     bool
+	compared     bool // only a comparison of the servers finds it
+}
+
+func running(lines ...string) step    { return func(l *incidentLab) { l.run(lines...) } }
+func restarting(settings string) step { return func(l *incidentLab) { l.restart(settings) } }
+func sending(properties string) step {
+	return func(l *incidentLab) { l.accepted(l.send(properties, "amount=100").Code) }
+}
+func passing(minutes int) step           { return func(l *incidentLab) { l.pass(minutes) } }
+func joining(tag string) step            { return func(l *incidentLab) { l.join(tag) } }
+func pulling(group string) step          { return func(l *incidentLab) { l.pull(group) } }
+func committing(offset int) step         { return func(l *incidentLab) { l.commit(offset) } }
+func dialing(user, password string) step { return func(l *incidentLab) { l.dial(user, password) } }
+
+func inOrder(steps ...step) step {
+	return func(l *incidentLab) {
+		for _, s := range steps {
+			s(l)
+		}
+	}
+}
+
+// onSmallDisk moves broker-b to a disk of its own.
+func onSmallDisk(l *incidentLab) {
+	disk := l.TempDir()
+	if exec.Command("mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", disk).Run() != nil {
+		l.Skip("cannot mount a small disk")
+	}
+	l.Cleanup(func() { assert.NoError(l, exec.Command("umount", "-l", disk).Run()) })
+	l.store = filepath.Join(disk, "store")
+	l.restart("")
+	l.furnish()
+}
+
+// filling lets another program's file fill the disk to a percentage.
+func filling(percent int64) step {
+	return func(l *incidentLab) {
+		space := require.Value(region.OS{Root: l.store}.Space())(l)
+		require.NoError(l, exec.Command("fallocate", "-l", fmt.Sprint((space.Used+space.Free)*percent/100-space.Used), l.store+".other").Run())
+	}
+}
+
+func freeing(l *incidentLab) { require.NoError(l, os.Remove(l.store+".other")) }
+
+func sendingMegabytes(l *incidentLab) {
+	for range 9 {
+		l.accepted(l.send("", strings.Repeat("x", 400_000)).Code)
+	}
+}
+
+// damaging changes a digit of the first message on the disk.
+func damaging(l *incidentLab) {
+	log := require.Value(os.OpenFile(filepath.Join(l.store, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0))(l)
+	defer log.Close()
+	require.Value(log.WriteAt([]byte("9"), int64(strings.Index(fixture.Text(l.T, log.Name()), "amount=100"))))(l)
+	l.expect(exitDegraded, "", "scrub start --wait")
+}
+
+func stoppingSlave(l *incidentLab) { l.stop(l.slave) }
+
+func addingShop(l *incidentLab) {
+	require.NoError(l, os.WriteFile(l.store+"/password", []byte("hush-shop"), 0o600))
+	l.run("users create shop --producer orders --password-file " + l.store + "/password")
+}
+
+var incidents = map[string]incident{
+	"timers are switched off": {kind: "delays", says: "timerWheelEnable is false", realTime: true,
+		cause: inOrder(sending("TIMER_DELAY_SEC:3600"), restarting("timerWheelEnable=false")), mend: restarting("")},
+	"the topic of a delayed message is gone": {kind: "parked", says: "1 message is parked", paste: true,
+		cause: inOrder(sending("TIMER_DELAY_SEC:30"), running("topics delete orders --yes"), passing(1)), mend: running("topics create orders")},
+	"a delay is misspelt": {kind: "no-effect", says: "__STARTDELIVERTIME", compared: true,
+		cause: sending("__STARTDELIVERTIME:4000000000000"), mend: running("config set startDeliverTimeEnable=true")},
+	"a delay is too long": {kind: "sends-refused", says: "orders were refused with code 13.*: .", cause: running("config set timerMaxDelaySec=600"),
+		again: func(l *incidentLab) { l.send("TIMER_DELAY_SEC:900", "x") },
+		mend:  inOrder(running("config set timerMaxDelaySec=6000"), sending("TIMER_DELAY_SEC:900"), passing(1))},
+	"a transaction has no result": {kind: "transaction-open", says: `group "shop" on orders`,
+		cause: inOrder(sending("TRAN_MSG:true,PGROUP:shop,UNIQ_KEY:1"), passing(3)), mend: func(l *incidentLab) {
+			l.dial("root", "hush")
+			require.NoError(l, l.b.Control().Broker().EachOpenTransaction(0, 1, func(half *message.View, _ int) {
+				l.call(remoting.EndTransaction, fmt.Sprint("producerGroup=shop topic=orders commitOrRollback=8 fromTransactionCheck=true msgId=1",
+					" tranStateTableOffset=", half.QueueOffset, " commitLogOffset=", half.CommitLogOffset), "")
+			}))
+		}},
+
+	"the disk is filling": {kind: "disk-filling", says: "the disk is 8. % full", realTime: true, cause: inOrder(onSmallDisk, filling(82)), mend: freeing},
+	"the disk takes unread messages": {kind: "unread-deleted", says: "billing", realTime: true, paste: true,
+		cause: inOrder(onSmallDisk, sendingMegabytes, filling(88)), mend: inOrder(freeing, committing(9))},
+	"the disk is full": {kind: "disk-full", says: "sends are refused", realTime: true, cause: inOrder(onSmallDisk, filling(95)),
+		mend: func(l *incidentLab) {
+			l.expect(exitDown, "sends are refused", "cluster")
+			l.expect(exitUnreachable, "sends are refused", "doctor orders")
+			freeing(l)
+		}},
+	"unread messages will expire": {kind: "unread-at-risk", says: "at this rate, unread messages", paste: true,
+		cause: inOrder(running("topics set orders --set reserve.time=1h"), sending(""), passing(40)), mend: inOrder(joining("*"), committing(1))},
+	"a record is damaged": {kind: "damage", says: "damage: ", realTime: true, mend: (*incidentLab).addSlave,
+		cause: inOrder(sending(""), sending(""), committing(2), (*incidentLab).addSlave, stoppingSlave, restarting(""), damaging)},
+	"a sync fails": {kind: "needs-restart", says: "store: ", realTime: true, mend: restarting(""),
+		cause: func(l *incidentLab) { require.Value(l.b.Control().AddFault(fault.Rule{FsyncFails: true}))(l) },
+		again: func(l *incidentLab) { l.send("TAGS:other", "x") }},
+
+	"a message is poisoned": {kind: "queue-blocked", says: `queue 0 of orders: host@\* .* offset 0`, paste: true,
+		cause: inOrder(sending(""), joining("*"), pulling("billing"), passing(4))},
+	"a consumer hangs": {kind: "stands-still", says: "billing is connected, but has consumed nothing",
+		cause: inOrder(sending(""), joining("*"), passing(4)), mend: committing(1)},
+	"a consumer is slow": {kind: "falls-behind", says: `billing is more than a minute behind.*\(2 messages\)`, mend: committing(3),
+		cause: inOrder(joining("*"), sending(""), passing(1), sending(""), sending(""), committing(1), passing(1))},
+	"no consumer runs": {kind: "no-consumer", says: "billing has no consumer",
+		cause: inOrder(sending(""), passing(2)), mend: inOrder(joining("*"), committing(1))},
+	"a consumer lacks a permission": {kind: "consumer-refused", says: "shop lacks Sub", paste: true,
+		cause: inOrder(addingShop, dialing("shop", "hush-shop")), again: pulling("billing")},
+	"a consumer has an old password": {kind: "consumer-refused", says: "wrong password", again: pulling("billing"),
+		cause: inOrder(sending(""), passing(2), dialing("root", "old")), mend: inOrder(joining("*"), pulling("billing"), committing(1))},
+	"a consumer group is missing": {kind: "group-missing", says: "audit, which does not exist", paste: true,
+		cause: inOrder(running("config set autoCreateSubscriptionGroup=false"), dialing("root", "hush")), again: pulling("audit")},
+	"members subscribe differently": {kind: "subscriptions-differ", says: "billing subscribe to orders differently",
+		cause: inOrder(joining("a"), joining("b")), mend: func(l *incidentLab) { _ = l.conn.Close() }},
+	"a lane is forgotten": {kind: "lane", says: "gray has no member and keeps 1 message", paste: true, compared: true,
+		cause: inOrder(running("lanes open billing gray"), sending("WMQ_LANE:gray"))},
+	"a consumer group is paused":       {kind: "paused", says: "billing is paused", paste: true, cause: running("groups pause billing")},
+	"a consumer group is switched off": {kind: "paused", says: "switched off", paste: true, cause: running("groups set billing --consume=false")},
+	"a limit is too low": {kind: "limited", says: "max.receive.tps holds", paste: true, mend: committing(1),
+		cause: inOrder(running("groups set billing --set max.receive.tps=1"), joining("*"), sending(""), passing(2))},
+
+	"a topic is closed":        {kind: "closed", says: "orders is closed to producers", paste: true, cause: running("topics set orders --perm r")},
+	"a broker group is closed": {kind: "closed", says: "brokerPermission", paste: true, cause: running("config set brokerPermission=4 --broker broker-b")},
+	"a drain is forgotten":     {kind: "drain", says: "broker-b: a drain", paste: true, realTime: true, cause: running("drain broker-b --detach")},
+	"a job runs": {kind: "job", says: "is changing messages", paste: true, realTime: true,
+		cause: running("send orders x --in 1h --count 600", "timers cancel --topic orders --rate 1 --detach")},
+
+	"a server is down": {kind: "no-master", says: "no broker of broker-b is registered", compared: true,
+		cause: func(l *incidentLab) { l.stop(l.b) }, mend: restarting("")},
+	"an advertised address is wrong": {kind: "no-master", says: "clients are told that broker-b is at 127.0.0.1:", compared: true,
+		cause: func(l *incidentLab) { l.restart("advertise=127.0.0.1:" + freePort(l.T)) }, mend: restarting("")},
+	"the name server is down": {kind: "registration", says: "name server", compared: true,
+		cause: func(l *incidentLab) { l.stop(l.names) }, mend: func(l *incidentLab) { l.serve(l.TempDir(), "") }},
+	"a slave is lost": {kind: "replication", says: "0 of 1 slaves are connected", realTime: true, mend: (*incidentLab).addSlave,
+		cause: inOrder((*incidentLab).addSlave, stoppingSlave)},
+	"a master is lost": {kind: "no-master", says: "broker-b has no master", realTime: true, compared: true, paste: true,
+		cause: inOrder((*incidentLab).addSlave, func(l *incidentLab) { l.stop(l.b) })},
+	"a user is locked out of one broker group": {kind: "access", says: `different users: shop \(status\)`, compared: true,
+		cause: inOrder(addingShop, running("users disable shop --broker broker-a")), mend: running("users disable shop --broker broker-b")},
+}
+
+// paste runs the last command of a cure.
+func (l *incidentLab) paste(cure string) {
+	l.run(cure[strings.LastIndex(cure, "wheelmq ")+len("wheelmq "):])
+}
+
+func TestIncidents(t *testing.T) {
+	t.Parallel()
+	for name, i := range incidents {
+		t.Run(name, func(t *testing.T) {
+			l := newIncidentLab(t, !i.realTime)
+			i.cause(l)
+			lines := l.awaitFirst(i.says, "^"+i.kind+" .*"+i.says, i.again)
+			l.await("cluster --json", either(i.kind == "registration", "does not answer", `"findings": [ { "kind": "`+i.kind+`"`))
+			if !i.compared {
+				health := l.fetch(l.b, http.MethodGet, "/health", "")
+				assert.Contains(t, health, `"findings":[{"kind":"`+i.kind+`"`)
+				assert.Equal(t, strings.HasPrefix(health, `{"state":"up"`), !strings.HasPrefix(lines[0], "d"), "%s beside %s", health, lines[0])
+				assert.False(t, strings.Contains(health, `"quote"`), health)
+				assert.Contains(t, l.fetch(l.b, http.MethodGet, "/metrics", ""), `kind="`+i.kind+`"`)
+			}
+			if i.mend != nil {
+				i.mend(l)
+			}
+			if i.paste {
+				l.paste(lines[1])
+			}
+			if i.kind == "queue-blocked" { // the skipped message is the next thing to look after
+				l.commit(1)
+				l.paste(l.awaitFirst("billing has dead letters", "^dead-letters", nil)[1])
+			}
+			l.awaitSound()
+		})
+	}
+}
+
+func TestFindings_NoneUnderLoad(t *testing.T) {
+	l := newIncidentLab(t, true)
+	l.join("*")
+	l.run("groups create audit --topic orders --start earliest")
+	const overHTTP = "/api/v1/topics/orders/groups/audit/"
+	for minute := range 5 {
+		for n := range 10 {
+			sending(fmt.Sprint("TIMER_DELAY_SEC:30,KEYS:", n))(l)
+		}
+		l.pass(1) // each consumer is half a minute behind
+		assert.Len(t, printed[admin.Topology](&l.groupsLab, "cluster").Findings, 0)
+		assert.Equal(t, l.overview(), "nothing")
+		l.expect(0, "clients can use orders", "doctor orders")
+		l.pull("billing")
+		l.commit(10 * (minute + 1))
+		l.fetch(l.b, http.MethodPost, overHTTP+"ack", l.fetch(l.b, http.MethodPost, overHTTP+"receive?max=32", ""))
+	}
+}
+
+func TestFindings_OfAnApplicationsUser(t *testing.T) {
+	l := newIncidentLab(t, true)
+	addingShop(l)
+	l.run("acl grant shop --consumer orders --group billing", "groups pause billing", "groups create secret --consume=false", "topics create hidden --perm r")
+	require.Value(l.b.Control().AddFault(fault.Rule{DiskFull: true}))(t)
+	l.await("doctor", "sends are refused")
+	said, _ := exits(t, exitUnreachable, strings.Fields("doctor --access-key shop --secret-key hush-shop"+l.unsigned)...)
+	for text, shown := range map[string]bool{"sends are refused": true, "billing is paused": true, "secret": false, "hidden": false, "no master": false} {
+		assert.Equal(t, strings.Contains(said, text), shown, "%q in %s", text, said)
+	}
+	l.dial("shop", "wrong")
+	assert.Equal(t, l.call(remoting.GetFindings, "", ""), remoting.NoPermission)
+}
