@@ -167,7 +167,6 @@ func (p *manual) lead(own *Status, group []peer) error {
 			return err
 		}
 	}
-	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(own.Slaves))))
 	p.slaves = slavesOf(group)
 	if len(own.Slaves) < len(p.slaves) && own.Epoch > 0 {
 		p.m.invite(p.slaves)

@@ -159,6 +159,7 @@ func (p *manual) describe(s *Status, c *config.Config) {
 		return
 	}
 	s.Copies = settings(c, 0).InSyncReplicas
+	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(s.Slaves))))
 	switch have, want := len(s.Slaves), int(max(c.TotalReplicas-1, p.mostSlaves.Load())); {
 	case have+1 < s.Copies:
 		s.add(health.Degraded, startOrLower("inSyncReplicas", have+1, s.BrokerName),

@@ -28,6 +28,3 @@ func (c *Config) SetStallLimit(limit time.Duration) { c.stallLimit = limit }
 
 // AddCheck adds a health check.
 func (i *Instance) AddCheck(part string, check health.Check) { i.node.health.Register(part, check) }
-
-// Live returns the answer of /live.
-func (i *Instance) Live() health.Report { return reporter{i}.Live() }
