@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -68,7 +69,7 @@ func joinGroups(lists []map[string]remoting.BrokerData) []BrokerGroup {
 			byName[name] = BrokerGroup{name, data.Cluster, slices.Compact(addrs)}
 		}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b BrokerGroup) int { return strings.Compare(a.Name, b.Name) })
+	return collect.ByKey(byName)
 }
 
 // Absent returns the names of the groups whose last broker has gone. No route tells of them.
@@ -90,19 +91,13 @@ type PartlyForgottenError struct {
 
 // Error implements error.
 func (e *PartlyForgottenError) Error() string {
-	var addrs []string
-	for _, missed := range e.Missed {
-		addrs = append(addrs, fmt.Sprintf("%s (%v)", missed.Addr, missed.Err))
-	}
+	addrs := collect.Map(e.Missed, func(missed *UnreachableError) string { return fmt.Sprintf("%s (%v)", missed.Addr, missed.Err) })
 	return e.Group + " is forgotten, except by the name server at " + strings.Join(addrs, " and at ")
 }
 
 // Unwrap returns the causes.
-func (e *PartlyForgottenError) Unwrap() (causes []error) {
-	for _, missed := range e.Missed {
-		causes = append(causes, missed)
-	}
-	return causes
+func (e *PartlyForgottenError) Unwrap() []error {
+	return collect.Map(e.Missed, func(missed *UnreachableError) error { return missed })
 }
 
 // ForgetAbsent makes every name server forget a group whose last broker has gone. If some do and the others do not

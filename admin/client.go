@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -113,14 +114,11 @@ func (c *Client) exchange(ctx context.Context, addr string, code int32, h remoti
 func (c *Client) exchangeHeld(
 	ctx context.Context, addr string, code int32, h remoting.Header, body []byte, held time.Duration,
 ) (*remoting.Command, error) {
-	var ext remoting.ExtWriter
-	if h != nil {
-		remoting.EncodeHeader(&ext, h)
-	}
+	ext := rpc.Ext(h)
 	if ext.Value("queueId") != nil || ext.Value("e") != nil {
 		ext.Bool("lo", false) // the physical queues of a static topic
 	}
-	return c.call(ctx, addr, code, &ext, body, held)
+	return c.call(ctx, addr, code, ext, body, held)
 }
 
 func (c *Client) call(ctx context.Context, addr string, code int32, ext *remoting.ExtWriter, body []byte, held time.Duration) (*remoting.Command, error) {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -88,12 +89,7 @@ type Route struct {
 
 // Broker returns the named broker; its address is empty if the route lacks it.
 func (r *Route) Broker(name string) Broker {
-	for _, b := range r.Brokers {
-		if b.Name == name {
-			return b
-		}
-	}
-	return Broker{}
+	return collect.First(r.Brokers, func(b Broker) bool { return b.Name == name })
 }
 
 // Usable counts the readable and writable queues on masters.

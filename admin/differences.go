@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // A Difference is an item that the broker groups of a cluster do not have alike.
@@ -84,10 +86,7 @@ func disagreements(held []holding) (says []string) {
 			says = append(says, "differs in its "+name+" between "+held[0].broker+" and "+held[other].broker)
 			continue
 		}
-		var values []string
-		for _, h := range held {
-			values = append(values, cmp.Or(h.properties[name], "none")+" on "+h.broker)
-		}
+		values := collect.Map(held, func(h holding) string { return cmp.Or(h.properties[name], "none") + " on " + h.broker })
 		says = append(says, "has "+name+" "+strings.Join(values, ", "))
 	}
 	return says

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // maxConcurrent bounds the concurrent requests of one task.
@@ -46,11 +48,7 @@ func noProgress(int64, int64) {}
 // askAll calls do for some items concurrently, and returns each item's result and error.
 func askAll[In, Out any](items []In, do func(In) (Out, error)) ([]Out, []error) {
 	results, errs := make([]Out, len(items)), make([]error, len(items))
-	var calls sync.WaitGroup
-	for i, item := range items {
-		calls.Go(func() { results[i], errs[i] = do(item) })
-	}
-	calls.Wait()
+	tasks.Each(items, func(i int, item In) { results[i], errs[i] = do(item) })
 	return results, errs
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -120,10 +121,7 @@ func (g *Growth) changeTopics(ctx context.Context, list []remoting.TopicConfig) 
 
 func (g *Growth) changeSingly(ctx context.Context, list []remoting.TopicConfig) error {
 	return inTurn(list, func(topic remoting.TopicConfig) error {
-		var edits []string
-		for _, key := range slices.Sorted(maps.Keys(topic.Attributes)) {
-			edits = append(edits, key+"="+topic.Attributes[key])
-		}
+		edits := collect.Map(slices.Sorted(maps.Keys(topic.Attributes)), func(key string) string { return key + "=" + topic.Attributes[key] })
 		request := topic.ChangeRequest(0, "")
 		request.Attributes = strings.Join(edits, ",")
 		_, err := g.client.ask(ctx, g.target.Addr, remoting.UpdateAndCreateTopic, &request, nil)

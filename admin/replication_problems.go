@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
@@ -111,10 +112,7 @@ func (g *ReplicaGroup) where(match func(*Replica) bool) []*Replica {
 }
 
 func addresses(list []*Replica, separator string) string {
-	var addrs []string
-	for _, r := range list {
-		addrs = append(addrs, r.Address)
-	}
+	addrs := collect.Map(list, func(r *Replica) string { return r.Address })
 	return strings.Join(addrs, separator)
 }
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/text/duration"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -42,9 +43,6 @@ func retryDelaysText(policy remoting.GroupRetryPolicy) string {
 	if exponential != nil {
 		return fmt.Sprintf("%s ×%d … %s", text(exponential.Initial), exponential.Multiplier, text(exponential.Max))
 	}
-	var texts []string
-	for _, ms := range delays {
-		texts = append(texts, text(ms))
-	}
+	texts := collect.Map(delays, text)
 	return strings.Join(texts, ", ")
 }

@@ -143,15 +143,11 @@ func (c *Client) Follow(ctx context.Context, t *Tail, ends Ends, show func(*Mess
 		defer mu.Unlock()
 		return t.show(m, show)
 	}
-	var all sync.WaitGroup
-	for i := range ends {
-		all.Go(func() {
-			if err := c.follow(ctx, t, &ends[i], showOne); err != nil {
-				cancel(err)
-			}
-		})
-	}
-	all.Wait()
+	tasks.Each(ends, func(i int, _ end) {
+		if err := c.follow(ctx, t, &ends[i], showOne); err != nil {
+			cancel(err)
+		}
+	})
 	return context.Cause(ctx)
 }
 

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // ColdReads holds the keys for reads of messages that are not in memory.
@@ -29,10 +31,7 @@ func (c *ColdReads) GroupThresholds() (map[string]int64, error) {
 
 // GroupThresholdsPair returns the setting of coldReadGroupThresholds that holds the given thresholds.
 func GroupThresholdsPair(thresholds map[string]int64) Pair {
-	var entries []string
-	for _, group := range slices.Sorted(maps.Keys(thresholds)) {
-		entries = append(entries, fmt.Sprint(group, ":", thresholds[group]))
-	}
+	entries := collect.Map(slices.Sorted(maps.Keys(thresholds)), func(group string) string { return fmt.Sprint(group, ":", thresholds[group]) })
 	return Pair{Key: "coldReadGroupThresholds", Value: strings.Join(entries, ";")}
 }
 

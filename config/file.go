@@ -12,6 +12,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
@@ -33,7 +34,7 @@ func (c *Config) Load(path string) (warnings []string, err error) {
 		return nil, fmt.Errorf("config: %s: %w", path, err)
 	}
 	if strings.TrimFunc(text, typedlist.IsBlank) == "" {
-		put(&c.warnings, path, warning{changesBehaviour, path, "the file is empty"})
+		collect.Put(&c.warnings, path, warning{changesBehaviour, path, "the file is empty"})
 	}
 	last := make(map[string]numberedPair, len(entries))
 	for _, e := range entries {
@@ -51,7 +52,7 @@ func (c *Config) Load(path string) (warnings []string, err error) {
 func (c *Config) loadEntry(path string, e, last numberedPair) error {
 	skip := func(s severity, reason string) {
 		place := fmt.Sprintf("%s line %d", path, e.line)
-		put(&c.warnings, place, warning{s, place, reason})
+		collect.Put(&c.warnings, place, warning{s, place, reason})
 	}
 	k, supported := byName[e.Key]
 	_, known := RocketMQDefault(e.Key)

@@ -1,12 +1,15 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Key is one key of broker.conf, as the tags of Config describe it.
@@ -128,13 +131,7 @@ func (k Key) integers() string {
 }
 
 func (k Key) texts() string {
-	var list []string
-	for _, text := range k.oneOf {
-		if text == "" {
-			text = "nothing"
-		}
-		list = append(list, text)
-	}
+	list := collect.Map(k.oneOf, func(text string) string { return cmp.Or(text, "nothing") })
 	return strings.Join(list, " or ")
 }
 

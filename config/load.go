@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Default returns the default configuration.
@@ -48,29 +50,21 @@ func (c *Config) SetFrom(source, key, value string) (string, error) {
 	}
 	if !supported {
 		w = classify(key, value)
-		put(&c.ignored, key, value)
+		collect.Put(&c.ignored, key, value)
 	} else if err := c.assign(k, k.normalize(value)); err != nil {
 		if source == SourceWire || !slices.Contains(onceIgnored, key) {
 			return "", err
 		}
 		w = warning{changesBehaviour, key, strings.TrimPrefix(err.Error(), "config: ")}
-		put(&c.warnings, key, w)
+		collect.Put(&c.warnings, key, w)
 		return w.String(), nil
 	}
 	if c.StorePathRootDir != oldRoot {
 		c.moveStorePaths(oldRoot, source)
 	}
-	put(&c.sources, key, source)
-	put(&c.warnings, key, w)
+	collect.Put(&c.sources, key, source)
+	collect.Put(&c.warnings, key, w)
 	return w.String(), nil
-}
-
-// put allocates the map on first use.
-func put[V any](m *map[string]V, key string, value V) {
-	if *m == nil {
-		*m = make(map[string]V)
-	}
-	(*m)[key] = value
 }
 
 // SourceDefault is the source of a key that was not set.
@@ -123,9 +117,7 @@ type Entry struct {
 
 // Entries lists every key in the order of Keys. Secret values are masked.
 func (c *Config) Entries() []Entry {
-	list := make([]Entry, len(keys))
-	for i, k := range keys {
-		list[i] = Entry{Key: k.Name, Value: k.mask(c.text(k)), Source: c.Source(k.Name), Default: k.Default, Doc: k.Doc}
-	}
-	return list
+	return collect.Map(keys, func(k Key) Entry {
+		return Entry{Key: k.Name, Value: k.mask(c.text(k)), Source: c.Source(k.Name), Default: k.Default, Doc: k.Doc}
+	})
 }

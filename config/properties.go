@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf16"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Pair is one entry of a properties file.
@@ -22,10 +24,7 @@ var lineEnds = strings.NewReplacer("\r\n", "\n", "\r", "\n")
 // the value: Java keeps them and then fails on the number before them.
 func ParseProperties(text string) ([]Pair, error) {
 	numbered, err := parseLines(splitLines(text))
-	var pairs []Pair
-	for _, p := range numbered {
-		pairs = append(pairs, p.Pair)
-	}
+	pairs := collect.Map(numbered, func(p numberedPair) Pair { return p.Pair })
 	return pairs, err
 }
 
@@ -64,10 +63,7 @@ func parseLines(lines []string) (pairs []numberedPair, err error) {
 
 // Properties returns sorted key=value lines in Java's format. Secret values are masked.
 func (c *Config) Properties() string {
-	lines := make([]string, 0, len(keys))
-	for _, k := range keys {
-		lines = append(lines, Pair{k.Name, k.mask(c.text(k))}.Line())
-	}
+	lines := collect.Map(keys, func(k Key) string { return Pair{k.Name, k.mask(c.text(k))}.Line() })
 	for key, value := range fixedValues {
 		if _, supported := byName[key]; !supported {
 			lines = append(lines, key+"="+value+"\n")

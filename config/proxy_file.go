@@ -8,6 +8,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // proxyAliases maps keys of rmq-proxy.json to this server's.
@@ -29,10 +31,7 @@ func proxyKey(member string) string {
 	plain := strings.NewReplacer("_", "", "-", "").Replace(strings.TrimSpace(member))
 	known := slices.Concat([]string{proxyMode, brokerConfigPath}, proxyDefaults,
 		slices.Collect(maps.Keys(proxyAliases)), slices.Collect(maps.Keys(byName)))
-	if i := slices.IndexFunc(known, func(key string) bool { return strings.EqualFold(key, plain) }); i >= 0 {
-		return known[i]
-	}
-	return member
+	return cmp.Or(collect.First(known, func(key string) bool { return strings.EqualFold(key, plain) }), member)
 }
 
 // LoadProxy reads rmq-proxy.json, the file of RocketMQ's proxy, into c and returns its proxyMode.
@@ -57,7 +56,7 @@ func (c *Config) LoadProxy(path string) (mode string, err error) {
 		case key == proxyMode:
 			mode = strings.TrimSpace(value)
 		case key == brokerConfigPath:
-			put(&c.ignored, brokerConfigPath, value)
+			collect.Put(&c.ignored, brokerConfigPath, value)
 		case value != "" && !slices.Contains(proxyDefaults, key):
 			if _, err := c.SetFrom(path, cmp.Or(proxyAliases[key], key), value); err != nil {
 				return "", fmt.Errorf("%w in %s", err, path)

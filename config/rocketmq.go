@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	_ "embed" // for rocketmq.properties
 	"fmt"
 	"maps"
@@ -107,18 +108,10 @@ func classify(key, value string) warning {
 	case known:
 		return warning{changesBehaviour, subject, "RocketMQ knows this key, this server does not support it"}
 	}
-	if near := suggestKey(key); near != "" {
+	if near := cmp.Or(nearestKey(key, byName), nearestKey(key, rocketMQDefaults())); near != "" {
 		return warning{changesBehaviour, key, fmt.Sprintf("unknown key, did you mean %s?", near)}
 	}
 	return warning{unknownKey, key, "unknown key"}
-}
-
-// suggestKey returns the key that a misspelled one most likely stands for, or "".
-func suggestKey(key string) string {
-	if own := nearestKey(key, byName); own != "" {
-		return own
-	}
-	return nearestKey(key, rocketMQDefaults())
 }
 
 func nearestKey[V any](key string, among map[string]V) string {

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 )
 
@@ -41,10 +42,7 @@ func (w warning) String() string {
 // Warnings returns what an operator should know about the configuration, one line each. Missing
 // protections and settings that change behaviour come first, tuning keys last.
 func (c *Config) Warnings() []string {
-	var lines []string
-	for _, text := range c.unprotected() {
-		lines = append(lines, "UNPROTECTED: "+text+", which this server does not enforce")
-	}
+	lines := collect.Map(c.unprotected(), func(text string) string { return "UNPROTECTED: " + text + ", which this server does not enforce" })
 	lines = append(lines, c.suspiciousValues()...)
 	subjects := make(map[warning][]string)
 	for _, key := range slices.Sorted(maps.Keys(c.warnings)) {

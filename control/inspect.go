@@ -3,6 +3,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -18,12 +19,7 @@ func (c *Control) Topics() []string {
 	if err != nil {
 		return nil
 	}
-	var names []string
-	for _, t := range b.Topics().All() {
-		names = append(names, t.TopicName)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(b.Topics().Rows()))
 }
 
 // Groups returns the sorted names of the subscription groups, excluding system groups.

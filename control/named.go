@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // NamedTimer is a pending message that was sent with WMQ_TIMER_KEY or WMQ_REPEAT.
@@ -45,11 +46,7 @@ func (t NamedTimer) NextRuns() []time.Time {
 	millis := func(at time.Time) int64 { return max(at.UnixMilli(), 0) }
 	position := repeat.Position{Due: millis(t.Due), Planned: millis(t.Planned), Until: millis(t.Until), Left: t.Times - t.Runs,
 		Spread: t.SpreadMs}
-	var runs []time.Time
-	for _, ms := range rule.Upcoming(position) {
-		runs = append(runs, time.UnixMilli(ms).UTC())
-	}
-	return runs
+	return collect.Map(rule.Upcoming(position), func(ms int64) time.Time { return time.UnixMilli(ms).UTC() })
 }
 
 // Cursor returns the NamedFilter.After that continues a list after this timer.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/metrics"
 )
@@ -48,9 +49,6 @@ func (c *Controller) health() health.Result {
 	if len(ids) == 0 {
 		ids = g.IDs()
 	}
-	var addrs []string
-	for _, id := range ids {
-		addrs = append(addrs, g.Members[id].Address)
-	}
+	addrs := collect.Map(ids, func(id int64) string { return g.Members[id].Address })
 	return health.Result{State: health.Degraded, Reason: fmt.Sprintf("%s has no master: start one of %v", g.Name, addrs)}
 }

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/controller/consensus"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 )
 
@@ -48,13 +49,10 @@ func (t *table) has(name string, id int64) bool {
 }
 
 // all returns the groups in the order of their names. The caller must not change them.
-func (t *table) all() (groups []*election.Group) {
+func (t *table) all() []*election.Group {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, name := range slices.Sorted(maps.Keys(t.rows)) {
-		groups = append(groups, t.rows[name].group)
-	}
-	return groups
+	return collect.Map(slices.Sorted(maps.Keys(t.rows)), func(name string) *election.Group { return t.rows[name].group })
 }
 
 // full reports whether the table has room only for elections.

@@ -3,6 +3,7 @@ package fault
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -84,12 +85,7 @@ func (f *Fault) abandon(w waiter, err error) error {
 	if f.hits >= w.hits {
 		return nil
 	}
-	for i := range f.waiting {
-		if f.waiting[i].done == w.done {
-			f.waiting = append(f.waiting[:i], f.waiting[i+1:]...)
-			break
-		}
-	}
+	f.waiting = slices.DeleteFunc(f.waiting, func(other waiter) bool { return other.done == w.done })
 	return fmt.Errorf("fault: %s applied %s of %d: %w", f.rule.ID, plural.Count(f.hits, "time"), w.hits, err)
 }
 

@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"cmp"
 	"strconv"
 	"time"
 
@@ -52,10 +53,7 @@ func (e *exchange) record(f *Fault) {
 
 // remark names the rule, so that the client's log shows the cause.
 func (f *Fault) remark() string {
-	if f.rule.Remark != "" {
-		return f.rule.Remark
-	}
-	return remoting.ResponseCodeName(f.rule.Respond) + " by fault rule " + f.rule.ID
+	return cmp.Or(f.rule.Remark, remoting.ResponseCodeName(f.rule.Respond)+" by fault rule "+f.rule.ID)
 }
 
 // decide applies the rules that act on replies.

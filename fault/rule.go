@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -145,10 +146,7 @@ func (r *Rule) checkState(a action) error {
 }
 
 func join(all []action) string {
-	names := make([]string, len(all))
-	for i, a := range all {
-		names[i] = string(a)
-	}
+	names := collect.Map(all, func(a action) string { return string(a) })
 	return strings.Join(names, ", ")
 }
 

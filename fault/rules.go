@@ -1,6 +1,7 @@
 package fault
 
 import (
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -9,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
@@ -43,8 +45,7 @@ func New(opts Options) *Rules {
 
 // Close drops delayed replies and waits for their goroutines.
 func (r *Rules) Close() error {
-	r.delays.Stop()
-	return nil
+	return r.delays.Close()
 }
 
 // Add activates a rule before it returns. The error wraps ErrInvalid.
@@ -68,7 +69,7 @@ func (r *Rules) insert(rule Rule) (*Fault, error) {
 	defer r.mu.Unlock()
 	if rule.ID == "" {
 		rule.ID = r.freeID()
-	} else if r.find(rule.ID) != nil {
+	} else if r.Fault(rule.ID) != nil {
 		return nil, invalid("id %q: a rule with this ID exists, remove it first", rule.ID)
 	}
 	f := &Fault{rule: rule, action: rule.actions()[0], rules: r, gone: make(chan struct{})}
@@ -81,26 +82,19 @@ func (r *Rules) insert(rule Rule) (*Fault, error) {
 func (r *Rules) freeID() string {
 	for {
 		r.next++
-		if id := "f" + strconv.Itoa(r.next); r.find(id) == nil {
+		if id := "f" + strconv.Itoa(r.next); r.Fault(id) == nil {
 			return id
 		}
 	}
-}
-
-func (r *Rules) find(id string) *Fault {
-	for _, f := range *r.list.Load() {
-		if f.rule.ID == id {
-			return f
-		}
-	}
-	return nil
 }
 
 // Faults returns the active and spent rules, oldest first.
 func (r *Rules) Faults() []*Fault { return slices.Clone(*r.list.Load()) }
 
 // Fault returns the rule with the given ID, or nil.
-func (r *Rules) Fault(id string) *Fault { return r.find(id) }
+func (r *Rules) Fault(id string) *Fault {
+	return collect.First(*r.list.Load(), func(f *Fault) bool { return f.rule.ID == id })
+}
 
 // Clear removes all rules.
 func (r *Rules) Clear() {
@@ -144,10 +138,7 @@ func (r *Rules) Watch(fn func()) (stop func()) {
 
 func (r *Rules) changed() {
 	r.mu.Lock()
-	all := make([]func(), 0, len(r.watchers))
-	for _, fn := range r.watchers {
-		all = append(all, fn)
-	}
+	all := slices.Collect(maps.Values(r.watchers))
 	r.mu.Unlock()
 	for _, fn := range all {
 		fn()

@@ -1,17 +1,16 @@
 package fault
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+)
 
 // The affected parts of the server poll the methods in this file.
 
 // first returns the oldest active rule with the action, or nil.
 func (r *Rules) first(a action) *Fault {
-	for _, f := range *r.list.Load() {
-		if f.action == a && f.active() {
-			return f
-		}
-	}
-	return nil
+	return collect.First(*r.list.Load(), func(f *Fault) bool { return f.action == a && f.active() })
 }
 
 // NoSpace returns an error while a DiskFull rule is active.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -59,10 +60,7 @@ func (c *kvConfig) put(ex *remoting.Exchange, req *remoting.KVConfigRequest) err
 	if err := c.checkRoom(req); err != nil {
 		return err
 	}
-	if c.table[req.Namespace] == nil {
-		c.table[req.Namespace] = make(map[string]string)
-	}
-	c.table[req.Namespace][req.Key] = req.Value
+	collect.Inner(c.table, req.Namespace)[req.Key] = req.Value
 	return c.save()
 }
 

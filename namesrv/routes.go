@@ -23,8 +23,8 @@ func (s *Server) brokerRoutes() []remoting.Route {
 		{Code: remoting.GetBrokerClusterInfo, Handler: rpc.Handler(s.cluster), Since: "3.0", Test: test},
 		{Code: remoting.ForgetAbsentGroup, Handler: s.forgetAbsent, Since: "WheelMQ", Test: "cmd/wheelmq/several_groups_test.go"},
 		{Code: remoting.GetBrokerMemberGroup, Handler: rpc.Handler(s.memberGroup), Since: "5.0", Test: test},
-		{Code: remoting.WipeWritePermOfBroker, Handler: s.wipeWritePerm, Since: "3.0", Test: "namesrv/topics_test.go"},
-		{Code: remoting.AddWritePermOfBroker, Handler: s.addWritePerm, Since: "4.9", Test: "namesrv/topics_test.go"},
+		{Code: remoting.WipeWritePermOfBroker, Handler: s.setWritable(false, "wipeTopicCount"), Since: "3.0", Test: "namesrv/topics_test.go"},
+		{Code: remoting.AddWritePermOfBroker, Handler: s.setWritable(true, "addTopicCount"), Since: "4.9", Test: "namesrv/topics_test.go"},
 	}
 }
 

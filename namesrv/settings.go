@@ -1,6 +1,7 @@
 package namesrv
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"sync"
@@ -58,10 +59,7 @@ func (s *settings) text() []byte {
 	defer s.mu.RUnlock()
 	var out []byte
 	for _, key := range slices.Sorted(maps.Keys(s.values)) {
-		out = append(out, key...)
-		out = append(out, '=')
-		out = append(out, s.values[key]...)
-		out = append(out, '\n')
+		out = fmt.Appendf(out, "%s=%s\n", key, s.values[key])
 	}
 	return out
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -163,10 +164,7 @@ func (t *Table) masterOf(r *Registration, advertise Advertise) Result {
 }
 
 func (t *Table) setShare(topic string, share topicShare) {
-	if t.topics[topic] == nil {
-		t.topics[topic] = make(map[string]topicShare)
-	}
-	t.topics[topic][share.BrokerName] = share
+	collect.Inner(t.topics, topic)[share.BrokerName] = share
 }
 
 // Unregister removes a broker address, unless another connection has registered it since.
@@ -305,10 +303,7 @@ func (t *Table) route(topic string, advertise Advertise) (remoting.TopicRouteDat
 		if data, ok := t.brokerData(name, advertise); ok {
 			share := t.topics[topic][name]
 			if share.mapping != nil {
-				if route.Mappings == nil {
-					route.Mappings = make(map[string]*remoting.TopicQueueMappingInfo)
-				}
-				route.Mappings[name] = share.mapping
+				collect.Put(&route.Mappings, name, share.mapping)
 			}
 			route.QueueDatas = append(route.QueueDatas, share.QueueData)
 			route.BrokerDatas = append(route.BrokerDatas, data)
@@ -415,11 +410,7 @@ func (t *Table) DeleteTopic(topic, cluster string) {
 			delete(o.queues, topic)
 		}
 	}
-	for name := range t.topics[topic] {
-		if cluster == "" || t.clusterOf(name) == cluster {
-			delete(t.topics[topic], name)
-		}
-	}
+	maps.DeleteFunc(t.topics[topic], func(name string, _ topicShare) bool { return cluster == "" || t.clusterOf(name) == cluster })
 	if len(t.topics[topic]) == 0 {
 		delete(t.topics, topic)
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -119,19 +120,9 @@ func (s *Server) deleteTopic(ex *remoting.Exchange, req *remoting.DeleteTopicInN
 	return nil
 }
 
-func (s *Server) wipeWritePerm(ex *remoting.Exchange) error {
-	return s.setWritable(ex, false, "wipeTopicCount")
-}
-
-func (s *Server) addWritePerm(ex *remoting.Exchange) error {
-	return s.setWritable(ex, true, "addTopicCount")
-}
-
-func (s *Server) setWritable(ex *remoting.Exchange, writable bool, field string) error {
-	var req remoting.WritePermRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
-	ex.Reply.Ext.Int(field, int64(s.table.SetWritable(req.BrokerName, writable)))
-	return nil
+func (s *Server) setWritable(writable bool, field string) remoting.Handler {
+	return rpc.Handler(func(ex *remoting.Exchange, req *remoting.WritePermRequest) error {
+		ex.Reply.Ext.Int(field, int64(s.table.SetWritable(req.BrokerName, writable)))
+		return nil
+	})
 }

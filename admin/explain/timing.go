@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -111,9 +112,7 @@ func firstStep(m *admin.Message) Step {
 
 // delay splits the wait of a delayed message, which ended when next was stored.
 func (w *stopwatch) delay(dueMs, bootMs int64, next *admin.Message) {
-	if dueMs == 0 {
-		dueMs = next.StoreMs
-	}
+	dueMs = cmp.Or(dueMs, next.StoreMs)
 	w.lap(min(dueMs, next.StoreMs), "delay", "waiting for its due time")
 	says := "overdue in the broker's delay service"
 	if bootMs <= next.StoreMs {

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -113,16 +114,10 @@ func createGroups(b *groupListBody) (list []auth.Need) {
 	return list
 }
 
-func deleteTopics(b *remoting.DeleteTopicListBody) (list []auth.Need) {
-	for _, name := range b.TopicList {
-		list = append(list, auth.OnTopic([]byte(name), auth.Delete))
-	}
-	return list
+func deleteTopics(b *remoting.DeleteTopicListBody) []auth.Need {
+	return collect.Map(b.TopicList, func(name string) auth.Need { return auth.OnTopic([]byte(name), auth.Delete) })
 }
 
-func deleteGroups(b *remoting.DeleteSubscriptionGroupListBody) (list []auth.Need) {
-	for _, name := range b.GroupNameList {
-		list = append(list, auth.OnGroup([]byte(name), auth.Delete))
-	}
-	return list
+func deleteGroups(b *remoting.DeleteSubscriptionGroupListBody) []auth.Need {
+	return collect.Map(b.GroupNameList, func(name string) auth.Need { return auth.OnGroup([]byte(name), auth.Delete) })
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -109,10 +110,8 @@ func (m *Modes) Set(mode remoting.MessageRequestMode) error {
 	defer m.mu.Unlock()
 	all := maps.Clone(*m.table.Load())
 	groups := maps.Clone(all[mode.Topic])
-	if groups == nil {
-		groups = make(map[string]remoting.MessageRequestMode)
-	}
-	groups[mode.ConsumerGroup], all[mode.Topic] = mode, groups
+	collect.Put(&groups, mode.ConsumerGroup, mode)
+	all[mode.Topic] = groups
 	m.publish(all)
 	if m.opts.Journal.Append(len(all), change.Made{Kind: change.Mode, Name: mode.Topic, Row: groups}) {
 		return m.save()

@@ -170,3 +170,11 @@ func (k Kinds) removable(exists bool, name string, current map[string]string) er
 func unchangeable(name string) error {
 	return remoting.Errorf(remoting.SystemError, "attempt to update an unchangeable attribute. key: %s", name)
 }
+
+// ParsedBy returns the kind whose values are the texts that parse accepts.
+func ParsedBy[Value any](parse func(string) (Value, error)) Kind {
+	return Kind{Check: func(text string) error {
+		_, err := parse(text)
+		return err
+	}}
+}

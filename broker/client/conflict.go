@@ -5,6 +5,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
@@ -62,11 +63,7 @@ func (g *consumers) isNew(topic string, one, other announcement) bool {
 	if known[pair] || len(known) >= maxConflicts {
 		return false
 	}
-	if known == nil {
-		known = make(map[[2]string]bool)
-		g.conflicts[topic] = known
-	}
-	known[pair] = true
+	collect.Inner(g.conflicts, topic)[pair] = true
 	return true
 }
 

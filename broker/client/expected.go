@@ -7,6 +7,8 @@ import (
 	"slices"
 
 	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // expectedFile holds the group members at the last planned stop.
@@ -51,10 +53,7 @@ func (r *Registry) Leave() {
 		r.expected.leaving[name] = ids
 	}
 	for name, ids := range r.expected.groups {
-		if r.expected.leaving[name] == nil {
-			r.expected.leaving[name] = make(map[string]bool, len(ids))
-		}
-		maps.Copy(r.expected.leaving[name], ids)
+		maps.Copy(collect.Inner(r.expected.leaving, name), ids)
 	}
 }
 
@@ -157,9 +156,7 @@ func (r *Registry) ClientIDs(group []byte, returning bool) (ids []string, expect
 		return ids, false
 	}
 	online := len(ids)
-	for id := range back {
-		ids = append(ids, id)
-	}
+	ids = slices.AppendSeq(ids, maps.Keys(back))
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
 	return ids, len(ids) > online

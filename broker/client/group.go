@@ -56,10 +56,7 @@ func (g *ConsumerGroup) Subscribes() bool { return len(g.subscriptions) > 0 }
 
 // Subscriptions returns the group's subscriptions, sorted by topic.
 func (g *ConsumerGroup) Subscriptions() []*Subscription {
-	list := make([]*Subscription, 0, len(g.subscriptions))
-	for _, s := range g.subscriptions {
-		list = append(list, s)
-	}
+	list := slices.AppendSeq([]*Subscription{}, maps.Values(g.subscriptions))
 	slices.SortFunc(list, func(a, b *Subscription) int { return cmp.Compare(a.Topic, b.Topic) })
 	return list
 }

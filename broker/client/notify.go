@@ -6,6 +6,7 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -14,10 +15,8 @@ var opaques atomic.Int32
 
 // notifyFrame returns a new rebalance notification. Send takes ownership, so each connection needs its own.
 func notifyFrame(group string) []byte {
-	var ext remoting.ExtWriter
-	header := remoting.NotifyConsumerIdsChangedRequest{ConsumerGroup: group}
-	remoting.EncodeHeader(&ext, &header)
-	return remoting.AppendRequest(nil, remoting.NotifyConsumerIDsChanged, opaques.Add(1), remoting.FlagOneway, &ext, nil)
+	ext := rpc.Ext(&remoting.NotifyConsumerIdsChangedRequest{ConsumerGroup: group})
+	return remoting.AppendRequest(nil, remoting.NotifyConsumerIDsChanged, opaques.Add(1), remoting.FlagOneway, ext, nil)
 }
 
 // Notify sends a oneway request to a client.

@@ -1,6 +1,9 @@
 package client
 
-import "github.com/wheelmq/wheelmq/remoting"
+import (
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/remoting"
+)
 
 // producerChannel is a producer's connection with the number of its groups.
 type producerChannel struct {
@@ -10,11 +13,7 @@ type producerChannel struct {
 
 // addProducer adds or refreshes a client in a producer group. r.mu is held.
 func (r *Registry) addProducer(group string, member Member) {
-	members := r.producers[group]
-	if members == nil {
-		members = make(map[uint64]*Member)
-		r.producers[group] = members
-	}
+	members := collect.Inner(r.producers, group)
 	r.identifySender(member.Conn, group, member.ClientID)
 	known := members[member.Conn.ID()]
 	members[member.Conn.ID()] = &member
@@ -25,11 +24,7 @@ func (r *Registry) addProducer(group string, member Member) {
 		}
 		r.releaseChannel(known)
 	}
-	channels := r.channels[member.ClientID]
-	if channels == nil {
-		channels = make(map[uint64]*producerChannel)
-		r.channels[member.ClientID] = channels
-	}
+	channels := collect.Inner(r.channels, member.ClientID)
 	if channels[member.Conn.ID()] == nil {
 		channels[member.Conn.ID()] = &producerChannel{conn: member.Conn}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 )
@@ -105,11 +106,7 @@ func (m *savedSubscriptions) put(group string, s *Subscription) {
 	}
 	m.count++
 	m.bytes += s.size()
-	if topics == nil {
-		topics = make(map[string]*Subscription)
-		m.groups[group] = topics
-	}
-	topics[s.Topic] = s
+	collect.Inner(m.groups, group)[s.Topic] = s
 }
 
 // set stores a group's subscription.

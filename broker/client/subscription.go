@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 
@@ -54,10 +55,7 @@ func (s *Subscription) sortedTags() []string {
 
 // kind returns the expression type. Some clients omit TAG.
 func (s *Subscription) kind() string {
-	if s.ExpressionType == "" {
-		return filter.TypeTag
-	}
-	return s.ExpressionType
+	return cmp.Or(s.ExpressionType, filter.TypeTag)
 }
 
 // memberSubscriptions is the content of a member's last full heartbeat.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -40,10 +41,8 @@ func (t *Tracker) ask(ctx context.Context, work []Work) {
 	members := make(map[string]map[uint64][]Place)
 	for _, w := range work {
 		if w.broadcast {
-			if members[w.Group] == nil {
-				members[w.Group] = make(map[uint64][]Place)
-			}
-			members[w.Group][w.conn] = append(members[w.Group][w.conn], w.Place)
+			byConn := collect.Inner(members, w.Group)
+			byConn[w.conn] = append(byConn[w.conn], w.Place)
 		}
 	}
 	var wg sync.WaitGroup

@@ -153,10 +153,8 @@ func (t *Tracker) describe(w Work, group *client.ConsumerGroup) Work {
 		w.Given, w.conn = p.next, p.owner
 	}
 	t.mu.Unlock()
-	for _, m := range group.Members {
-		if p != nil && m.Conn.ID() == w.conn {
-			w.ClientID = m.ClientID
-		}
+	if p != nil {
+		w.ClientID = group.ClientID(w.conn)
 	}
 	return w
 }

@@ -3,6 +3,7 @@ package inflight
 import (
 	"context"
 	"fmt"
+	"slices"
 )
 
 // Consumed counts the messages that a group has finished without sending them back, or has acknowledged, since the
@@ -13,10 +14,8 @@ func (t *Tracker) Consumed(ctx context.Context, group string) (int64, error) {
 	if err := ctx.Err(); err != nil {
 		return 0, fmt.Errorf("inflight: %w", err)
 	}
-	broadcast := false
-	if online := t.opts.Clients.Group([]byte(group)); online != nil {
-		broadcast = online.Broadcast()
-	}
+	online := t.opts.Clients.Group([]byte(group))
+	broadcast := online != nil && online.Broadcast()
 	// Progress is read before send-backs, so a concurrent change can only make the count too low.
 	var total int64
 	for at, g := range t.progress(group) {
@@ -33,12 +32,7 @@ func (t *Tracker) Consumed(ctx context.Context, group string) (int64, error) {
 
 // refresh updates a group's progress from its clients.
 func (t *Tracker) refresh(ctx context.Context, group string) {
-	var work []Work
-	for _, w := range t.unfinished() {
-		if w.Group == group {
-			work = append(work, w)
-		}
-	}
+	work := slices.DeleteFunc(t.unfinished(), func(w Work) bool { return w.Group != group })
 	t.nudge(ctx, work)
 	t.ask(ctx, work)
 }

@@ -1,6 +1,8 @@
 package inflight
 
 import (
+	"maps"
+
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/message"
@@ -89,11 +91,7 @@ func (p *pops) disconnect(conn uint64) {
 }
 
 func (p *pops) forget(gone func(Place) bool) {
-	for f := range p.flights {
-		if gone(f.Place) {
-			delete(p.flights, f)
-		}
-	}
+	maps.DeleteFunc(p.flights, func(f flight, _ popped) bool { return gone(f.Place) })
 }
 
 // ackedBy counts a group's acknowledgements. t.mu is held.
@@ -132,13 +130,7 @@ func (t *Tracker) appendPopped(work []Work, name string, group *client.ConsumerG
 	counts := make(map[Work]int64)
 	for f, one := range t.unanswered(name) {
 		if popTime, ok := t.opts.InFlight(f.Place, f.offset); ok && popTime == one.popTime {
-			w := Work{Place: f.Place, conn: one.conn}
-			for _, m := range group.Members {
-				if m.Conn.ID() == one.conn {
-					w.ClientID = m.ClientID
-				}
-			}
-			counts[w]++
+			counts[Work{Place: f.Place, conn: one.conn, ClientID: group.ClientID(one.conn)}]++
 		}
 	}
 	for w, n := range counts {

@@ -1,6 +1,7 @@
 package inflight
 
 import (
+	"maps"
 	"sync"
 
 	"github.com/sirupsen/logrus"
@@ -159,11 +160,7 @@ func (t *Tracker) forget(gone func(Place) bool) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for at := range t.places {
-		if gone(at) {
-			delete(t.places, at)
-		}
-	}
+	maps.DeleteFunc(t.places, func(at Place, _ *place) bool { return gone(at) })
 	for _, p := range t.pops {
 		p.forget(gone)
 	}

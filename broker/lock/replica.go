@@ -1,5 +1,7 @@
 package lock
 
+import "github.com/wheelmq/wheelmq/internal/base/collect"
+
 // A Holder is a live lock as a master tells it to a replica. It has an age, because their clocks may differ.
 type Holder struct {
 	Group, ClientID string
@@ -35,9 +37,6 @@ func (t *Table) Replace(list []Holder) {
 	defer t.mu.Unlock()
 	clear(t.groups)
 	for _, h := range list {
-		if t.groups[h.Group] == nil {
-			t.groups[h.Group] = make(map[Queue]held)
-		}
-		t.groups[h.Group][h.Queue] = held{h.ClientID, now - h.AgeMs}
+		collect.Inner(t.groups, h.Group)[h.Queue] = held{h.ClientID, now - h.AgeMs}
 	}
 }

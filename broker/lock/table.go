@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/metrics"
 )
 
@@ -55,11 +56,7 @@ func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
 	if now-t.swept > MaxLiveMillis {
 		t.sweep(now)
 	}
-	locks := t.groups[group]
-	if locks == nil {
-		locks = make(map[Queue]held)
-		t.groups[group] = locks
-	}
+	locks := collect.Inner(t.groups, group)
 	t.changes++
 	granted := make([]Queue, 0, len(queues))
 	for _, queue := range queues {

@@ -88,10 +88,9 @@ func New(opts Options) (*Service, error) {
 
 // Start begins to resume waiters.
 func (s *Service) Start() {
-	s.wg.Add(1 + workers)
-	go s.timer()
+	s.wg.Go(s.timer)
 	for range workers {
-		go s.worker()
+		s.wg.Go(s.worker)
 	}
 }
 
@@ -320,7 +319,6 @@ func (s *Service) unpark(w *Waiter, reason Reason) {
 
 // worker runs ready waiters.
 func (s *Service) worker() {
-	defer s.wg.Done()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for {
@@ -359,7 +357,6 @@ func (s *Service) run(w *Waiter) {
 
 // timer releases the waiters whose deadline is reached.
 func (s *Service) timer() {
-	defer s.wg.Done()
 	alarm := s.opts.WireClock.NewTimer()
 	defer alarm.Disarm()
 	for {

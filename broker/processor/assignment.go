@@ -32,7 +32,7 @@ type Assignment struct {
 func (a *Assignment) Routes() []remoting.Route {
 	const test = "broker/processor/assignment_test.go"
 	return []remoting.Route{
-		{Code: remoting.QueryAssignment, Does: remoting.Reads, Class: remoting.Admin, Handler: a.query, Since: "5.0", Test: test},
+		{Code: remoting.QueryAssignment, Does: remoting.Reads, Class: remoting.Admin, Handler: withBody(a.query), Since: "5.0", Test: test},
 		{Code: remoting.SetMessageRequestMode, Does: remoting.Administers, Class: remoting.Admin, Handler: a.set,
 			Since: "5.0", Test: test},
 		{Code: remoting.GetAllMessageRequestMode, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all, Since: "5.0",
@@ -42,14 +42,10 @@ func (a *Assignment) Routes() []remoting.Route {
 
 // query returns a client's queues. If the topic, group or strategy is unknown, the body has no list, and the client
 // keeps its current queues.
-func (a *Assignment) query(ex *remoting.Exchange) error {
-	var req remoting.QueryAssignmentRequestBody
-	if err := decodeBody(ex, &req); err != nil {
-		return err
-	}
+func (a *Assignment) query(ex *remoting.Exchange, req *remoting.QueryAssignmentRequestBody) error {
 	mode := a.Modes.Get(req.Topic, req.ConsumerGroup)
 	var resp remoting.QueryAssignmentResponseBody
-	if share, ok := a.share(&req, &mode); ok {
+	if share, ok := a.share(req, &mode); ok {
 		list := make([]remoting.MessageQueueAssignment, 0, len(share))
 		for _, queue := range share {
 			list = append(list, remoting.MessageQueueAssignment{MessageQueue: queue, Mode: mode.Mode})

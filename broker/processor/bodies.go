@@ -18,6 +18,17 @@ func decodeBody(ex *remoting.Exchange, v any) error {
 	return nil
 }
 
+// withBody returns a handler that decodes the request's JSON body for serve.
+func withBody[Body any](serve func(*remoting.Exchange, *Body) error) remoting.Handler {
+	return func(ex *remoting.Exchange) error {
+		body := new(Body)
+		if err := decodeBody(ex, body); err != nil {
+			return err
+		}
+		return serve(ex, body)
+	}
+}
+
 // encodeBody sets a reply's JSON body.
 func encodeBody(ex *remoting.Exchange, v any) error {
 	body, err := fastjson.Marshal(v)

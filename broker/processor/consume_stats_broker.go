@@ -1,7 +1,7 @@
 package processor
 
 import (
-	"strconv"
+	"fmt"
 
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
@@ -28,9 +28,7 @@ func (c *ConsumeStats) ofBroker(ex *remoting.Exchange, req *remoting.GetBrokerCo
 			return err
 		}
 	}
-	body = strconv.AppendInt(append(body, `],"totalDiff":`...), behind.total, 10)
-	body = strconv.AppendInt(append(body, `,"totalInflightDiff":`...), behind.inFlight, 10)
-	ex.Reply.Body = append(body, '}')
+	ex.Reply.Body = fmt.Appendf(body, `],"totalDiff":%d,"totalInflightDiff":%d}`, behind.total, behind.inFlight)
 	return nil
 }
 

@@ -181,6 +181,5 @@ func subscribedTo(clients onlineGroups, group, topicName string) *remoting.Subsc
 	if s == nil {
 		return nil
 	}
-	data := subscriptionData(s)
-	return &data
+	return new(subscriptionData(s))
 }

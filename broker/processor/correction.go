@@ -1,10 +1,10 @@
 package processor
 
 import (
+	"fmt"
 	"maps"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -76,8 +76,7 @@ func appendQueueOffsets(body []byte, offsets map[int32]int64) []byte {
 		if i > 0 {
 			body = append(body, ',')
 		}
-		body = append(strconv.AppendInt(append(body, '"'), int64(queueID), 10), `":`...)
-		body = strconv.AppendInt(body, offsets[queueID], 10)
+		body = fmt.Appendf(body, `"%d":%d`, queueID, offsets[queueID])
 	}
 	return append(body, '}')
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/transaction"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -40,7 +41,7 @@ func (p *EndTransaction) Routes() []remoting.Route {
 	const test = "broker/transaction_test.go"
 	return []remoting.Route{
 		{Code: remoting.EndTransaction, Does: remoting.Settles, Class: remoting.Inline, Handler: p.end, Since: "3.0", Test: test},
-		{Code: remoting.ResumeCheckHalfMessage, Does: remoting.Administers, Class: remoting.Admin, Handler: p.resume,
+		{Code: remoting.ResumeCheckHalfMessage, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(p.resume),
 			Since: "4.5", Test: test},
 	}
 }
@@ -98,11 +99,7 @@ func (p *EndTransaction) done(st *endState, err error) {
 	p.states.Put(st)
 }
 
-func (p *EndTransaction) resume(ex *remoting.Exchange) error {
-	var req remoting.ResumeCheckHalfMessageRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (p *EndTransaction) resume(ex *remoting.Exchange, req *remoting.ResumeCheckHalfMessageRequest) error {
 	_, at, err := message.ParseOffsetID(req.MsgID)
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "msgId %q is not an offset message id", req.MsgID)

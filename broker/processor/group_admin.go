@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
@@ -50,7 +51,7 @@ func (a *GroupAdmin) Routes() []remoting.Route {
 		{Code: remoting.UpdateAndCreateSubscriptionGroup, Does: remoting.Administers, Class: remoting.Admin,
 			Handler: a.update, Since: "3.0", Test: test},
 		{Code: remoting.UpdateAndCreateSubscriptionGroupList, Does: remoting.Administers, Class: remoting.Admin,
-			Handler: a.updateAll, Since: "5.1", Test: test},
+			Handler: withBody(a.updateAll), Since: "5.1", Test: test},
 		{Code: remoting.UpdateAndGetGroupForbidden, Does: remoting.Administers, Class: remoting.Admin, Handler: rpc.Handler(a.forbid),
 			Since: "4.9", Test: test},
 		{Code: remoting.GetAllSubscriptionGroupConfig, Does: remoting.Reads, Class: remoting.Admin, Handler: a.all,
@@ -78,11 +79,7 @@ type groupConfigs struct {
 	GroupConfigList []json.RawMessage `json:"groupConfigList"`
 }
 
-func (a *GroupAdmin) updateAll(ex *remoting.Exchange) error {
-	var list groupConfigs
-	if err := decodeBody(ex, &list); err != nil {
-		return err
-	}
+func (a *GroupAdmin) updateAll(ex *remoting.Exchange, list *groupConfigs) error {
 	configs, err := decodeEach(list.GroupConfigList, remoting.DefaultSubscriptionGroupConfig)
 	if err != nil {
 		return err
@@ -103,10 +100,7 @@ func (a *GroupAdmin) change(ex *remoting.Exchange, seen *subscription.Config, co
 	if err := a.Groups.Amend(seen, configs...); err != nil {
 		return err
 	}
-	names := make([]string, len(configs))
-	for i := range configs {
-		names[i] = configs[i].GroupName
-	}
+	names := collect.Map(configs, func(c subscription.Config) string { return c.GroupName })
 	return a.Lanes.Changed(names...)
 }
 

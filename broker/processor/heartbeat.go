@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/message"
@@ -40,7 +41,7 @@ type Heartbeat struct {
 func (h *Heartbeat) Routes() []remoting.Route {
 	const test = "broker/processor/heartbeat_test.go"
 	return []remoting.Route{
-		{Code: remoting.HeartBeat, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: h.heartbeat, Since: "3.0",
+		{Code: remoting.HeartBeat, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: withBody(h.heartbeat), Since: "3.0",
 			Test: test},
 		{Code: remoting.UnregisterClient, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: rpc.Handler(h.unregister),
 			Since: "3.0", Test: test},
@@ -49,21 +50,15 @@ func (h *Heartbeat) Routes() []remoting.Route {
 	}
 }
 
-func (h *Heartbeat) heartbeat(ex *remoting.Exchange) error {
-	var data remoting.HeartbeatData
-	if err := decodeBody(ex, &data); err != nil {
-		return err
-	}
-	if err := checkNames(&data); err != nil {
+func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatData) error {
+	if err := checkNames(data); err != nil {
 		return err
 	}
 	beat := &client.Beat{
 		ClientID: data.ClientID, Language: ex.Req.Language, Version: ex.Req.Version,
 		Fingerprint: data.HeartbeatFingerprint, WithoutSub: data.HeartbeatFingerprint != 0 && data.WithoutSub,
 	}
-	for _, producer := range data.ProducerDataSet {
-		beat.Producers = append(beat.Producers, producer.GroupName)
-	}
+	beat.Producers = collect.Map(data.ProducerDataSet, func(p remoting.ProducerData) string { return p.GroupName })
 	for i := range data.ConsumerDataSet {
 		if consumer, ok := h.consumer(&data.ConsumerDataSet[i]); ok {
 			beat.Consumers = append(beat.Consumers, consumer)

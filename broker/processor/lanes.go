@@ -8,13 +8,7 @@ import (
 
 // Lanes returns the route by which tools ask for lanes.
 func Lanes(service *lanes.Service) []remoting.Route {
-	list := func(ex *remoting.Exchange) error {
-		var query lane.Query
-		if err := decodeBody(ex, &query); err != nil {
-			return err
-		}
-		return encodeBody(ex, service.List(query))
-	}
+	list := withBody(func(ex *remoting.Exchange, query *lane.Query) error { return encodeBody(ex, service.List(*query)) })
 	return []remoting.Route{{
 		Code: remoting.GetLanes, Name: "GET_LANES", Does: remoting.Reads, Class: remoting.Query, Handler: list, Since: "WheelMQ",
 		Test: "broker/lanes_test.go",

@@ -17,17 +17,13 @@ type Lock struct {
 func (l *Lock) Routes() []remoting.Route {
 	const test = "broker/processor/lock_test.go"
 	return []remoting.Route{
-		{Code: remoting.LockBatchMQ, Does: remoting.Consumes, Class: remoting.Inline, Handler: l.lock, Since: "3.0", Test: test},
-		{Code: remoting.UnlockBatchMQ, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: l.unlock, Since: "3.0",
+		{Code: remoting.LockBatchMQ, Does: remoting.Consumes, Class: remoting.Inline, Handler: withBody(l.lock), Since: "3.0", Test: test},
+		{Code: remoting.UnlockBatchMQ, Does: remoting.ChangesOwn, Class: remoting.Inline, Handler: withBody(l.unlock), Since: "3.0",
 			Test: test},
 	}
 }
 
-func (l *Lock) lock(ex *remoting.Exchange) error {
-	var req remoting.LockBatchBody
-	if err := decodeBody(ex, &req); err != nil {
-		return err
-	}
+func (l *Lock) lock(ex *remoting.Exchange, req *remoting.LockBatchBody) error {
 	if err := bounded.Name.CheckEach("the group or the client ID", req.ConsumerGroup, req.ClientID); err != nil {
 		return err
 	}
@@ -46,11 +42,7 @@ func (l *Lock) lock(ex *remoting.Exchange) error {
 	return encodeBody(ex, &resp)
 }
 
-func (l *Lock) unlock(ex *remoting.Exchange) error {
-	var req remoting.LockBatchBody
-	if err := decodeBody(ex, &req); err != nil {
-		return err
-	}
+func (l *Lock) unlock(ex *remoting.Exchange, req *remoting.LockBatchBody) error {
 	l.Locks.Unlock(req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
 	return nil
 }

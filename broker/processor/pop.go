@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -138,10 +139,10 @@ func (p *Pop) Routes() []remoting.Route {
 		{Code: remoting.PopMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.pop, Since: "5.0", Test: test},
 		{Code: remoting.PopLiteMessage, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.popLite, Since: "5.5",
 			Test: "broker/lite_replay_test.go"},
-		{Code: remoting.PeekMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: p.peek, Since: "5.0", Test: test},
+		{Code: remoting.PeekMessage, Does: remoting.ReadsLog, Class: remoting.Query, Handler: rpc.Handler(p.peek), Since: "5.0", Test: test},
 		{Code: remoting.Notification, Does: remoting.Consumes, Class: remoting.Inline, Handler: p.notification, Since: "5.0",
 			Test: test},
-		{Code: remoting.PollingInfo, Does: remoting.Reads, Class: remoting.Inline, Handler: p.pollingInfo, Since: "5.0",
+		{Code: remoting.PollingInfo, Does: remoting.Reads, Class: remoting.Inline, Handler: rpc.Handler(p.pollingInfo), Since: "5.0",
 			Test: test},
 	}
 }

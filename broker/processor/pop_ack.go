@@ -102,8 +102,7 @@ func (o *outcome) finish(err error) {
 	}
 	if failed := o.failed.Load(); failed != nil {
 		o.reply.Code, o.reply.Remark = remoting.SystemError, "cannot write the pop journal: "+(*failed).Error()
-		var known *remoting.Error
-		if errors.As(*failed, &known) {
+		if known, ok := errors.AsType[*remoting.Error](*failed); ok {
 			o.reply.Code, o.reply.Remark = known.Code, known.Remark
 		}
 	}

@@ -54,11 +54,7 @@ func (r notificationPoll) answer(why ending) {
 }
 
 // pollingInfo returns the number of held pops.
-func (p *Pop) pollingInfo(ex *remoting.Exchange) error {
-	var req remoting.PollingInfoRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (p *Pop) pollingInfo(ex *remoting.Exchange, req *remoting.PollingInfoRequest) error {
 	if _, _, err := p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID); err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PollingInfoResponse))
 		return err

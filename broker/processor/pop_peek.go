@@ -7,11 +7,7 @@ import (
 )
 
 // peek returns the next messages without popping them. Retries are returned as stored. A peek may wait for the disk.
-func (p *Pop) peek(ex *remoting.Exchange) error {
-	var req remoting.PeekMessageRequest
-	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
-		return err
-	}
+func (p *Pop) peek(ex *remoting.Exchange, req *remoting.PeekMessageRequest) error {
 	r := p.newPoll(ex, req.QueueID, min(req.MaxMsgNums, maxPop))
 	defer r.finish()
 	if err := r.checkLook(req.Topic, req.ConsumerGroup); err != nil {

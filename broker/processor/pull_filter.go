@@ -87,8 +87,7 @@ func (p *Pull) heartbeatFilter(s *client.Subscription) (*filter.Filter, error) {
 	switch {
 	case s.Err != nil && !filter.ByTag(s.ExpressionType):
 		remark := "The broker's consumer filter data is not exist!Your expression may be wrong!"
-		var reason *remoting.Error
-		if errors.As(s.Err, &reason) {
+		if reason, ok := errors.AsType[*remoting.Error](s.Err); ok {
 			remark += " " + reason.Remark
 		}
 		return nil, &remoting.Error{Code: remoting.FilterDataNotExist, Remark: remark}

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"encoding/binary"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -67,16 +68,13 @@ func (a *TimerAdmin) metrics(ex *remoting.Exchange) error {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "The timer message store is null"}
 	}
 	s, topics := a.State(), a.Topics()
-	body := append([]byte(`{"dataVersion":{"counter":`), decimal(s.Changes)...)
-	body = append(append(body, `,"stateVersion":0,"timestamp":`...), decimal(s.ChangedAtMs)...)
-	body = append(body, `},"timingCount":{`...)
+	body := fmt.Appendf(nil, `{"dataVersion":{"counter":%d,"stateVersion":0,"timestamp":%d},"timingCount":{`, s.Changes, s.ChangedAtMs)
 	for i, name := range slices.Sorted(maps.Keys(topics)) {
 		if i > 0 {
 			body = append(body, ',')
 		}
 		body = remoting.AppendJSONString(body, name)
-		body = append(append(body, `:{"count":`...), decimal(topics[name].Count)...)
-		body = append(append(append(body, `,"timeStamp":`...), decimal(topics[name].ChangedAtMs)...), '}')
+		body = fmt.Appendf(body, `:{"count":%d,"timeStamp":%d}`, topics[name].Count, topics[name].ChangedAtMs)
 	}
 	ex.Reply.Body = append(body, "}}"...)
 	return nil

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"container/heap"
 	"fmt"
 	"iter"
@@ -117,13 +118,7 @@ type cursorHeap []*cursor
 func (m cursorHeap) Len() int { return len(m) }
 func (m cursorHeap) Less(i, j int) bool {
 	a, b := &m[i].head, &m[j].head
-	switch {
-	case a.Due != b.Due:
-		return a.Due < b.Due
-	case a.Level != b.Level:
-		return a.Level < b.Level
-	}
-	return a.QueueOffset < b.QueueOffset
+	return cmp.Or(cmp.Compare(a.Due, b.Due), cmp.Compare(a.Level, b.Level), cmp.Compare(a.QueueOffset, b.QueueOffset)) < 0
 }
 func (m cursorHeap) Swap(i, j int) { m[i], m[j] = m[j], m[i] }
 

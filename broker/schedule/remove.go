@@ -6,6 +6,7 @@ import (
 	"io/fs"
 
 	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Errors of Find and Remove.
@@ -37,12 +38,7 @@ func (s *Service) Waits(p PendingMessage) bool {
 }
 
 func (s *Service) level(number int64) *level {
-	for _, l := range s.levels {
-		if l.number == number {
-			return l
-		}
-	}
-	return nil
+	return collect.First(s.levels, func(l *level) bool { return l.number == number })
 }
 
 // Remove calls put if a message is still pending, and never delivers the message once put has succeeded. put must

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"sync/atomic"
@@ -89,9 +90,7 @@ func New(opts Options) (*Service, error) {
 	s.loop = due.NewLoop(due.LoopOptions{
 		Name: "schedule", Clock: opts.Clock, WireClock: opts.WireClock, Stall: opts.Stall, Subject: "messages", Log: opts.Log,
 	})
-	if s.opts.OverdueMs == 0 {
-		s.opts.OverdueMs = defaultOverdueMs
-	}
+	s.opts.OverdueMs = cmp.Or(s.opts.OverdueMs, defaultOverdueMs)
 	s.SaveEvery(opts.SaveMs)
 	s.topics.interned = make(map[string]string)
 	s.worker.s, s.worker.copier = s, due.NewCopier(opts.Store, opts.Topics, message.TopicSchedule, opts.Differences)

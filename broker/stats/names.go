@@ -65,11 +65,6 @@ func (s *Service) counter(name, key string) *counter {
 		}
 		return nil
 	}
-	return s.own(name, key)
-}
-
-// own is a counter of the broker as a whole, or nil.
-func (s *Service) own(name, key string) *counter {
 	if i, ok := ofBroker[name]; ok && key == s.opts.Cluster {
 		return &s.broker[i]
 	}

@@ -1,7 +1,6 @@
 package stats
 
 import (
-	"fmt"
 	"maps"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -57,8 +57,8 @@ type RPC struct {
 	known atomic.Pointer[map[served]*latency]
 }
 
-// NewRPC returns an RPC that is registered; metrics may be nil.
-func NewRPC(wire clock.Clock, metrics prometheus.Registerer) (*RPC, error) {
+// NewRPC returns an RPC that is registered; registry may be nil.
+func NewRPC(wire clock.Clock, registry prometheus.Registerer) (*RPC, error) {
 	r := &RPC{wireClock: wire, creation: map[int32]*prometheus.HistogramVec{
 		remoting.UpdateAndCreateTopic: newCreation("rocketmq_topic_create_execution_time_milliseconds",
 			"Time that a request took to create or change a topic."),
@@ -66,17 +66,12 @@ func NewRPC(wire clock.Clock, metrics prometheus.Registerer) (*RPC, error) {
 			"Time that a request took to create or change a consumer group."),
 	}}
 	r.known.Store(&map[served]*latency{})
-	if metrics == nil {
-		return r, nil
-	}
 	list := []prometheus.Collector{r}
 	for _, c := range r.creation {
 		list = append(list, c)
 	}
-	for _, c := range list {
-		if err := metrics.Register(c); err != nil {
-			return nil, fmt.Errorf("stats: register metrics: %w", err)
-		}
+	if err := metrics.Register(registry, "stats", list...); err != nil {
+		return nil, err
 	}
 	return r, nil
 }

@@ -1,10 +1,9 @@
 package stats
 
 import (
-	"fmt"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus"
+	"github.com/wheelmq/wheelmq/metrics"
 )
 
 // Seconds between the samples of a counter, and how many of each are kept, after
@@ -82,26 +81,14 @@ func (s *Service) dayOf(ms int64) int {
 }
 
 func (s *Service) register() error {
-	if s.opts.Metrics == nil {
-		return nil
-	}
-	count := func(name, help string, value func() int64) prometheus.Collector {
-		return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help},
-			func() float64 { return float64(value()) })
-	}
-	for _, c := range []prometheus.Collector{
+	return metrics.Register(s.opts.Metrics, "stats",
 		s.inTable(), s.outTable(),
-		count("wheelmq_messages_put_total", "Messages stored.", s.broker[puts].sum.Load),
-		count("wheelmq_put_bytes_total", "Bytes of the messages stored.", s.putBytes.Load),
-		count("wheelmq_puts_failed_total", "Puts that the store refused.", s.putFailed.Load),
-		count("wheelmq_messages_got_total", "Messages delivered to consumers.", s.broker[gots].sum.Load),
-		count("wheelmq_got_bytes_total", "Bytes of the messages delivered.", s.gotBytes.Load),
-		count("wheelmq_pulls_found_total", "Pulls that returned messages.", s.found.sum.Load),
-		count("wheelmq_pulls_missed_total", "Pulls that found nothing.", s.missed.sum.Load),
-	} {
-		if err := s.opts.Metrics.Register(c); err != nil {
-			return fmt.Errorf("stats: register metrics: %w", err)
-		}
-	}
-	return nil
+		metrics.Counter("wheelmq_messages_put_total", "Messages stored.", s.broker[puts].sum.Load),
+		metrics.Counter("wheelmq_put_bytes_total", "Bytes of the messages stored.", s.putBytes.Load),
+		metrics.Counter("wheelmq_puts_failed_total", "Puts that the store refused.", s.putFailed.Load),
+		metrics.Counter("wheelmq_messages_got_total", "Messages delivered to consumers.", s.broker[gots].sum.Load),
+		metrics.Counter("wheelmq_got_bytes_total", "Bytes of the messages delivered.", s.gotBytes.Load),
+		metrics.Counter("wheelmq_pulls_found_total", "Pulls that returned messages.", s.found.sum.Load),
+		metrics.Counter("wheelmq_pulls_missed_total", "Pulls that found nothing.", s.missed.sum.Load),
+	)
 }

@@ -3,6 +3,7 @@ package subscription
 import (
 	"maps"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/change"
 )
 
@@ -32,11 +33,8 @@ func (t *Table) Forbid(group, topicName string, forbid bool) error {
 	}
 	all = maps.Clone(all)
 	topics := maps.Clone(all[group])
-	if topics == nil {
-		topics = make(map[string]int32)
-	}
+	collect.Put(&topics, topicName, bits)
 	all[group] = topics
-	topics[topicName] = bits
 	if bits == 0 {
 		delete(topics, topicName)
 	}

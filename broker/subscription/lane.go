@@ -35,11 +35,6 @@ func checkLaneBase(text string) error {
 	return nil
 }
 
-func checkLaneIdle(text string) error {
-	_, err := lane.ParseIdle(text)
-	return err
-}
-
 // checkLanes refuses changed rows that would give a message to two groups or to none. The caller holds mu.
 func (t *Table) checkLanes(changed map[string]*Config) error {
 	var all map[string]*Config

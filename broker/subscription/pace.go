@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/text/instant"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -65,10 +67,7 @@ func (p *Pace) pauseMember(id string, until int64) {
 	if until == 0 || id == "" {
 		return
 	}
-	if p.Members == nil {
-		p.Members = make(map[string]int64)
-	}
-	p.Members[id] = until
+	collect.Put(&p.Members, id, until)
 }
 
 // IsZero reports whether there is neither a limit nor a pause.
@@ -90,10 +89,7 @@ func (p Pace) At(now int64) Pace {
 
 // NextEnd returns the earliest end of a pause, or Forever.
 func (p Pace) NextEnd() int64 {
-	next := Forever
-	if p.Until != 0 {
-		next = p.Until
-	}
+	next := cmp.Or(p.Until, Forever)
 	for _, until := range p.Members {
 		next = min(next, until)
 	}
@@ -151,11 +147,6 @@ func checkLimit(text string) error {
 		return fmt.Errorf("it is not in range(%v, %d), or not a plain number such as 1000, 2.5 or 0.017", leastLimit, config.MaxTPS)
 	}
 	return nil
-}
-
-func checkPause(text string) error {
-	_, err := parsePause(text)
-	return err
 }
 
 // checkPace refuses what no single attribute shows.

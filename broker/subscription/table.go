@@ -21,6 +21,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
@@ -96,8 +97,7 @@ func New(opts Options) (*Table, error) {
 	}
 	for _, name := range system {
 		if groups[name] == nil {
-			config := remoting.DefaultSubscriptionGroupConfig(name)
-			groups[name] = &config
+			groups[name] = new(remoting.DefaultSubscriptionGroupConfig(name))
 		}
 	}
 	t.groups.SetAll(groups)
@@ -254,7 +254,7 @@ var attributes = attribute.Kinds{
 	lane.AttributeOf:       {Check: checkLaneBase},
 	lane.AttributeName:     {Check: lane.CheckName},
 	lane.AttributeState:    {Check: lane.CheckState},
-	lane.AttributeIdle:     {Check: checkLaneIdle},
+	lane.AttributeIdle:     attribute.ParsedBy(lane.ParseIdle),
 	expiredToDLQ:           {Check: checkBoolean},
 	LiteParentAttribute:    {Check: checkNotBlank},
 	liteModel:              attribute.OneOf(liteShared, liteExclusive),
@@ -264,8 +264,8 @@ var attributes = attribute.Kinds{
 	liteQuota:              {Min: -1, Max: math.MaxInt32},
 	liteEvents:             attribute.From(10),
 	MaxReceiveTPS:          {Check: checkLimit},
-	Paused:                 {Check: checkPause},
-	PausedMember:           {Check: checkPause},
+	Paused:                 attribute.ParsedBy(parsePause),
+	PausedMember:           attribute.ParsedBy(parsePause),
 }
 
 // Attributes returns the attributes that a group may have.
@@ -308,12 +308,7 @@ func (t *Table) Delete(group string) (bool, error) {
 
 // All returns every group by name.
 func (t *Table) All() []*Config {
-	groups := t.groups.All()
-	list := make([]*Config, 0, len(groups))
-	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		list = append(list, groups[name])
-	}
-	return list
+	return collect.ByKey(t.groups.All())
 }
 
 // Wrapper returns the table in its wire format.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"iter"
+	"maps"
 	"math"
 	"runtime/debug"
 	"slices"
@@ -521,11 +522,7 @@ func (p *page) trim() {
 	p.list = p.list[:p.limit]
 	p.full, p.last = true, p.list[p.limit-1]
 	p.last.record = nil
-	for second := range p.cancels {
-		if second > p.last.second {
-			delete(p.cancels, second)
-		}
-	}
+	maps.DeleteFunc(p.cancels, func(second int64, _ map[string]struct{}) bool { return second > p.last.second })
 }
 
 // messages returns the page in order, without cancelled messages.

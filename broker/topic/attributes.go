@@ -3,6 +3,7 @@ package topic
 import (
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/model/ttl"
 )
 
 const messageType = "message.type"
@@ -14,10 +15,10 @@ var attributes = attribute.Kinds{
 	messageType:           attribute.OneOf("UNSPECIFIED", "NORMAL", "FIFO", "DELAY", "TRANSACTION", "MIXED", "PRIORITY", "LITE"),
 	queueType:             {Fixed: true, Values: []string{ordinaryQueues, batchQueues}},
 	"cleanup.policy":      {Fixed: true, Values: []string{"DELETE"}},
-	attribute.ReserveTime: {Check: checkReserveTime},
+	attribute.ReserveTime: attribute.ParsedBy(ParseReserveTime),
 	liteExpiration:        {Min: -1, Max: maxLiteExpiration},
-	messageTTL:            {Check: checkMessageTTL},
-	dedupWindow:           {Check: checkDedupWindow},
+	messageTTL:            attribute.ParsedBy(ttl.Parse),
+	dedupWindow:           attribute.ParsedBy(parseDedupWindow),
 	MaxSendTPSAttribute:   {Min: 1, Max: config.MaxTPS},
 	dedupRetries:          {Check: checkDedupRetries},
 }

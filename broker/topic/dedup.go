@@ -24,11 +24,6 @@ func parseDedupWindow(text string) (time.Duration, error) {
 	return d, err
 }
 
-func checkDedupWindow(text string) error {
-	_, err := parseDedupWindow(text)
-	return err
-}
-
 func checkDedupRetries(text string) error {
 	if _, err := strconv.ParseBool(strings.TrimSpace(text)); err != nil {
 		return errors.New("want true or false")

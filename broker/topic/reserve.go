@@ -30,11 +30,6 @@ func ParseReserveTime(text string) (time.Duration, error) {
 	return d, nil
 }
 
-func checkReserveTime(text string) error {
-	_, err := ParseReserveTime(text)
-	return err
-}
-
 // ReserveTime returns how long a topic, which may be nil, asks to be kept, or 0.
 func ReserveTime(c *Config) time.Duration {
 	if c == nil || c.Attributes[attribute.ReserveTime] == "" {

@@ -44,10 +44,8 @@ func (t *Table) SystemNames() []string {
 	for name := range declared.Topics {
 		names[name] = true
 	}
-	for name := range t.own {
-		names[name] = true
-	}
-	return sortedNames(names)
+	maps.Copy(names, t.own)
+	return slices.Sorted(maps.Keys(names))
 }
 
 // createSystem creates the missing system topics.

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/change"
@@ -83,9 +84,7 @@ func New(opts Options) (*Table, error) {
 	if opts.Journal == nil {
 		opts.Journal = change.NoJournal{}
 	}
-	if opts.SmallTables == nil {
-		opts.SmallTables = opts.Config
-	}
+	opts.SmallTables = cmp.Or(opts.SmallTables, opts.Config)
 	t := &Table{opts: opts}
 	if opts.Config != nil {
 		var f file
@@ -142,12 +141,7 @@ func (t *Table) QueueFor(name string, queueID int32) (queue int32, ok bool) {
 
 // All returns every topic by name.
 func (t *Table) All() []*Config {
-	table := t.topics.All()
-	list := make([]*Config, 0, len(table))
-	for _, name := range sortedNames(table) {
-		list = append(list, table[name])
-	}
-	return list
+	return collect.ByKey(t.topics.All())
 }
 
 // RetryTopics returns the retry topics whose names contain a text, in order.
@@ -249,10 +243,7 @@ func (t *Table) CreateOnSend(name, defaultTopic string, queueNums int32, sysFlag
 	if err != nil {
 		return nil, err
 	}
-	if created == nil {
-		created = t.GetString(name)
-	}
-	return created, nil
+	return cmp.Or(created, t.GetString(name)), nil
 }
 
 // CreateRetry returns a topic named after a group, creating it when needed.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -40,10 +41,7 @@ func formatPerm(perm int32) string {
 }
 
 func formatAttributes(attributes map[string]string) string {
-	var items []string
-	for _, key := range sortedNames(attributes) {
-		items = append(items, key+"="+attributes[key])
-	}
+	items := collect.Map(slices.Sorted(maps.Keys(attributes)), func(key string) string { return key + "=" + attributes[key] })
 	return "{" + strings.Join(items, ", ") + "}"
 }
 
@@ -67,9 +65,6 @@ func equal(a, b *Config) bool {
 		a.WriteQueueNums == b.WriteQueueNums && a.TopicFilterType == b.TopicFilterType &&
 		a.TopicSysFlag == b.TopicSysFlag && maps.Equal(a.Attributes, b.Attributes)
 }
-
-// sortedNames lists a table's names in order.
-func sortedNames[V any](table map[string]V) []string { return slices.Sorted(maps.Keys(table)) }
 
 // QueueFor returns the queue for a message that was addressed to queueID earlier. If the topic has shrunk since, it
 // picks a queue that consumers still read.

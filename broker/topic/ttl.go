@@ -10,11 +10,6 @@ import (
 
 const messageTTL = "message.ttl"
 
-func checkMessageTTL(text string) error {
-	_, err := ttl.Parse(text)
-	return err
-}
-
 // refuseMessageTTL refuses message.ttl for a topic in which it would have no effect.
 func refuseMessageTTL(name string, attributes map[string]string) error {
 	if _, derived := GroupOf(name); !derived || attributes[messageTTL] == "" {

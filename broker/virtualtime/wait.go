@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Bounds of the polling interval. It starts short because most handlers take about a millisecond.
@@ -104,16 +105,9 @@ func (e *Engine) awaitPending(ctx context.Context, cond Condition) (holds bool, 
 // describe lists the first few busy consumers.
 func describe(work []inflight.Work) string {
 	const named = 3
-	var b strings.Builder
-	for i, w := range work {
-		if i == named {
-			fmt.Fprintf(&b, "; and %d more", len(work)-named)
-			break
-		}
-		if i > 0 {
-			b.WriteString("; ")
-		}
-		b.WriteString(w.String())
+	texts := collect.Map(work[:min(len(work), named)], inflight.Work.String)
+	if len(work) > named {
+		texts = append(texts, fmt.Sprintf("and %d more", len(work)-named))
 	}
-	return b.String()
+	return strings.Join(texts, "; ")
 }

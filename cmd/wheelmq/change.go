@@ -133,10 +133,7 @@ func confirmChange(cmd *cobra.Command, action bulk.Action, n int64) bool {
 	if err != nil || os.SameFile(in, null) || !onTerminal(os.Stdin) || !onTerminal(cmd.ErrOrStderr()) {
 		return true
 	}
-	warning := " This cannot be undone."
-	if action == bulk.Cancel || action == bulk.Reschedule {
-		warning = ""
-	}
+	warning := either(action == bulk.Cancel || action == bulk.Reschedule, "", " This cannot be undone.")
 	fmt.Fprintf(cmd.ErrOrStderr(), "%s %s?%s [y/N] ", action, plural.Count(n, "message"), warning)
 	answer, _ := bufio.NewReader(os.Stdin).ReadString('\n') // no answer means no
 	return slices.Contains([]string{"y", "yes"}, strings.ToLower(strings.TrimSpace(answer)))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 func configCommand() *cobra.Command {
@@ -54,10 +55,7 @@ func configPrint() *cobra.Command {
 }
 
 func completeKeys(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-	var names []string
-	for _, k := range config.Keys() {
-		names = append(names, k.Name)
-	}
+	names := collect.Map(config.Keys(), func(k config.Key) string { return k.Name })
 	return names, cobra.ShellCompDirectiveNoFileComp
 }
 

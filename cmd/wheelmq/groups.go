@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 func groupsCommand() *cobra.Command {
@@ -40,10 +41,7 @@ func groupList(ctx context.Context, cmd *cobra.Command, c *admin.Client) error {
 		last := lastColumn(slices.ContainsFunc(groups, func(g admin.Group) bool { return attributesText(g.Attributes) != "" }))
 		out.row(last.after("ATTRIBUTES", "GROUP", "MEMBERS", "CONSUMES", "TOPICS", "LAG", "IN FLIGHT", "DELAYED", "DEAD")...)
 		for _, g := range groups {
-			var topics []string
-			for _, s := range g.Subscriptions {
-				topics = append(topics, s.Topic)
-			}
+			topics := collect.Map(g.Subscriptions, func(s admin.Subscription) string { return s.Topic })
 			if g.Lite != nil && !slices.Contains(topics, g.Lite.Parent) {
 				topics = append(topics, g.Lite.Parent)
 			}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -50,17 +51,10 @@ func explainSeries(cmd *cobra.Command, properties map[string]string, sent *admin
 			fmt.Fprintf(cmd.ErrOrStderr(), "%s names no time zone and is read in the rule's: %s\n", message.PropertyRepeatUntil, until)
 		}
 	}
-	var runs []time.Time
-	for _, ms := range rule.Upcoming(position) {
-		runs = append(runs, time.UnixMilli(ms).UTC())
-	}
-	return runs
+	return collect.Map(rule.Upcoming(position), func(ms int64) time.Time { return time.UnixMilli(ms).UTC() })
 }
 
 func runsText(runs []time.Time) string {
-	var texts []string
-	for _, at := range runs {
-		texts = append(texts, instantText(at.UnixMilli()))
-	}
+	texts := collect.Map(runs, func(at time.Time) string { return instantText(at.UnixMilli()) })
 	return orDash(strings.Join(texts, " "))
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // cluster returns that of the options, or one that has only this server's broker.
@@ -52,11 +53,8 @@ func (r *request) LeftOut() []operations.LeftOut {
 	return r.view.LeftOut
 }
 
-func (r *request) leftOutNames() (names []string) {
-	for _, l := range r.LeftOut() {
-		names = append(names, l.Broker)
-	}
-	return names
+func (r *request) leftOutNames() []string {
+	return collect.Map(r.LeftOut(), func(l operations.LeftOut) string { return l.Broker })
 }
 
 // Missed names the groups that the act before this page left out.

@@ -16,6 +16,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -142,10 +143,7 @@ func (c *Client) awaitLeader(ctx context.Context) (*link, *wire.Conn, error) {
 func (c *Client) noLeader() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	var problems []string
-	for _, l := range c.links {
-		problems = append(problems, fmt.Sprintf("%s: %v", l.addr, l.problem))
-	}
+	problems := collect.Map(c.links, func(l *link) string { return fmt.Sprintf("%s: %v", l.addr, l.problem) })
 	return fmt.Errorf("%w (%s)", ErrNoLeader, strings.Join(problems, "; "))
 }
 

@@ -2,6 +2,7 @@ package exchangelog
 
 import (
 	"cmp"
+	"maps"
 	"net/netip"
 	"slices"
 	"sync"
@@ -144,11 +145,7 @@ func (l *Log) begin(e *entry, id string) {
 
 // dropClosed removes the open entries of closed connections. The caller holds mu.
 func (l *Log) dropClosed() {
-	for e := range l.open {
-		if e.conn.Closed() {
-			delete(l.open, e)
-		}
-	}
+	maps.DeleteFunc(l.open, func(e *entry, _ struct{}) bool { return e.conn.Closed() })
 }
 
 // answered is the plan's OnReply.
@@ -204,9 +201,7 @@ func (l *Log) Last() []Exchange {
 			telling = append(telling, e)
 		}
 	}
-	for _, e := range l.routine {
-		rest = append(rest, e)
-	}
+	rest = slices.AppendSeq(rest, maps.Values(l.routine))
 	byAge := func(a, b *entry) int { return cmp.Compare(a.seq, b.seq) }
 	slices.SortFunc(telling, byAge)
 	slices.SortFunc(rest, byAge)

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -28,9 +29,6 @@ func applyChanges[R any](d *Dir, from *int64, kind string, table *map[string]R) 
 	if from == nil || q == nil {
 		return nil
 	}
-	if *table == nil {
-		*table = make(map[string]R)
-	}
 	unread := d.eachRecord(q, q.min, func(v *message.View) {
 		changes, failed := change.Parse(v)
 		err = errors.Join(err, failed)
@@ -42,7 +40,7 @@ func applyChanges[R any](d *Dir, from *int64, kind string, table *map[string]R) 
 				delete(*table, c.Name)
 			default:
 				err = errors.Join(err, json.Unmarshal(c.Row, &row))
-				(*table)[c.Name] = row
+				collect.Put(table, c.Name, row)
 			}
 		}
 	})

@@ -1,6 +1,10 @@
 package offline
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+)
 
 // queueAudit collects what the log scan found for one queue.
 type queueAudit struct {
@@ -32,11 +36,8 @@ func (r *run) extends(offset int64, damage bool) bool {
 type queueAudits map[string]map[int32]*queueAudit
 
 func (as queueAudits) add(q *queue) *queueAudit {
-	if as[q.topic] == nil {
-		as[q.topic] = make(map[int32]*queueAudit)
-	}
 	a := &queueAudit{q: q, seen: make(bits, (q.max-q.min+63)/64), reached: -1}
-	as[q.topic][q.id] = a
+	collect.Inner(as, q.topic)[q.id] = a
 	return a
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -16,10 +17,8 @@ import (
 
 // checkQueues reports records without units and units without records.
 func (c *checker) checkQueues() error {
-	for _, topic := range slices.Sorted(maps.Keys(c.accounts)) {
-		queues := c.accounts[topic]
-		for _, id := range slices.Sorted(maps.Keys(queues)) {
-			a := queues[id]
+	for _, queues := range collect.ByKey(c.accounts) {
+		for _, a := range collect.ByKey(queues) {
 			c.r.Units += a.q.max - a.q.min
 			if err := c.checkUnits(a); err != nil {
 				return err

@@ -87,23 +87,18 @@ func writeCheckpoint(w io.Writer, c *store.Checkpoint) {
 
 func (r *Report) writeTopics(w io.Writer) {
 	fmt.Fprintf(w, "\ntopic\tqueue\tmin\tmax\n")
+	empty := 0
 	for _, t := range r.Topics {
 		for _, q := range t.Queues {
 			fmt.Fprintf(w, "%s\t%d\t%d\t%d\n", t.Name, q.ID, q.Min, q.Max)
 		}
-	}
-	if n := r.emptyTopics(); n > 0 {
-		fmt.Fprintf(w, "%d more without a message\n", n)
-	}
-}
-
-func (r *Report) emptyTopics() (n int) {
-	for _, t := range r.Topics {
 		if len(t.Queues) == 0 {
-			n++
+			empty++
 		}
 	}
-	return n
+	if empty > 0 {
+		fmt.Fprintf(w, "%d more without a message\n", empty)
+	}
 }
 
 func (r *Report) writeGroups(w io.Writer) {

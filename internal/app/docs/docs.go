@@ -55,11 +55,7 @@ func Tables() (tables []Table, err error) {
 	if err := b.Start(); err != nil {
 		return nil, err
 	}
-	defer func() {
-		if e := b.Close(); err == nil {
-			err = e
-		}
-	}()
+	defer func() { err = cmp.Or(err, b.Close()) }()
 	ns := namesrv.New(namesrv.Options{WireClock: clock.Real{}, Log: log, Differences: differences})
 	return []Table{
 		{"Name server", remoting.NewRouter(ns.Routes(), remoting.RouterOptions{Log: log}).Routes()},

@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/wheelmq/wheelmq/fault"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
@@ -58,11 +59,8 @@ func addFault(r *routed, in struct{ json.RawMessage }) (any, error) {
 	return stateOf(f), nil
 }
 
-func faultStates(c Control) (list []faultState) {
-	for _, f := range c.Faults() {
-		list = append(list, stateOf(f))
-	}
-	return list
+func faultStates(c Control) []faultState {
+	return collect.Map(c.Faults(), stateOf)
 }
 
 func removeFaults(r *routed, _ none) (any, error) {

@@ -17,8 +17,7 @@ func decodeJSON(body []byte, into any) error {
 		return err
 	}
 	if err := json.Unmarshal(body, into); err != nil {
-		var wrong *json.UnmarshalTypeError
-		if errors.As(err, &wrong) {
+		if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
 			got := strings.NewReplacer("array", "list", "object", "JSON object").Replace(wrong.Value)
 			return invalid("%s: a %s, want %s", strings.TrimPrefix(wrong.Field, "."), got, kindName(wrong.Type))
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -39,10 +40,7 @@ func (d *Draft) Set(name, value string) error {
 	if other, twice := d.Properties[name]; twice && other != value {
 		return fmt.Errorf("the property %.100s has two values, %.100q and %.100q", name, other, value)
 	}
-	if d.Properties == nil {
-		d.Properties = make(map[string]string)
-	}
-	d.Properties[name] = value
+	collect.Put(&d.Properties, name, value)
 	return nil
 }
 

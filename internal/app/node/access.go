@@ -35,10 +35,7 @@ func (n *node) loadUsers(host access.Host) error {
 	if err != nil {
 		return err
 	}
-	n.onClose("users", func(context.Context) error {
-		stop()
-		return nil
-	})
+	n.onStop("users", stop)
 	return nil
 }
 

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"fmt"
 	"time"
 
@@ -78,11 +77,7 @@ func (n *node) listenNameServer() error {
 
 // receiveRemoting lets s serve the remoting clients that connect to the gRPC or the HTTP port.
 func (n *node) receiveRemoting(owner *scope, s *server.Server) {
-	stop := n.transport.Remoting.Receive(s.Adopt)
-	owner.onClose("shared ports", func(context.Context) error {
-		stop()
-		return nil
-	})
+	owner.onStop("shared ports", n.transport.Remoting.Receive(s.Adopt))
 }
 
 // flushLimit returns how long the answer to a send may wait for the disk.

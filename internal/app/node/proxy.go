@@ -135,9 +135,7 @@ func (n *node) watchTopics(run *brokerRun) {
 	}
 	run.broker.Topics().OnChange(func(changed []*topic.Config, deleted []string) {
 		n.cluster.Invalidate(deleted...)
-		for _, t := range changed {
-			n.cluster.Invalidate(t.TopicName)
-		}
+		n.cluster.Invalidate(names(changed)...)
 	})
 }
 

@@ -2,7 +2,6 @@ package node
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -12,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -53,10 +53,7 @@ func (n *node) register(run *brokerRun) {
 	})
 	l.setRole(n.member.Registration())
 	run.local = l
-	run.onClose("registration", func(context.Context) error {
-		l.setRole(registration.Role{Hidden: true})
-		return nil
-	})
+	run.onStop("registration", func() { l.setRole(registration.Role{Hidden: true}) })
 }
 
 func (l *localRegistration) markOrdered() { l.broker.Topics().MarkOrdered(l.namesrv.OrderTopics()) }
@@ -71,11 +68,8 @@ func (l *localRegistration) setRole(role registration.Role) {
 	l.publish(l.broker.Topics().Wrapper)
 }
 
-func names(topics []*topic.Config) (list []string) {
-	for _, t := range topics {
-		list = append(list, t.TopicName)
-	}
-	return list
+func names(topics []*topic.Config) []string {
+	return collect.Map(topics, func(t *topic.Config) string { return t.TopicName })
 }
 
 // publish registers the topics that read returns. The name server keeps the others.

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"net"
 	"net/netip"
 	"strings"
@@ -41,10 +40,7 @@ func (n *node) listenRemotingPort() error {
 	}
 	port := remotingport.New(opts)
 	port.Start()
-	n.onClose("remoting clients of the proxy", func(context.Context) error {
-		port.Close()
-		return nil
-	})
+	n.onStop("remoting clients of the proxy", port.Close)
 	listener := server.Options{
 		Name: "proxy", NumEventLoop: n.cfg.EventLoops, OnClose: port.ConnClosed,
 		Router: remoting.NewRouter(port.Routes(), remoting.RouterOptions{Log: n.log, Unobserved: true}),

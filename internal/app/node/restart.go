@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -173,10 +174,7 @@ func (i *Instance) Snapshot(_ context.Context, name string) error {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.snapshots == nil {
-		i.snapshots = make(map[string]*region.Memory)
-	}
-	i.snapshots[name] = i.memory.Crash()
+	collect.Put(&i.snapshots, name, i.memory.Crash())
 	return nil
 }
 

@@ -30,6 +30,14 @@ func (s *scope) onClose(what string, f func(context.Context) error) {
 	s.closers = append(s.closers, closer{what, f})
 }
 
+// onStop is onClose for a part whose end cannot fail.
+func (s *scope) onStop(what string, stop func()) {
+	s.onClose(what, func(context.Context) error {
+		stop()
+		return nil
+	})
+}
+
 // closeParts stops the parts in reverse order.
 func (s *scope) closeParts(ctx context.Context) error {
 	var all []error

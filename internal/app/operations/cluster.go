@@ -5,13 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
-	"strings"
-	"sync"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
 // Cluster leads to the broker groups.
@@ -70,11 +69,7 @@ func (c *Cluster) View(ctx context.Context, only string) (*View, error) {
 		return nil, err
 	}
 	members, errs := make([]*Member, len(groups)), make([]error, len(groups))
-	var asking sync.WaitGroup
-	for i, g := range groups {
-		asking.Go(func() { members[i], errs[i] = c.findMaster(ctx, g) })
-	}
-	asking.Wait()
+	tasks.Each(groups, func(i int, g admin.BrokerGroup) { members[i], errs[i] = c.findMaster(ctx, g) })
 	for i, m := range members {
 		if m == nil {
 			v.leaveOut(groups[i].Name, errs[i])
@@ -130,7 +125,7 @@ func (l *Local) among(groups []admin.BrokerGroup) []admin.BrokerGroup {
 			byName[g.Name] = g
 		}
 	}
-	return slices.SortedFunc(maps.Values(byName), func(a, b admin.BrokerGroup) int { return strings.Compare(a.Name, b.Name) })
+	return collect.ByKey(byName)
 }
 
 var errNoMaster = errors.New("it has no master")

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
@@ -190,9 +191,6 @@ func (v *View) judge(members []*Member, errs []error) error {
 }
 
 // MembersOf returns the members that have given some answers.
-func MembersOf[Out any](answers []Answer[Out]) (members []*Member) {
-	for _, a := range answers {
-		members = append(members, a.Member)
-	}
-	return members
+func MembersOf[Out any](answers []Answer[Out]) []*Member {
+	return collect.Map(answers, func(a Answer[Out]) *Member { return a.Member })
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // outside returns the groups of other clusters.
@@ -45,10 +46,7 @@ func (v *View) serving(topic string) (func(admin.BrokerGroup) bool, error) {
 		names, err := client.GroupsOf(v.ctx, topic)
 		return func(g admin.BrokerGroup) bool { return slices.Contains(names, g.Name) }, err
 	}
-	var clusters []string
-	for _, g := range v.outsiders {
-		clusters = append(clusters, g.Cluster)
-	}
+	clusters := collect.Map(v.outsiders, func(g admin.BrokerGroup) string { return g.Cluster })
 	slices.Sort(clusters)
 	shared, err := client.SharedTopics(v.ctx, v.cluster.Own.Cluster, slices.Compact(clusters))
 	return func(g admin.BrokerGroup) bool { return len(shared[g.Cluster]) > 0 }, err

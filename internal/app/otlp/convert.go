@@ -7,6 +7,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 const (
@@ -40,13 +42,13 @@ func (p period) convert(family *dto.MetricFamily, series []*dto.Metric) *metrics
 	m.Name, m.Unit = nameAndUnit(family.GetName())
 	switch family.GetType() {
 	case dto.MetricType_COUNTER:
-		m.Data = &metrics.Metric_Sum{Sum: &metrics.Sum{AggregationTemporality: cumulative, IsMonotonic: true, DataPoints: each(series, p.number)}}
+		m.Data = &metrics.Metric_Sum{Sum: &metrics.Sum{AggregationTemporality: cumulative, IsMonotonic: true, DataPoints: collect.Map(series, p.number)}}
 	case dto.MetricType_HISTOGRAM:
-		m.Data = &metrics.Metric_Histogram{Histogram: &metrics.Histogram{AggregationTemporality: cumulative, DataPoints: each(series, p.histogram)}}
+		m.Data = &metrics.Metric_Histogram{Histogram: &metrics.Histogram{AggregationTemporality: cumulative, DataPoints: collect.Map(series, p.histogram)}}
 	case dto.MetricType_SUMMARY:
-		m.Data = &metrics.Metric_Summary{Summary: &metrics.Summary{DataPoints: each(series, p.summary)}}
+		m.Data = &metrics.Metric_Summary{Summary: &metrics.Summary{DataPoints: collect.Map(series, p.summary)}}
 	default:
-		m.Data = &metrics.Metric_Gauge{Gauge: &metrics.Gauge{DataPoints: each(series, p.number)}}
+		m.Data = &metrics.Metric_Gauge{Gauge: &metrics.Gauge{DataPoints: collect.Map(series, p.number)}}
 	}
 	scope := &common.InstrumentationScope{Name: ownScope}
 	for _, label := range series[0].Label {
@@ -55,14 +57,6 @@ func (p period) convert(family *dto.MetricFamily, series []*dto.Metric) *metrics
 		}
 	}
 	return &metrics.ScopeMetrics{Scope: scope, Metrics: []*metrics.Metric{m}}
-}
-
-func each[Point any](series []*dto.Metric, convert func(*dto.Metric) Point) []Point {
-	points := make([]Point, len(series))
-	for i, m := range series {
-		points[i] = convert(m)
-	}
-	return points
 }
 
 func attributes(m *dto.Metric) (list []*common.KeyValue) {

@@ -15,6 +15,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -95,10 +96,7 @@ func (p *Port) Close() {
 
 // Routes returns the requests that the port serves. Beside a broker, join them with the broker's.
 func (p *Port) Routes() []remoting.Route {
-	var routes []remoting.Route
-	for _, code := range lookUps {
-		routes = append(routes, remoting.Route{Code: code, Handler: p.lookUp})
-	}
+	routes := collect.Map(lookUps, func(code int32) remoting.Route { return remoting.Route{Code: code, Handler: p.lookUp} })
 	if p.opts.LocalBroker != "" {
 		return routes
 	}

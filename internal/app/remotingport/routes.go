@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -159,11 +160,8 @@ func (t *brokerTable) get(name string) (broker, bool) {
 }
 
 // all returns the brokers by name.
-func (t *brokerTable) all() (list []broker) {
+func (t *brokerTable) all() []broker {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
-		list = append(list, t.byName[name])
-	}
-	return list
+	return collect.ByKey(t.byName)
 }

@@ -4,6 +4,8 @@ package multimap
 import (
 	"maps"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // Map holds a set of values for each key. The zero value is empty. It is not safe for concurrent changes.
@@ -14,10 +16,7 @@ func (m *Map[K, V]) Add(key K, value V) {
 	if m.sets == nil {
 		m.sets = make(map[K]map[V]struct{})
 	}
-	if m.sets[key] == nil {
-		m.sets[key] = make(map[V]struct{})
-	}
-	m.sets[key][value] = struct{}{}
+	collect.Inner(m.sets, key)[value] = struct{}{}
 }
 
 // Remove takes a value out of the set of a key.

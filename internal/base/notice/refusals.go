@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 const (
@@ -41,11 +42,8 @@ func (r *Refusals) Add(subject []byte, cause error) {
 		if len(r.series) == maxCases {
 			return
 		}
-		if r.series == nil {
-			r.series = make(map[string]*series)
-		}
 		s = new(series)
-		r.series[string(subject)] = s
+		collect.Put(&r.series, string(subject), s)
 	}
 	*s = series{s.length + 1, nowMs, cause}
 }

@@ -2,6 +2,8 @@
 // report of lost files read these rows. The rows stand below the broker, because an export runs without one.
 package declared
 
+import "github.com/wheelmq/wheelmq/internal/base/collect"
+
 // A Handling is a set of rules for a file. Without any, backups and exports copy the file and a replica keeps its own.
 type Handling uint8
 
@@ -99,10 +101,5 @@ func Has(name string, rules Handling) bool { return Named(name).Handling&rules !
 
 // Named returns the row of a file, or the zero File.
 func Named(name string) File {
-	for _, f := range Files {
-		if f.Name == name {
-			return f
-		}
-	}
-	return File{}
+	return collect.First(Files, func(f File) bool { return f.Name == name })
 }

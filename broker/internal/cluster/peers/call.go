@@ -36,8 +36,7 @@ func (e *CallError) Unwrap() error { return e.Err }
 
 // Explain adds the remedy to the failure of a call to another group.
 func Explain(err error) error {
-	var failed *CallError
-	if errors.As(err, &failed) && errors.Is(err, ErrNoMaster) {
+	if failed, ok := errors.AsType[*CallError](err); ok && errors.Is(err, ErrNoMaster) {
 		return fmt.Errorf("%w; try again, because a failover takes a few seconds; "+
 			"if this lasts, start that group or, if it is gone for good, run wheelmq cluster forget %s", err, failed.Group)
 	}

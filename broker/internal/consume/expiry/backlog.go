@@ -6,6 +6,7 @@ import (
 	"math/bits"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
@@ -56,10 +57,7 @@ func (x *index) of(q *store.ConsumeQueue) *queueIndex {
 	defer x.mu.Unlock()
 	key := queueKey{q.Topic(), q.QueueID()}
 	if x.queues[key] == nil {
-		if x.queues == nil {
-			x.queues = make(map[queueKey]*queueIndex)
-		}
-		x.queues[key] = new(queueIndex)
+		collect.Put(&x.queues, key, new(queueIndex))
 	}
 	return x.queues[key]
 }

@@ -103,9 +103,7 @@ func (l *Left) pairs() map[pair]bool {
 // groups adds the groups that are defined or connected to some names.
 func (l *Left) groups(names []string) []string {
 	names = append(names, l.Clients.Groups("")...)
-	for name := range l.Groups.Rows() {
-		names = append(names, name)
-	}
+	names = slices.AppendSeq(names, maps.Keys(l.Groups.Rows()))
 	slices.Sort(names)
 	return slices.Compact(names)
 }

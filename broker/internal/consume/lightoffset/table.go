@@ -1,6 +1,7 @@
 package lightoffset
 
 import (
+	"cmp"
 	"fmt"
 	"runtime"
 	"slices"
@@ -64,9 +65,7 @@ type position struct{ logOffset, offset int64 }
 
 // New returns the offsets that the log of a store holds.
 func New(opts Options) *Table {
-	if opts.Limit == 0 {
-		opts.Limit = MaxOffsets
-	}
+	opts.Limit = cmp.Or(opts.Limit, MaxOffsets)
 	t := &Table{opts: opts, tasks: tasks.New(opts.WireClock), positions: make(map[string]*position)}
 	t.loop = t.tasks.NewLoop(t.step)
 	t.unwritten.recordBytes = int(min(maxRecordBytes, opts.Store.CommitLogFileSize()/4))

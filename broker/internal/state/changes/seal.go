@@ -8,6 +8,8 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
 
 // keyRounds makes each guess at the secret cost some tens of milliseconds.
@@ -40,10 +42,7 @@ func (s *Seals) cipher(secret string) (cipher.AEAD, error) {
 	if err != nil {
 		return nil, fmt.Errorf("changes: %w", err)
 	}
-	if s.ciphers == nil {
-		s.ciphers = make(map[string]cipher.AEAD)
-	}
-	s.ciphers[secret] = c
+	collect.Put(&s.ciphers, secret, c)
 	return c, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/metrics"
@@ -177,10 +178,7 @@ func (s *Service) check() health.Result {
 	}
 	var reasons []string
 	if n := len(status.Damaged); n > 0 {
-		var places []string
-		for _, d := range status.Damaged[:min(n, named)] {
-			places = append(places, d.String())
-		}
+		places := collect.Map(status.Damaged[:min(n, named)], store.Damage.String)
 		count := plural.Count(n, "damaged record is|damaged records are")
 		if status.MoreDamaged {
 			count = "at least " + count
