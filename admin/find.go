@@ -182,10 +182,14 @@ func searchTopics(names []string, topic string) []string {
 }
 
 // inOrder sorts records into store order and removes duplicates. The offsets of two broker groups do not compare, so
-// within a millisecond, a group that the message has left comes first.
+// within a millisecond, a group that the message has left comes first, and one that it has reached comes last.
 func inOrder(list []Message) []Message {
-	leftAt := make(map[string]int64) // log offsets by broker group
+	leftAt := make(map[string]int64)  // log offsets by broker group
+	reached := make(map[int64]string) // broker groups by store time
 	for _, m := range list {
+		if strings.HasPrefix(m.Properties[message.PropertyJob], "from:") { // a dead letter leaves without a record
+			reached[m.StoreMs] = m.Broker
+		}
 		if strings.HasPrefix(m.Properties[message.PropertyJob], message.JobLeft) {
 			leftAt[m.Broker] = max(leftAt[m.Broker], m.CommitLogOffset)
 		}
@@ -193,6 +197,9 @@ func inOrder(list []Message) []Message {
 	stage := func(m Message) int {
 		if offset, left := leftAt[m.Broker]; left && m.CommitLogOffset <= offset {
 			return 0
+		}
+		if reached[m.StoreMs] == m.Broker {
+			return 2
 		}
 		return 1
 	}

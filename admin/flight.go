@@ -19,7 +19,8 @@ type Flight struct {
 	// Replaced is set, also for a message that is not in flight, if its queue offset now belongs to another message or
 	// to none yet, because its topic was made anew.
 	Replaced bool `json:"-"`
-	// Acked and Deliveries are known for a message of a lite topic until the group's offset passes it.
+	// Acked and Deliveries are known for a message of a lite topic until the group's offset passes it. So is Acked
+	// after an ordered pop.
 	Acked      bool  `json:"-"`
 	Deliveries int32 `json:"-"`
 }
@@ -47,6 +48,18 @@ func (c *Client) Flight(ctx context.Context, b Broker, group string, m *Message)
 	}
 	f.PopMs, f.DueMs = unit.Pop.PopMs, unit.Pop.DueMs
 	return f, true, true, nil
+}
+
+// Passed reports whether a group's offset is past a record (QUERY_CONSUMER_OFFSET, 14). Unlike a lag, it covers hidden queues.
+func (c *Client) Passed(ctx context.Context, b Broker, group string, m *Message) (bool, error) {
+	request := &remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte(m.Topic), QueueID: m.QueueID}
+	reply, err := c.ask(ctx, b.Addr, remoting.QueryConsumerOffset, request, nil)
+	if err != nil {
+		return false, unless(err, remoting.QueryNotFound, remoting.NoPermission)
+	}
+	var head remoting.QueryConsumerOffsetResponse
+	err = remoting.DecodeHeader(&reply.Ext, &head)
+	return head.Offset > m.QueueOffset, err
 }
 
 type queueUnits struct {

@@ -64,7 +64,20 @@ func (c *Client) Waits(ctx context.Context, b Broker, topic string, waiting *Mes
 	return string(text) == "true", known, nil
 }
 
-// askIndex sends a QUERY_MESSAGE of an index type that answers with fields. The reply is nil if the broker has no answer, or
+// Ending returns the record that has cancelled or replaced a delayed record, or nil if the broker names none.
+func (c *Client) Ending(ctx context.Context, b Broker, waiting *Message) (*Message, error) {
+	reply, err := c.askIndex(ctx, b, remoting.IndexEnding, waiting.Origin(), waiting.OffsetMsgID)
+	if reply == nil {
+		return nil, err
+	}
+	found, err := messagesOf(reply.Body, b.Name)
+	if len(found) == 0 || found[0].Topic != message.TopicTimer { // another kind of broker takes the ID for a message key
+		return nil, err
+	}
+	return &found[0], err
+}
+
+// askIndex sends a QUERY_MESSAGE of one of WheelMQ's own index types. The reply is nil if the broker has no answer, or
 // the user may not ask.
 func (c *Client) askIndex(ctx context.Context, b Broker, indexType, topic, id string) (*remoting.Command, error) {
 	request := &remoting.QueryMessageRequest{Topic: topic, Key: id, MaxNum: 1, EndTimestamp: math.MaxInt64, IndexType: indexType}

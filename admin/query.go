@@ -75,8 +75,12 @@ func (c *Client) WithKey(ctx context.Context, topic, key string) ([]Message, err
 
 // queryAt queries brokers by key (QUERY_MESSAGE, 12) and drops the hash collisions that RocketMQ returns.
 func (c *Client) queryAt(ctx context.Context, brokers []Broker, topic, key, index string) ([]Message, error) {
+	return c.queryUntil(ctx, brokers, topic, key, index, math.MaxInt64)
+}
+
+func (c *Client) queryUntil(ctx context.Context, brokers []Broker, topic, key, index string, endMs int64) ([]Message, error) {
 	request := &remoting.QueryMessageRequest{
-		Topic: topic, Key: key, MaxNum: MaxFound, EndTimestamp: math.MaxInt64, IndexType: index, UniqueKey: index == indexUnique,
+		Topic: topic, Key: key, MaxNum: MaxFound, EndTimestamp: endMs, IndexType: index, UniqueKey: index == indexUnique,
 	}
 	var list []Message
 	err := inTurn(brokers, func(b Broker) error {
@@ -89,6 +93,9 @@ func (c *Client) queryAt(ctx context.Context, brokers []Broker, topic, key, inde
 		return err
 	})
 	list = slices.DeleteFunc(list, func(m Message) bool {
+		if name, ok := strings.CutPrefix(key, message.TimerKeyPrefix); ok {
+			return cmp.Or(m.Properties[message.PropertyTimerKey], m.Properties[message.PropertyTimerName]) != name
+		}
 		return m.Topic != topic || (index == indexUnique && m.MsgID != key) || (index == indexKey && !hasKey(m.Keys, key))
 	})
 	slices.SortFunc(list, func(a, b Message) int {

@@ -176,17 +176,9 @@ func (b *Broker) whyOrphaned(topic, id string) (reason string, err error) {
 // cannot tell, or if a later record has taken the place of this record.
 func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
 	s := b.newSearch(context.Background())
-	record, err := s.recordOf(id)
-	if record == nil {
+	v, err := s.recordIn(topic, id)
+	if v == nil || !b.finder.Covers(v.CommitLogOffset) {
 		return false, false, err
-	}
-	v, err := message.Parse(record)
-	if err != nil {
-		return false, false, fmt.Errorf("broker: the record of %s: %w", id, err)
-	}
-	// The user's permission covers only topic.
-	if string(provenance.Origin(&v)) != topic || !b.finder.Covers(v.CommitLogOffset) {
-		return false, false, nil
 	}
 	if err := s.byID(id); err != nil || len(s.seen) > 0 || s.found.Unread > 0 {
 		waits = s.seen[v.CommitLogOffset]
@@ -198,6 +190,35 @@ func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
 	return false, b.store.AwaitPublished(ctx, b.store.LogEnd()) == nil, nil
 }
 
+// recordIn is recordOf for a user whose permission covers only one topic.
+func (s *pendingSearch) recordIn(topic, id string) (*message.View, error) {
+	record, err := s.recordOf(id)
+	if record == nil {
+		return nil, err
+	}
+	v, err := message.Parse(record)
+	if err != nil {
+		return nil, fmt.Errorf("broker: the record of %s: %w", id, err)
+	}
+	if string(provenance.Origin(&v)) != topic {
+		return nil, nil
+	}
+	return &v, nil
+}
+
+// ending returns the record that has cancelled or replaced the delayed record of a topic with an offset message ID, or nil.
+func (b *Broker) ending(topic, id string) ([]byte, error) {
+	v, err := b.newSearch(context.Background()).recordIn(topic, id)
+	if v == nil {
+		return nil, err
+	}
+	offset, found, err := b.finder.Ending(v)
+	if !found {
+		return nil, err
+	}
+	return b.copyRecord(offset), nil
+}
+
 // outlivedWithKey returns the timers' records for a query that retention has deleted from the commit log.
 func (b *Broker) outlivedWithKey(q store.KeyQuery) [][]byte {
 	if q.Topic != message.TopicTimer || q.Tags {
@@ -205,6 +226,18 @@ func (b *Broker) outlivedWithKey(q store.KeyQuery) [][]byte {
 	}
 	records, err := b.finder.OutlivedWithKey(context.Background(), q.Key, q.MaxNum, q.MaxBytes)
 	b.logOutlived(err)
+	if key, ok := strings.CutPrefix(q.Key, message.TimerKeyPrefix); ok { // an earlier version may not have indexed them either
+		pending, err := b.timer.FindNamed("", key)
+		b.logOutlived(err)
+		for _, t := range pending[:min(len(pending), q.MaxNum)] {
+			record, err := b.finder.RecordOf(t.ID)
+			b.logOutlived(err)
+			q.MaxBytes -= len(record)
+			if q.MaxBytes >= 0 {
+				records = append(records, record)
+			}
+		}
+	}
 	return slices.DeleteFunc(records, func(record []byte) bool {
 		v, err := message.Parse(record)
 		return err != nil || !q.Selects(&v)

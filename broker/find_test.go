@@ -281,17 +281,18 @@ func TestFindPending_BuildsADamagedTableAgain(t *testing.T) {
 func TestQueries_FindATimerThatHasOutlivedTheLog(t *testing.T) {
 	t.Parallel()
 	s := newSearch(t, 1, false)
-	s.sendWith(searchDelays[2], "KEYS", "order-1")
+	s.sendWith(searchDelays[2], "KEYS", "order-1", "WMQ_TIMER_KEY", "k")
 	offset := s.list()[0].Pending.CommitLogOffset
 	s.fillLog()
 	s.expire(s.lab)
-	s.sendTimer("T", "cancel", "UNIQ_KEY", "C", "TIMER_DEL_UNIQKEY", "U1", "TIMER_DELAY_SEC", "60")
-	s.find(s.lab, "U1")
 	query := func(key string, from int64) string {
 		return strings.Join(bodiesIn(s.request(remoting.QueryMessage, &remoting.QueryMessageRequest{
 			Topic: message.TopicTimer, Key: key, MaxNum: 32, BeginTimestamp: from, EndTimestamp: 1 << 60,
 		})), " ")
 	}
+	s.same(query(message.TimerKeyPrefix+"k", 0), "m")
+	s.sendTimer("T", "cancel", "UNIQ_KEY", "C", "TIMER_DEL_UNIQKEY", "U1", "TIMER_DELAY_SEC", "60")
+	s.find(s.lab, "U1")
 	s.same(query("U1", 0), "cancel m")
 	s.same(query("order-1", 0), "m")
 	s.same(query("order-1", s.broker.NowMillis()+1), "")

@@ -122,7 +122,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.Query{
 			Hidden: b.reserve.Hidden, Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,
-			Orphaned: b.whyOrphaned, Waits: b.waits, Outlived: b.outlivedWithKey, Rights: o.Rights,
+			Orphaned: b.whyOrphaned, Waits: b.waits, Ending: b.ending, Outlived: b.outlivedWithKey, Rights: o.Rights,
 		}).Routes(),
 		(&processor.View{Store: b.store, Outlived: outlivedRecords{b}, Retention: b.store, Differences: o.Differences, Rights: o.Rights}).Routes(),
 		(&processor.TopicStats{

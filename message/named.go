@@ -51,6 +51,20 @@ func TimerName(props []byte) []byte {
 	return name
 }
 
+// TimerKeyPrefix precedes a timer key in the index. Its blank keeps such keys apart from KEYS.
+const TimerKeyPrefix = PropertyTimerKey + " "
+
+// IndexedTimerKey returns the timer key by which a record of a topic is indexed, or nil.
+func IndexedTimerKey(topic, props []byte) []byte {
+	switch {
+	case string(topic) == TopicTimer:
+		return TimerName(props)
+	case string(topic) == TopicTransHalf && MayBeNamed(props):
+		return PropertyValue(props, PropertyTimerKey)
+	}
+	return nil
+}
+
 var namedPrefix = []byte("WMQ_")
 
 // MayBeNamed reports whether NamedRequest can find something. It allocates nothing.

@@ -8,8 +8,10 @@ const (
 )
 
 // A QUERY_MESSAGE with the index type IndexWaits asks whether the delayed message with an offset message ID is still
-// pending. The answer is in FieldWaits. A broker that cannot tell answers QUERY_NOT_FOUND.
+// pending. The answer is in FieldWaits. A broker that cannot tell answers QUERY_NOT_FOUND. IndexEnding asks for the record
+// that has cancelled or replaced the message.
 const (
-	IndexWaits = "WMQ_WAITS"
-	FieldWaits = "wheelmqWaits"
+	IndexWaits  = "WMQ_WAITS"
+	IndexEnding = "WMQ_ENDING"
+	FieldWaits  = "wheelmqWaits"
 )

@@ -256,7 +256,7 @@ func (ix *index) reserve(f *indexFile, unit uint32) error {
 }
 
 // hashKeys collects the hashes of topic#UNIQ_KEY, topic#key for each of KEYS, and topic#T#TAGS. A timer's cancel also
-// has the key that it cancels, and a rollback record has none.
+// has the key that it cancels, a keyed timer has its timer key, and a rollback record has none.
 func (ix *index) hashKeys(v *message.Outline) {
 	ix.hashes = ix.hashes[:0]
 	if v.SysFlag&message.SysFlagTransactionMask == message.SysFlagRollback {
@@ -285,6 +285,9 @@ func (ix *index) hashKeys(v *message.Outline) {
 		if key := message.CancelledKey(props); key != nil && string(key) != string(keys.UniqKey.Of(props)) {
 			hashes = append(hashes, indexHash(message.JavaHash(prefix, key)))
 		}
+	}
+	if key := message.IndexedTimerKey(v.Topic, props); key != nil {
+		hashes = append(hashes, indexHash(message.JavaHash(message.JavaHash(prefix, []byte(message.TimerKeyPrefix)), key)))
 	}
 	ix.hashes = hashes
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"math"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
@@ -31,7 +32,7 @@ type KeyResult struct {
 	Collisions int
 	// Truncated reports whether MaxBytes excluded older records.
 	Truncated bool
-	// Cancels counts the records that match only as a timer's cancel of the key.
+	// Cancels counts the records that match only as a timer's cancel of the key, or by their timer key.
 	Cancels int
 	// Unreadable is the error of an unreadable page, behind which there may be more records.
 	Unreadable error
@@ -88,6 +89,9 @@ func (q *KeyQuery) matches(v *message.View) bool {
 	}
 	if q.Tags {
 		return string(message.PropertyIndexKeys(v.Properties).Tags) == q.Key
+	}
+	if key, ok := strings.CutPrefix(q.Key, message.TimerKeyPrefix); ok && key != "" {
+		return string(message.IndexedTimerKey(v.Topic, v.Properties)) == key
 	}
 	return message.HasKey(v.Properties, q.Key) ||
 		(q.Topic == message.TopicTimer && q.Key != "" && string(message.CancelledKey(v.Properties)) == q.Key)

@@ -42,7 +42,8 @@ func (x *explainer) hidden(ctx context.Context, only string, sinceMs int64) (fou
 		return false, err
 	}
 	x.e.State, x.e.Topic = Expired, topic
-	x.e.Sentence = fmt.Sprintf("was stored in %s at %s, and has left it: the topic was purged, or its reserve.time has passed", topic, instant(storeMs))
+	x.e.Sentence = fmt.Sprintf("was stored in %s at %s, and has left it: the topic was purged, or its reserve.time has passed; "+
+		"when and by whom is unknown", topic, instant(storeMs))
 	return true, err
 }
 

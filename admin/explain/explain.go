@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
@@ -17,7 +18,8 @@ import (
 
 // Options select the message.
 type Options struct {
-	ID    string                  // unique key or offset message id
+	ID    string                  // unique key, offset message id, timer key or message key
+	ToMs  int64                   // the story of a key ends here; 0 means now
 	Topic string                  // "" searches all topics
 	Clock clock.Clock             // compared with due times
 	Show  func(done, total int64) // reports progress
@@ -35,6 +37,7 @@ type explainer struct {
 	details func(group string) (admin.Group, admin.GroupLag, error)
 	traces  map[string][]admin.Consumed    // by message ID
 	choose  func(groups []string) []string // may be nil
+	brief   bool                           // the consumer groups are left out
 }
 
 // Explain finds a message and describes its state. It wraps admin.ErrNotFound if there is no trace of it.
@@ -45,12 +48,19 @@ func Explain(ctx context.Context, c *admin.Client, opts Options) (Explanation, e
 	}
 	records, err := c.Find(ctx, opts.ID, opts.Topic, opts.Show)
 	if errors.Is(err, admin.ErrNotFound) {
+		if e, err := x.tell(ctx, Explanation{}, opts); err != nil || e.MsgID != "" {
+			return e, err
+		}
 		return x.unstored(ctx, opts.ID, opts.Topic, err)
 	}
 	if err != nil {
 		return x.e, err
 	}
-	return x.records(ctx, records)
+	e, err := x.records(ctx, records)
+	if err == nil && e.TimerKey == opts.ID { // a series without a key of its own
+		return x.tell(ctx, e, opts)
+	}
+	return e, err
 }
 
 // Records is Explain for the result of admin.Client.Find.
@@ -93,6 +103,7 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
 	x.e.LiteTopic, x.e.OtherTopics = records[0].LiteTopic, others
 	err = x.explain(ctx)
+	x.e.noteTimer(records)
 	if err == nil {
 		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)
 		x.e.Duplicates = x.e.Duplicates.In(records[0].Origin())
@@ -105,61 +116,76 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 func (x *explainer) classify(ctx context.Context, records []admin.Message) ([]admin.Message, error) {
 	x.h = historyOf(records)
 	w := x.h.waiting
-	// Without a unique key, no search finds the record that has delivered or rescheduled a message.
-	if w == nil || x.h.left || w.MsgID == w.OffsetMsgID {
+	if w != nil && x.h.left {
+		return records, x.findRival(ctx)
+	}
+	var ending *admin.Message
+	if w != nil {
+		pending, known, err := x.c.Waits(ctx, x.brokers[w.Broker], w.Origin(), w)
+		if pending || err != nil {
+			x.h.verdict = waits
+			return records, err
+		}
+		if ending, err = x.c.Ending(ctx, x.brokers[w.Broker], w); err != nil || (!known && ending == nil) {
+			return records, err
+		}
+	} else if w = cmp.Or(x.h.parked, x.h.half); w == nil || x.h.visible != nil {
 		return records, nil
 	}
-	switch pending, known, err := x.c.Waits(ctx, x.brokers[w.Broker], w.Origin(), w); {
-	case !known:
-		return records, err
-	case pending:
-		x.h.verdict = waits
-		return records, nil
-	}
-	onlyTarget := func(string) ([]string, error) { return []string{target(w)}, nil }
-	copies, err := x.c.FindAmong(ctx, w.MsgID, "", onlyTarget, func(_, _ int64) {})
+	copies, err := x.c.FindAmong(ctx, w.MsgID, "", only(w.Target()), noProgress)
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
 		return nil, err
 	}
 	for _, m := range copies {
 		seen := slices.ContainsFunc(records, func(r admin.Message) bool { return r.OffsetMsgID == m.OffsetMsgID })
-		if !seen && m.BornMs == w.BornMs {
+		if !seen && m.BornMs == w.BornMs && m.Target() == w.Target() {
 			records = append(slices.Clip(records), m)
 		}
 	}
 	x.h = historyOf(records)
-	x.h.verdict = ended
+	if now := x.h.waiting; now != nil && now.OffsetMsgID == w.OffsetMsgID && !x.h.left {
+		x.h.verdict, x.h.ending = ended, ending
+	}
 	return records, nil
 }
+
+// only limits a search to one topic, which may be deleted, and to the records that wait.
+func only(topic string) func(string) ([]string, error) {
+	return func(string) ([]string, error) { return []string{topic}, nil }
+}
+
+func noProgress(_, _ int64) {}
 
 // explain derives the state from the most advanced record.
 func (x *explainer) explain(ctx context.Context) error {
 	h := x.h
-	if source := cmp.Or(h.waiting, h.half); h.visible == nil && source != nil {
-		if found, err := x.hidden(ctx, source.Origin(), source.StoreMs); found || err != nil {
+	if h.visible == nil {
+		if told, err := x.leftTopic(ctx); told || err != nil {
 			return err
 		}
 	}
-	switch {
+	switch cancels := asCancel(cmp.Or(h.waiting, &h.records[0])); {
+	case cancels != "":
+		x.e.State, x.e.Sentence = Cancelled, cancels
+		x.e.onlyCancels = true
+	case h.visible != nil && x.brief:
+		x.e.State, x.e.Sentence = Stored, fmt.Sprintf("reached its topic at %s; its ID leads to its consumer groups", instant(h.visible.StoreMs))
 	case h.visible != nil:
 		return x.inTopic(ctx)
 	case h.parked != nil:
 		x.e.State = Parked
 		x.e.Sentence = fmt.Sprintf("was parked at %s: its topic refused it: %s; 'wheelmq parked' lists it unless it was dropped",
 			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason])
-	case h.recalled():
-		x.e.State, x.e.Sentence = Cancelled, "was cancelled at "+instant(h.recall.StoreMs)+", before it was due"
-	case h.waiting != nil && h.verdict == ended:
-		x.e.State, x.e.Sentence = Cancelled, "was cancelled before it was due"
-		if key := h.waiting.Properties[message.PropertyTimerName]; key != "" {
-			x.e.Sentence = fmt.Sprintf("was replaced or cancelled before it was due: its timer key is %q", key)
-		}
+	case h.remover() != nil:
+		x.e.State, x.e.Sentence = Cancelled, endedBy(h.remover())
+	case h.verdict == ended && h.waiting.MsgID == h.waiting.OffsetMsgID:
+		x.e.State, x.e.Sentence = Unknown, "waits no more; whether it was delivered, moved or cancelled is unknown, because it has no UNIQ_KEY"
+	case h.verdict == ended:
+		x.e.State, x.e.Sentence = Cancelled, "waits no more, and no delivery is on record; when and by whom it was cancelled or replaced is unknown"
 	case h.waiting != nil:
 		return x.pending(ctx)
 	case h.half != nil:
 		return x.transaction(ctx)
-	default:
-		x.copiesOnly()
 	}
 	return nil
 }
@@ -176,6 +202,11 @@ func (x *explainer) pending(ctx context.Context) error {
 		x.e.State = Delayed
 	}
 	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now)
+	if says, overdue := strings.CutSuffix(x.e.Sentence, serviceBehind); x.h.left {
+		x.e.Sentence = says + "; it is on its way to another broker group"
+	} else if x.h.verdict == unknown && (overdue || timerKey(w) != "") {
+		x.e.Sentence = says + "; whether it still waits is unknown, because the broker does not say"
+	}
 	x.e.Sentence, err = x.withParking(ctx, x.e.Sentence)
 	return err
 }
@@ -194,36 +225,34 @@ func (x *explainer) withParking(ctx context.Context, says string) (string, error
 func (x *explainer) transaction(ctx context.Context) error {
 	half := x.h.half
 	group := half.Properties[message.PropertyProducerGroup]
-	if x.h.givenUp != nil {
+	endedMs, checks, err := x.c.HalfOutcome(ctx, x.brokers[half.Broker], half)
+	switch givenUp := x.h.givenUp; {
+	case givenUp != nil:
+		checks, _ = strconv.Atoi(givenUp.Properties[message.PropertyCheckTimes]) // absent means 0
 		x.e.State = GivenUp
-		x.e.Sentence = fmt.Sprintf("its transaction was given up at %s: no producer of group %s said commit or rollback", instant(x.h.givenUp.StoreMs), group)
-		return nil
+		x.e.Sentence = fmt.Sprintf("its transaction was given up at %s: producer group %s said neither commit nor rollback", instant(givenUp.StoreMs), group)
+	case endedMs != 0:
+		x.e.State = RolledBack
+		x.e.Sentence = fmt.Sprintf("its transaction was rolled back by producer group %s, which the broker noted at %s", group, instant(endedMs))
+	default:
+		x.e.State = Half
+		x.e.Sentence = fmt.Sprintf("its transaction is open since %s: producer group %s has said neither commit nor rollback", instant(half.StoreMs), group)
 	}
-	ended, err := x.c.HalfEnded(ctx, x.brokers[half.Broker], half)
-	if err != nil {
-		return err
+	if checks > 0 || x.e.State != RolledBack {
+		x.e.Sentence += ", asked " + plural.Count(checks, "time")
 	}
-	if ended {
-		x.e.State, x.e.Sentence = RolledBack, fmt.Sprintf("its transaction was rolled back, sent at %s by group %s", instant(half.StoreMs), group)
-		return nil
-	}
-	x.e.State = Half
-	x.e.Sentence = fmt.Sprintf("its transaction is open since %s: group %s has said neither commit nor rollback", instant(half.StoreMs), group)
-	if n, err := strconv.Atoi(half.Properties[message.PropertyCheckTimes]); err == nil && n > 0 {
-		x.e.Sentence += ", asked " + plural.Count(n, "time")
-	}
-	return nil
+	return err
 }
 
-// copiesOnly explains a message of which only retries or dead letters remain.
-func (x *explainer) copiesOnly() {
-	for group, m := range x.h.dead {
-		x.e.Groups = append(x.e.Groups, x.gaveUp(group, m))
+// leftTopic explains a message that has been in its topic and is no longer. Its retries and dead letters outlive that.
+func (x *explainer) leftTopic(ctx context.Context) (told bool, err error) {
+	if err := x.addGroups(ctx, nil); err != nil || rank[x.e.State] > rank[Consumed] {
+		return true, err
 	}
-	for group, m := range x.h.retries {
-		if x.h.dead[group] == nil {
-			x.e.Groups = append(x.e.Groups, Group{Group: group, State: Retried, Says: fmt.Sprintf("receives it again, attempt %d", m.ReconsumeTimes+1)})
-		}
+	source := cmp.Or(x.h.parked, x.h.waiting, x.h.half)
+	if source == nil || len(x.e.Groups) > 0 {
+		_, err = x.hidden(ctx, x.h.topic, 0)
+		return true, err
 	}
-	x.conclude()
+	return x.hidden(ctx, source.Origin(), source.StoreMs)
 }

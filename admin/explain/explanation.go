@@ -22,6 +22,7 @@ const (
 	Consumed   State = "consumed"
 	Expired    State = "expired"   // deleted by retention or with its topic, or past its time to live
 	Duplicate  State = "duplicate" // dropped, because it repeats another message
+	Unknown    State = "unknown"   // it waits no more, and no record says why
 	// Unsubscribed is the state in a lite group that has never had a subscriber of the message's lite topic.
 	Unsubscribed State = "unsubscribed"
 	// OtherLane is the state in a group that leaves the message to its lane or to its base.
@@ -44,6 +45,15 @@ type Explanation struct {
 	Duplicates admin.Duplicates `json:"duplicates,omitzero"`
 	// OtherTopics have a later message with the same ID, which the explanation does not cover.
 	OtherTopics []string `json:"otherTopics,omitempty"`
+
+	TimerKey string   `json:"timerKey,omitempty"`
+	Run      string   `json:"run,omitempty"`     // its place in its series, in words
+	Changes  []string `json:"changes,omitempty"` // what was done to it while it waited, oldest first
+	// Story has the messages with the key that was asked for, oldest first. EarlierMs is the Options.ToMs for older ones, or 0.
+	Story     []Explanation `json:"story,omitempty"`
+	EarlierMs int64         `json:"earlierMs,omitempty"`
+
+	onlyCancels bool
 }
 
 // Record is where one record of the message is.

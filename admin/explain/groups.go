@@ -32,26 +32,39 @@ func (x *explainer) inTopic(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, group := range x.groups(slices.Concat(names, bound, lanes)) {
+	if err := x.addGroups(ctx, slices.Concat(names, bound, lanes)); err != nil {
+		return err
+	}
+	return x.checkUnread(ctx)
+}
+
+// addGroups explains the message for the readers, and for the groups that have copies of it.
+func (x *explainer) addGroups(ctx context.Context, readers []string) error {
+	for _, group := range x.groups(readers) {
 		own, err := x.following(ctx, group)
 		if err != nil {
 			return err
+		}
+		if cmp.Or(own.h.visible, own.h.dead[group], own.h.retries[group]) == nil && own.h.failedGroup() != group {
+			continue // its retry was parked
 		}
 		g, err := own.group(ctx, group)
 		if err != nil {
 			return err
 		}
-		g.Steps = own.groupSteps(&g)
+		if x.e.Timing != nil {
+			g.Steps = own.groupSteps(&g)
+		}
 		x.e.Groups = append(x.e.Groups, g)
 	}
 	x.conclude()
-	return x.checkUnread(ctx)
+	return nil
 }
 
 // checkUnread finds out whether a message that no group reads belongs to a topic that was deleted since.
 func (x *explainer) checkUnread(ctx context.Context) error {
 	v := x.h.visible
-	if len(x.e.Groups) > 0 || v == nil || inLite(v) != nil {
+	if (len(x.e.Groups) > 0 && x.e.State != Filtered && x.e.State != OtherLane) || v == nil || inLite(v) != nil {
 		return nil
 	}
 	f, _, _, err := x.c.Flight(ctx, x.brokers[v.Broker], "", v)
@@ -59,7 +72,7 @@ func (x *explainer) checkUnread(ctx context.Context) error {
 		return nil // the user may not look into the queue
 	}
 	if f.Replaced {
-		x.e.State, x.e.Sentence = Expired, "cannot be read any more: its topic was deleted"
+		x.e.State, x.e.Sentence = Expired, "cannot be read any more: its topic was deleted; when and by whom is unknown"
 	}
 	return err
 }
@@ -101,14 +114,14 @@ func (x *explainer) conclude() {
 		if m := inLite(v); m != nil {
 			where = fmt.Sprintf("is in the lite topic %s of %s at offset %d", m.LiteTopic, m.Broker, m.QueueOffset)
 		}
-		x.e.Sentence = where + ", and no group reads its topic"
+		x.e.Sentence = where + ", and no consumer group reads its topic"
 	}
 	best := 0
 	for _, g := range x.e.Groups {
 		if rank[g.State] > best {
 			best = rank[g.State]
 			x.e.State, x.e.DueMs = g.State, g.DueMs
-			x.e.Sentence = "group " + g.Group + " " + g.Says
+			x.e.Sentence = "consumer group " + g.Group + " " + g.Says
 			if g.State == Stored || g.State == Unsubscribed {
 				x.e.Sentence = where + ": " + x.e.Sentence
 			}
@@ -149,7 +162,7 @@ func (x *explainer) group(ctx context.Context, name string) (Group, error) {
 	if err != nil {
 		return Group{}, err
 	}
-	if details.Lite != nil && details.Lite.Parent == x.h.topic {
+	if details.Lite != nil && details.Lite.Parent == x.h.topic && x.h.visible != nil {
 		return x.liteState(ctx, &details)
 	}
 	if g, ok := x.inLane(&details); ok {
@@ -178,8 +191,9 @@ func (x *explainer) detailsOf(name string) (admin.Group, error) {
 // pendingRetry explains a retry that is not due yet.
 func (x *explainer) pendingRetry(ctx context.Context, name string) (Group, error) {
 	w := x.h.waiting
-	if x.h.verdict == ended && x.h.recalled() {
-		says := fmt.Sprintf("%s and will not retry: the retry was cancelled at %s", whyAgain(w.ReconsumeTimes), instant(x.h.recall.StoreMs))
+	if x.h.verdict == ended && x.h.remover() != nil {
+		says := fmt.Sprintf("%s and will not retry: the retry was cancelled at %s %s",
+			whyAgain(w.ReconsumeTimes), instant(x.h.remover().StoreMs), byWhom(x.h.remover()))
 		return Group{Group: name, State: Cancelled, Says: says}, nil
 	}
 	d, err := x.delaysOf(ctx, w.Broker)
@@ -228,7 +242,7 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		return g, err
 	}
 	if f.Replaced {
-		g.State, g.Says = Expired, "cannot get it any more: its topic was deleted, and the group's offsets are those of a new one"
+		g.State, g.Says = Expired, "cannot get it any more: its topic was deleted, and the consumer group's offsets are those of a new one"
 		return g, nil
 	}
 	if inFlight {
@@ -240,7 +254,13 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 	}
 	unwanted, why := x.filteredOut(details, m)
 	row := rowOf(&lag, m)
-	passed := row != nil && row.Committed > m.QueueOffset
+	passed := f.Acked || (row != nil && row.Committed > m.QueueOffset)
+	hidden := row == nil && slices.ContainsFunc(lag.Queues, func(q admin.QueueLag) bool { return q.Topic == m.Topic })
+	if hidden && !passed {
+		if passed, err = x.c.Passed(ctx, x.brokers[m.Broker], name, m); err != nil {
+			return g, err
+		}
+	}
 	switch {
 	case unwanted:
 		g.State, g.Says = Filtered, "filters it out: "+why
@@ -250,6 +270,9 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 	case details.MessageModel == "BROADCASTING":
 		g.broadcasts = true
 		g.State, g.Says = Stored, "broadcasts: each of its members keeps its own offset, which no broker knows"+heldBack(details)
+		return g, nil
+	case f.Acked:
+		g.State, g.Says = Consumed, "has acknowledged it"
 		return g, nil
 	case passed && !known && details.ConsumeType == "CONSUME_POP":
 		g.State, g.Says = Consumed, "popped it; this broker does not report acknowledgements"
@@ -262,6 +285,9 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		return x.withExpiry(g, f.Expiry), err
 	}
 	g.State, g.Says = Stored, x.backlog(details, row, m)
+	if hidden {
+		g.Says = "cannot read it until its topic has that many queues again"
+	}
 	if m == x.h.retries[name] {
 		g.State = Retried
 		g.Says = fmt.Sprintf("%s; the next attempt is in its retry topic and %s", whyAgain(m.ReconsumeTimes), g.Says)
@@ -290,7 +316,7 @@ func (x *explainer) backlog(g *admin.Group, row *admin.QueueLag, m *admin.Messag
 	}
 	switch {
 	case !g.Consuming && g.Name != "":
-		return says + "; the group is switched off"
+		return says + "; the consumer group is switched off"
 	case len(g.Members) == 0:
 		says += "; none of its members is online"
 	}
@@ -356,7 +382,7 @@ func (x *explainer) filteredOut(g *admin.Group, m *admin.Message) (bool, string)
 			return false, ""
 		}
 		if !f.IsAll() && (!f.Match(message.TagsHash([]byte(m.Tags))) || (f.ByProperties() && !matchesSQL(f, m))) {
-			return true, fmt.Sprintf("its tags are %q, the group subscribes to %s %q", m.Tags, cmp.Or(s.Type, filter.TypeTag), s.Text)
+			return true, fmt.Sprintf("its tags are %q, the consumer group subscribes to %s %q", m.Tags, cmp.Or(s.Type, filter.TypeTag), s.Text)
 		}
 	}
 	return false, ""

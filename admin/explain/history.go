@@ -2,7 +2,9 @@ package explain
 
 import (
 	"cmp"
+	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -20,6 +22,7 @@ type history struct {
 	visible *admin.Message   // in its topic
 	waiting *admin.Message   // delayed and not yet delivered
 	recall  *admin.Message   // cancels the waiting record
+	ending  *admin.Message   // has removed the waiting record, as the broker says
 	half    *admin.Message
 	givenUp *admin.Message // a transaction without an answer
 	parked  *admin.Message
@@ -41,9 +44,12 @@ const (
 	ended
 )
 
-// recalled reports whether a record has cancelled the waiting record.
-func (h *history) recalled() bool {
-	return h.recall != nil && h.verdict != waits && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs)
+// remover returns the record that has cancelled or replaced the waiting record, or nil.
+func (h *history) remover() *admin.Message {
+	if h.ending == nil && h.recall != nil && h.verdict != waits && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs) {
+		return h.recall
+	}
+	return h.ending
 }
 
 // historyOf classifies records, which must be in store order.
@@ -58,6 +64,7 @@ func historyOf(records []admin.Message) *history {
 			h.left = h.waiting != nil && h.waiting.Broker == m.Broker
 			continue
 		}
+		h.topic = cmp.Or(h.topic, m.Origin())
 		delivered := h.visible != nil
 		h.arrived(m)
 		h.take(m)
@@ -103,6 +110,13 @@ func (h *history) take(m *admin.Message) {
 		h.setTopic(topic)
 	default:
 		h.visible, h.parked = m, nil
+		if _, source, resent := strings.Cut(m.Properties[message.PropertyJob], ":"); resent {
+			clear(h.retries) // every group starts anew with this copy
+			clear(h.handed)
+			maps.DeleteFunc(h.dead, func(_ string, letter *admin.Message) bool {
+				return strconv.FormatInt(letter.CommitLogOffset, 10) == source
+			})
+		}
 		if m.LiteTopic != "" {
 			clear(h.dead) // a lite group gets its dead letters back this way
 		}

@@ -30,6 +30,8 @@ func levelOf(m *admin.Message) int { return int(m.QueueID) + 1 }
 // graceMs is the lateness at which a message counts as overdue; RocketMQ polls its timers every second.
 const graceMs = 2000
 
+const serviceBehind = ": the broker's delay service is behind, or the topic refuses it for a while"
+
 // waitsUntil describes a waiting record and returns its due time.
 func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs int64) {
 	if m.Properties[message.PropertyTimerPaused] != "" {
@@ -49,7 +51,7 @@ func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs in
 		}
 		says += fmt.Sprintf("due %s, %s", instant(due), until(due, nowMs))
 		if overdue && off == "" {
-			says += ": the broker's delay service is behind, or the topic refuses it for a while"
+			says += serviceBehind
 		}
 	}
 	if off != "" {

@@ -42,7 +42,7 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 		case claim.Base == details.Name && handed != nil:
 			return g, false
 		case claim.Base == details.Name:
-			g.Says = fmt.Sprintf("leaves it to the group %s of its lane %s", claim.Group, name)
+			g.Says = fmt.Sprintf("leaves it to the consumer group %s of its lane %s", claim.Group, name)
 			if !claim.Closed {
 				g.Says += ", and gets it if the lane closes without having consumed it"
 			} else if !claim.Settled {

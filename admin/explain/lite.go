@@ -62,7 +62,7 @@ func (x *explainer) liteState(ctx context.Context, details *admin.Group) (Group,
 	}
 	switch {
 	case f.Replaced:
-		g.State, g.Says = Expired, "cannot get it any more: its lite topic has expired or was deleted, with the group's offset"
+		g.State, g.Says = Expired, "cannot get it any more: its lite topic has expired or was deleted, with the consumer group's offset"
 	case follows && !inFlight && isOver(f.Expiry, f.Acked || row.Committed > m.QueueOffset):
 		return overFor(g, f.Expiry), nil
 	case follows && row.Committed > m.QueueOffset:
@@ -92,7 +92,7 @@ func liteBacklog(g *admin.Group, before int64, subscribed bool) string {
 	}
 	switch {
 	case !g.Consuming:
-		return says + "; the group is switched off"
+		return says + "; the consumer group is switched off"
 	case !subscribed && g.Lite.Wildcard:
 		return says + "; none of its members is online"
 	case !subscribed:

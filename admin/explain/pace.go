@@ -11,16 +11,16 @@ func heldBack(g *admin.Group) string {
 	switch {
 	case g.Pace == nil:
 	case g.Pace.Paused != nil:
-		return "; the group is " + admin.PauseText(g.Pace.Paused)
+		return "; the consumer group is " + admin.PauseText(g.Pace.Paused)
 	case g.AllPaused():
 		return "; each of its members is paused"
 	case g.Pace.MaxReceiveTPS > 0 && len(g.Members) > 0:
-		return fmt.Sprintf("; max.receive.tps limits the group to %s a second, and %d wait for their turn",
+		return fmt.Sprintf("; max.receive.tps limits the consumer group to %s a second, and %d wait for their turn",
 			g.Pace.Limit(), g.Lag-g.InFlight)
 	case g.Pace.MaxReceiveTPS > 0:
-		return fmt.Sprintf("; once it has members, max.receive.tps limits the group to %s a second", g.Pace.Limit())
+		return fmt.Sprintf("; once it has members, max.receive.tps limits the consumer group to %s a second", g.Pace.Limit())
 	case g.Lite != nil || g.MessageModel == "BROADCASTING": // nobody takes over from such a member
-		return "; the group has " + g.Pace.String()
+		return "; the consumer group has " + g.Pace.String()
 	}
 	return ""
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -173,7 +174,7 @@ func (s *Set) ChangeLevel(ctx context.Context, id string, due *message.Due) (mov
 	var v message.View
 	done, pending := make(store.Results, 1), false
 	unread := s.Store.With(p.CommitLogOffset, p.Size, &v, func() {
-		moved, pending, err = s.replaceLevel(p, &v, timer.Replacement{Due: due}, done)
+		moved, pending, err = s.replaceLevel(p, &v, timer.Replacement{Due: due, By: author.Of(ctx)}, done)
 	})
 	if !pending {
 		return moved, errors.Join(unread, err)

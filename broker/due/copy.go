@@ -10,6 +10,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -171,7 +172,8 @@ func (p *places) appendKept(dst, props []byte) []byte {
 func isOwn(entry []byte) bool {
 	return message.PropertyNamed(entry, message.PropertyDueMs) || message.PropertyNamed(entry, message.PropertyJob) ||
 		message.PropertyNamed(entry, message.PropertyPlan) || message.PropertyNamed(entry, message.PropertySource) ||
-		message.PropertyNamed(entry, message.PropertySupersedes) || message.PropertyNamed(entry, message.PropertyWallOffset)
+		message.PropertyNamed(entry, message.PropertySupersedes) || message.PropertyNamed(entry, message.PropertyWallOffset) ||
+		message.PropertyNamed(entry, author.Property)
 }
 
 // Real returns a deep copy of a pending record, addressed to its target. CommitLogOffset and StoreTimestamp are the

@@ -24,6 +24,21 @@ func (s *Service) Flight(k Key, offset int64) (popTime, due int64, ok bool) {
 	return w.block.popTime, m.due + clock.WallOffsetMillis(s.opts.Clock), true
 }
 
+// AckedAhead reports whether a message of an ordered pop is acknowledged, while an earlier one is not.
+func (s *Service) AckedAhead(k Key, offset int64) bool {
+	w := s.find(k)
+	if w == nil {
+		return false
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.block == nil {
+		return false
+	}
+	m := w.block.find(offset)
+	return m != nil && m.acked && offset > w.block.next()
+}
+
 // WindowOf describes a window. ok is false if the group never popped from the queue.
 func (s *Service) WindowOf(k Key) (i Info, ok bool) {
 	w := s.find(k)

@@ -32,6 +32,8 @@ type Query struct {
 	Orphaned func(topic, id string) (reason string, err error)
 	// Waits, if set, answers remoting.IndexWaits.
 	Waits func(topic, id string) (waits, known bool, err error)
+	// Ending, if set, answers remoting.IndexEnding.
+	Ending func(topic, id string) (record []byte, err error)
 	// Outlived, if set, returns the matching records of pending timers that are older than the commit log.
 	Outlived func(q store.KeyQuery) [][]byte
 	Rights   Rights // may be nil
@@ -54,6 +56,9 @@ func (q *Query) query(ex *remoting.Exchange, req *remoting.QueryMessageRequest) 
 	}
 	if req.IndexType == remoting.IndexWaits && q.Waits != nil {
 		return q.waits(ex, req)
+	}
+	if req.IndexType == remoting.IndexEnding && q.Ending != nil {
+		return q.ending(ex, req)
 	}
 	maxNum := int(req.MaxNum)
 	if req.UniqueKey {
@@ -104,7 +109,7 @@ func (q *Query) hidden(ex *remoting.Exchange, id string) error {
 
 func (q *Query) orphaned(ex *remoting.Exchange, req *remoting.QueryMessageRequest) error {
 	reason, err := q.Orphaned(req.Topic, req.Key)
-	if err != nil {
+	if err != nil && !errors.Is(err, store.ErrNotIndexed) {
 		return err
 	}
 	if reason == "" {
@@ -123,6 +128,18 @@ func (q *Query) waits(ex *remoting.Exchange, req *remoting.QueryMessageRequest) 
 		return remoting.Errorf(remoting.QueryNotFound, nothingFound)
 	}
 	ex.Reply.Ext.Bool(remoting.FieldWaits, waits)
+	return nil
+}
+
+func (q *Query) ending(ex *remoting.Exchange, req *remoting.QueryMessageRequest) error {
+	record, err := q.Ending(req.Topic, req.Key)
+	if err != nil && !errors.Is(err, store.ErrNotIndexed) {
+		return err
+	}
+	if record == nil || denialOf(q.Rights, ex).hidesRecord(record) {
+		return remoting.Errorf(remoting.QueryNotFound, nothingFound)
+	}
+	ex.Reply.Body = append(ex.Reply.Body, record...)
 	return nil
 }
 

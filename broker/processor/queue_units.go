@@ -53,7 +53,7 @@ type queueUnit struct {
 	TagsCode     int64 `json:"tagsCode"`
 	// PopInFlight is set if the group popped the message and has not acknowledged it.
 	PopInFlight *popInFlight `json:"popInFlight,omitempty"`
-	// PopAcked and PopDeliveries describe a message of a lite topic that the group's offset has not passed.
+	// PopAcked and PopDeliveries describe a message of a lite topic or an ordered pop that the group's offset has not passed.
 	PopAcked      bool  `json:"popAcked,omitempty"`
 	PopDeliveries int32 `json:"popDeliveries,omitempty"`
 	// Expiry is set for a single unit whose message has a time to live.
@@ -102,6 +102,7 @@ func (q *QueueUnits) units(ex *remoting.Exchange, req *remoting.QueryConsumeQueu
 
 func (q *QueueUnits) markFlights(k pop.Key, index int64, units []queueUnit) {
 	for i := range units {
+		units[i].PopAcked = units[i].PopAcked || q.Pops.AckedAhead(k, index+int64(i))
 		if popTime, due, ok := q.Pops.Flight(k, index+int64(i)); ok && q.Differences.Use(difference.PopInFlightShown) {
 			units[i].PopInFlight = &popInFlight{PopTime: popTime, InvisibleUntil: due}
 		}

@@ -14,6 +14,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	occasion "github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -111,7 +112,9 @@ const (
 
 // change removes a message and, if due is not nil, stores it again with that due time.
 func (c *changes) change(ctx context.Context, id ID, due *message.Due) (ID, error) {
-	build := func(v *message.View) (*message.Record, error) { return c.replacing(v, id, Replacement{Due: due}) }
+	build := func(v *message.View) (*message.Record, error) {
+		return c.replacing(v, id, Replacement{Due: due, By: author.Of(ctx)})
+	}
 	res, err := c.commit(ctx, id.String(), func(done store.Completion) (store.PutResult, bool, error) {
 		return c.supersede(id, done, build)
 	})

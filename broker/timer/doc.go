@@ -49,7 +49,7 @@
 // (replace.go).
 //
 // A [Finder] (find.go) looks messages up by key or ID in the store's index, and in a table of those that have outlived
-// their record in the commit log (outlived.go).
+// their record in the commit log (outlived.go). It also finds the record that has ended a message (find_ending.go).
 //
 // Listings (list.go) and searches take a snapshot of the files under the lock and read it without, in bounded
 // memory. "wheelmq timers --store" runs the same code over a region.Scratch, which keeps all writes in memory.

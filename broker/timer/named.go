@@ -10,6 +10,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -95,6 +96,7 @@ func (s *Service) ChangeNamed(ctx context.Context, topic, key string, c NamedCha
 			}
 			rec, err := s.series.changedRecord(v, t, &changed.plan, changed.dueMs)
 			if err == nil {
+				author.Mark(rec, author.Request, author.Of(ctx))
 				due, _ := message.DueOf(rec.Properties)
 				changed.id = ID{Wall: due.Wall, Second: slotOf(due.Ms)}
 			}
@@ -125,7 +127,9 @@ func (s *Service) EndNamed(ctx context.Context, topic, key string) error {
 		if t, err = s.series.find(topic, key); err != nil {
 			return res, false, err
 		}
-		if res, pending, err = s.opts.Appender.Put(s.series.cancelRecord(t), appender.FromScheduler, done); err != nil {
+		cancel := s.series.cancelRecord(t)
+		author.Mark(cancel, author.Request, author.Of(ctx))
+		if res, pending, err = s.opts.Appender.Put(cancel, appender.FromScheduler, done); err != nil {
 			return res, false, fmt.Errorf("timer: end %q: %w", key, err)
 		}
 		s.withhold(t.id)

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	occasion "github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -121,11 +122,13 @@ func (a *Admission) admitAtOnce(rec *message.Record, key string) error {
 	props = copies.Properties(props, rec.Properties, occasion.Named, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs)
 	rec.Properties = message.PropertyAppend(props, message.PropertyTimerName, key)
 	rec.Before = &message.Record{
-		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, namedRoom),
+		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, 2*namedRoom),
 		BornTimestamp: rec.BornTimestamp, BornHost: rec.BornHost, StoreHost: rec.StoreHost,
 	}
 	p := a.planCancel()
-	return a.admitPlanned(rec.Before, key, &p, p.at)
+	err := a.admitPlanned(rec.Before, key, &p, p.at)
+	author.Mark(rec.Before, author.Message, message.PropertyValue(rec.Properties, message.PropertyUniqKey))
+	return err
 }
 
 func (a *Admission) planCancel() plan { return plan{at: a.now(false), follows: noOffset, cancel: true} }

@@ -5,6 +5,7 @@ import (
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -16,6 +17,7 @@ type Replacement struct {
 	Due *message.Due // nil cancels the message
 	// Job is the record's __WMQ_JOB, or nil. The cancel of a job keeps the body, so that Restore can undo it.
 	Job []byte
+	By  []byte // who has asked for a change outside a job, or nil
 }
 
 // DueAt returns the due time for a change to atMs, which is on the wall clock if there is one, or ErrInstant. A past
@@ -90,9 +92,13 @@ func (c *changes) replacing(v *message.View, id ID, r Replacement) (*message.Rec
 		return nil, errDisabled
 	}
 	rec, err := c.supersedingRecord(v, id, r.Due)
+	if err != nil {
+		return nil, err
+	}
+	author.Mark(rec, author.Request, r.By)
 	switch {
-	case err != nil || (r.Job == nil && r.Due != nil):
-		return rec, err
+	case r.Job == nil && r.Due != nil:
+		return rec, nil
 	case r.Job == nil: // a job's cancel would also remove the message that its undo restores
 		return cancelForRocketMQ(rec), nil
 	}

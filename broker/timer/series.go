@@ -10,6 +10,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -194,6 +195,7 @@ func (s *series) runRecord(v *message.View, t *named, p *plan, target *message.R
 func (s *series) supersede(v *message.View, t *named, p *plan) error {
 	rec, err := s.changedRecord(v, t, p, p.at+spread.By(v.Properties))
 	if err == nil {
+		author.Mark(rec, author.Series, nil)
 		err = s.put(rec)
 	}
 	if err == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/timer/repeat"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	occasion "github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/message"
@@ -200,7 +201,7 @@ func (s *Service) Adopt(ctx context.Context, v *message.View, due message.Due, s
 	p, isNamed := planOf(v.Properties)
 	key := string(message.TimerName(v.Properties))
 	if isNamed {
-		old, wins, err := s.makeRoom(ctx, topic, key, p.takenMs(v))
+		old, wins, err := s.makeRoom(ctx, topic, key, p.takenMs(v), message.PropertyValue(v.Properties, message.PropertyUniqKey))
 		if !wins {
 			return err
 		}
@@ -252,16 +253,16 @@ func (p *plan) move(shiftMs int64) {
 func (p *plan) takenMs(v *message.View) int64 { return cmp.Or(p.taken, v.BornTimestamp) }
 
 // makeRoom ends and returns the timer that has a name unless it took that after takenMs, and reports whether the name is free.
-func (s *Service) makeRoom(ctx context.Context, topic, key string, takenMs int64) (old *named, free bool, err error) {
+func (s *Service) makeRoom(ctx context.Context, topic, key string, takenMs int64, forID []byte) (old *named, free bool, err error) {
 	for range busyTries {
-		if old, free, err = s.tryToMakeRoom(ctx, topic, key, takenMs); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
+		if old, free, err = s.tryToMakeRoom(ctx, topic, key, takenMs, forID); !errors.Is(err, ErrBusy) || !s.sleep(busyPause, ctx.Done()) {
 			break
 		}
 	}
 	return old, free, err
 }
 
-func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs int64) (old *named, free bool, err error) {
+func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs int64, forID []byte) (old *named, free bool, err error) {
 	t, err := s.waiting(topic, key)
 	if errors.Is(err, ErrNotPending) {
 		return nil, true, nil
@@ -284,6 +285,8 @@ func (s *Service) tryToMakeRoom(ctx context.Context, topic, key string, takenMs 
 	if newer {
 		return nil, false, nil
 	}
-	err = s.end(t, s.series.cancelRecord(t))
+	cancel := s.series.cancelRecord(t)
+	author.Mark(cancel, author.Message, forID)
+	err = s.end(t, cancel)
 	return t, err == nil, err
 }

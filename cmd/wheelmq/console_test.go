@@ -130,6 +130,7 @@ func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
 	l.expect(0, "", "send %DLQ%billing dead -p KEYS=SO-1")
 	l.expect(0, "", "send orders other -p KEYS=SO-11")
 	l.expect(0, "", "send orders hashed -p KEYS="+hash)
+	succeeds(t, append(strings.Fields("send orders both"+l.at), "-p", "KEYS=rare common")...)
 	l.expect(0, "", "send orders many --count 120 -p KEYS=common")
 	l.expect(0, "", "send orders gone --in 1h -p KEYS=SO-2")
 	l.expect(0, "", "timers cancel --topic orders --all")
@@ -142,9 +143,9 @@ func TestConsole_FindsAKeyInEveryTopicAndState(t *testing.T) {
 	}
 	waiting := printed[control.PendingPage](l, "timers list").Pending[0]
 	for text, want := range map[string]string{
-		hash: ">hashed<", "SO-2": "is no longer pending", "common": `href="topic?key=common&amp;topic=orders"`, "SO-3": "Nothing was found",
+		hash: ">hashed<", "SO-2": " by job ", "common": `href="topic?key=common&amp;topic=orders"`, "SO-3": "Nothing was found",
 		"orders": "<h1>orders</h1>", "ORDER": "2 topics", "refunds": "1 consumer group", waiting.MsgID: "<h1>Message</h1>",
-		strings.Repeat("A", 32): "Nothing was found",
+		strings.Repeat("A", 32): "Nothing was found", "rare+common": ">both<", "common+rare": ">both<",
 	} {
 		l.visit(b, "GET /console/find?q="+text, http.StatusOK, want)
 	}

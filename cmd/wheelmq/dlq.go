@@ -1,6 +1,8 @@
 package main
 
 import (
+	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,7 +67,16 @@ func (t *adminClient) dlqResend() *cobra.Command {
 	cmd.Flags().BoolVar(&c.change.ToTopic, "to-topic", false, "send to the original topic, where every consumer group receives them")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		c.change.Group = strings.TrimPrefix(args[0], message.PrefixDLQ)
-		return t.runChange(cmd, c, args[1:])
+		ids := args[1:]
+		if i := slices.IndexFunc(ids, operations.IsClientID); i >= 0 && (len(ids) > 1 || cmd.Flags().Changed("key")) {
+			fmt.Fprintln(cmd.ErrOrStderr(), ids[i], "is a message ID, which must stand alone; wheelmq dlq list shows the IDs of dead letters")
+		} else if i >= 0 {
+			if err := cmd.Flags().Set("key", ids[0]); err != nil {
+				return err
+			}
+			ids = nil
+		}
+		return t.runChange(cmd, c, ids)
 	}
 	return cmd
 }

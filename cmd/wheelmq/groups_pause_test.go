@@ -24,7 +24,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	}
 	id := strings.Fields(succeeds(t, strings.Fields("send orders x"+l.at)...))[1]
 	why, doctor := "why -t orders "+id, "doctor orders --group billing"
-	l.await(why, "max.receive.tps limits the group to 50 a second, and 1 wait")
+	l.await(why, "max.receive.tps limits the consumer group to 50 a second, and 1 wait")
 	l.expect(0, "max.receive.tps limits billing to 50 a second", doctor)
 
 	const until = "paused until 2099-01-31T01:00:00Z"
@@ -33,7 +33,7 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	for _, line := range []string{"groups", "groups billing", "lag", "lag billing"} {
 		l.expect(0, until+", at most 50/s", line)
 	}
-	l.expect(0, "the group is "+until, why)
+	l.expect(0, "the consumer group is "+until, why)
 	for _, line := range []string{doctor, "doctor orders", "doctor"} {
 		l.expect(0, "get no message -> run wheelmq groups resume billing", line)
 	}

@@ -55,7 +55,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	plain := printed[admin.Sent](l, "send orders plain")
 	l.await("lanes", "billing gray billing_gray open 0 4 0 0")
 	l.expect(0, "the lane gray of billing is open, with the consumer group billing_gray; waiting: 4", "lag billing")
-	l.await("why "+sent.MsgID, "leaves it to the group billing_gray")
+	l.await("why "+sent.MsgID, "leaves it to the consumer group billing_gray")
 	assert.Len(t, printed[explain.Explanation](l, "why "+sent.MsgID).Groups, 2, "want only billing and its lane")
 	l.await("why "+plain.MsgID, "the message is not of that lane")
 	l.await("doctor", "has no member and keeps 4 messages from billing")

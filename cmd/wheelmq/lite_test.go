@@ -310,7 +310,7 @@ func TestLite_WhyJudgesALiteGroupByTheLiteTopic(t *testing.T) {
 		}
 	}
 	l.await("why "+ids[3], "lite topic: chat-1 of chats")
-	want(1, explain.Unsubscribed, "is in the lite topic chat-1 of broker-a at offset 1: group agents has no subscriber")
+	want(1, explain.Unsubscribed, "is in the lite topic chat-1 of broker-a at offset 1: consumer group agents has no subscriber")
 	m := l.member(0, "agents", "chat-1")
 	want(0, explain.Stored, "will consume it next")
 	want(3, explain.Stored, "has 3 messages of its lite topic to consume before it")
@@ -344,7 +344,7 @@ func TestLite_ADeadLetterReturnsThroughItsLiteTopic(t *testing.T) {
 	id := l.send("chat-1", "x").MsgID
 	m := l.member(0, "agents", "chat-1")
 	m.giveUp(m.pop(1)[0])
-	l.await("why "+id, "dead: group agents dead-lettered it")
+	l.await("why "+id, "dead: consumer group agents dead-lettered it")
 
 	for _, line := range []string{"dlq resend agents --all --yes", "resend --group agents " + id} {
 		code, out := execute(strings.Fields(line + l.at)...)
@@ -356,7 +356,7 @@ func TestLite_ADeadLetterReturnsThroughItsLiteTopic(t *testing.T) {
 	l.expect(0, "", "dlq resend agents --all --yes --to-topic")
 	again := m.pop(1)[0]
 	assert.True(t, again.MsgID == id && again.offset == 1, "got %+v", again)
-	l.await("why "+id, "inFlight: group agents popped it")
+	l.await("why "+id, "inFlight: consumer group agents popped it")
 }
 
 func TestLite_AResetCountsTheMessagesOfTheLiteTopics(t *testing.T) {

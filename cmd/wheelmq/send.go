@@ -120,7 +120,8 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 				fmt.Fprintf(cmd.ErrOrStderr(), "--at is %s, which has passed: the message does not wait\n", instantText(m.DeliverMs))
 			}
 		}
-		result := sendResult{Sent: &sent, cancels: cancels, waits: sent.DueMs > 0 || waitsUnseen}
+		result := sendResult{Sent: &sent, waits: sent.DueMs > 0 || waitsUnseen}
+		result.cancels = cancels || (result.waits && m.DelayLevel == 0 && m.Properties[message.PropertyTimerDelUniqKey] != "")
 		if i == 0 && !sent.Duplicate {
 			result.NextRuns = explainSeries(cmd, m.Properties, &sent)
 		}
@@ -161,7 +162,7 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 			queue = s.Broker + ", waits for queue " + strconv.Itoa(int(s.QueueID))
 		}
 		if s.cancels {
-			queue = s.Broker + ", cancels the timer of its key and is not delivered"
+			queue = s.Broker + ", cancels the message that it names and is not delivered"
 		}
 		if !alone {
 			columns := []string{s.MsgID, queue, s.Status}

@@ -88,7 +88,7 @@ func TestSharedID_ResendNeedsTheTopic(t *testing.T) {
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "sent to %RETRY%billing", "resend "+id+" --topic copy --group billing")
 	l.await("why "+id+" --topic copy", "retried:")
-	l.expect(0, "no group reads", "why "+id+" --topic orig")
+	l.expect(0, "no consumer group reads", "why "+id+" --topic orig")
 	for _, topic := range []string{"orig", "copy"} {
 		l.expect(0, "sent to "+topic, "resend "+id+" --topic "+topic)
 	}

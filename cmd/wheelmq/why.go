@@ -10,21 +10,29 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/text/instant"
 )
 
 func whyCommand() *cobra.Command {
 	var f askFlags
 	var topic string
 	cmd := &cobra.Command{
-		Use: "why ID", Short: "Explain where a message is and how late it came", Args: cobra.ExactArgs(1),
+		Use: "why ID|KEY", Short: "Explain where a message is and how late it came", Args: cobra.ExactArgs(1),
 		Long: "Show where a message is, where its time went and its state in each consumer group. " +
-			"ID is a message id or an offset id.\n\n" + askCodes,
+			"ID is a message id or an offset id.\nFor a timer key or a message key, explain the newest message and list what became of each.\n\n" + askCodes,
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&topic, "topic", "t", "", "search only this topic")
-	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+	cmd.Flags().String("to", "", "end the story of a key at this time")
+	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) (err error) {
+		var toMs int64
+		if cmd.Flags().Changed("to") {
+			if toMs, err = readBrokerInstant(ctx, cmd, c, "to", instant.ParsePast); err != nil {
+				return err
+			}
+		}
 		bar := asked(cmd)
-		e, err := explain.Explain(ctx, c, explain.Options{ID: args[0], Topic: topic, Clock: clock.Real{}, Show: bar.show})
+		e, err := explain.Explain(ctx, c, explain.Options{ID: args[0], Topic: topic, ToMs: toMs, Clock: clock.Real{}, Show: bar.show})
 		bar.end()
 		return printAnswer(cmd, &e, err, func(out *table) { out.explanation(&e) })
 	})
@@ -33,6 +41,15 @@ func whyCommand() *cobra.Command {
 
 func (t *table) explanation(e *explain.Explanation) {
 	t.row(string(e.State)+":", e.Sentence)
+	if len(e.Story) > 0 {
+		t.row("id:", e.MsgID)
+	}
+	if e.TimerKey != "" {
+		t.row("timer key:", strings.TrimSuffix(e.TimerKey+", "+e.Run, ", "))
+	}
+	for _, change := range e.Changes {
+		t.row("changed:", change)
+	}
 	if len(e.OtherTopics) > 0 {
 		t.row("topic:", orDash(e.Topic))
 		t.row("also in:", strings.Join(e.OtherTopics, ", ")+"; choose another message with this ID by --topic")
@@ -53,6 +70,24 @@ func (t *table) explanation(e *explain.Explanation) {
 			", offset "+number(r.QueueOffset)+", stored "+instantText(r.StoreMs))
 	}
 	t.duplicates(&e.Duplicates)
+	t.story(e)
+}
+
+func (t *table) story(e *explain.Explanation) {
+	if e.EarlierMs != 0 {
+		t.row("story:", "earlier messages may have the key: add --to "+instantText(e.EarlierMs))
+	}
+	for _, m := range e.Story {
+		head := m.MsgID + " of " + m.Topic
+		if len(m.Records) > 0 {
+			head += ", stored " + instantText(m.Records[0].StoreMs)
+		}
+		t.row("story:", strings.TrimSuffix(head+", "+m.Run, ", "))
+		for _, change := range m.Changes {
+			t.row("  changed:", change)
+		}
+		t.row("  "+string(m.State)+":", m.Sentence)
+	}
 }
 
 func (t *table) duplicates(duplicates *admin.Duplicates) {

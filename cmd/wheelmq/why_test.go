@@ -4,11 +4,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -62,20 +64,91 @@ func TestWhy_NamesTheRestartThatMadeAMessageLate(t *testing.T) {
 }
 
 func TestWhy_AsksTheBrokerWhetherATimerWaits(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, a := newOrdersLab(t)
 	dueMs := time.Now().Add(time.Hour).UnixMilli()
 	at, later := fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs), fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs+60_000)
-	for _, c := range []struct{ first, second, want string }{
-		{"--in 1h -p WMQ_TIMER_KEY=a", "--in 5h -p WMQ_TIMER_KEY=a", "cancelled: was replaced or cancelled"},
-		{"--in 70h -p WMQ_TIMER_KEY=b", "-p WMQ_TIMER_KEY=b -p WMQ_TIMER_CANCEL=true", "cancelled: was replaced or cancelled"},
-		{at, at + " -p TIMER_DEL_UNIQKEY={id}", "cancelled: was cancelled"},
-		{at, later + " -p TIMER_DEL_UNIQKEY={id}", "timer: due"},
+	const key, yearly, request = " -p WMQ_TIMER_KEY={key}", " -p WMQ_REPEAT=@yearly", ` by a request from 127.0.0.1:\d+`
+	for i, c := range []struct{ first, second, want string }{
+		{"--in 1h" + key, "--in 5h" + key, `cancelled: +was replaced at \S+ by message {second} from 127`},
+		{"--in 1h" + key, key, `cancelled: +was replaced at \S+ by message {second}`},
+		{"--in 70h" + key, "-p WMQ_TIMER_CANCEL=true" + key, `cancelled: +was cancelled at \S+ by message {second}`},
+		{yearly + key, "-p WMQ_TIMER_KEEP=true" + yearly + key, `by message {second} from \S+, which has taken over its run`},
+		{"-p WMQ_REPEAT_TIMES=1" + yearly + key, "timers fire {pending}", `run 1, with which its series ends\n *changed: +was made due at once at \S+` + request},
+		{"--in 1h" + key, "timers named end orders {key}", `cancelled: +was cancelled at \S+` + request},
+		{"--in 1h" + key, "timers named pause orders {key}", `was paused at \S+` + request},
+		{"--in 1h" + key, "DELETE /api/v1/topics/orders/messages/{key}", `cancelled: +was cancelled at \S+` + request},
+		{"--level 18 --key {key}", "timers cancel {pending}", `cancelled: +was cancelled at \S+` + request},
+		{"--in 1h --key {key}", "timers cancel --key {key}", `cancelled: +was cancelled at \S+ by job \d+`},
+		{"--in 1h --key {key}", "timers reschedule {pending} --in 2h", `was moved to \S+ at \S+` + request},
+		{at + " --key {key}", at + " -p TIMER_DEL_UNIQKEY={id}", `cancelled: +was cancelled at \S+ by message {second}`},
+		{at + " --key {key}", later + " -p TIMER_DEL_UNIQKEY={id}", "timer: +due"},
 	} {
-		id := printed[admin.Sent](l, "send orders x "+c.first).MsgID
-		l.expect(0, "timer: due", "why "+id)
-		l.expect(0, "", "send orders x "+strings.ReplaceAll(c.second, "{id}", id))
-		l.expect(0, c.want, "why "+id)
+		key := fmt.Sprint("订单-", i)
+		id := printed[admin.Sent](l, "send orders x "+strings.ReplaceAll(c.first, "{key}", key)).MsgID
+		l.expect(0, " due ", "why "+id)
+		pending := printed[control.PendingPage](l, "timers find "+id).Pending[0].ID
+		switch second := strings.NewReplacer("{key}", key, "{id}", id, "{pending}", pending).Replace(c.second); strings.Fields(second)[0] {
+		case "timers":
+			l.expect(0, "", second)
+		case "DELETE":
+			l.visit(a, second, http.StatusNoContent)
+		default:
+			second = printed[admin.Sent](l, "send orders x "+second).MsgID
+			c.want = strings.ReplaceAll(c.want, "{second}", second)
+		}
+		for _, asked := range []string{id, key} {
+			out := succeeds(t, strings.Fields("why "+asked+l.at)...)
+			assert.True(t, regexp.MustCompile(c.want).MatchString(out), "after %s, want %s in\n%s", c.second, c.want, out)
+		}
+		if e := printed[explain.Explanation](l, "why "+id); e.State == explain.Cancelled {
+			l.visit(a, "GET /console/find?q="+key, http.StatusOK, id, e.Sentence)
+		}
 	}
+	l.expect(0, "cancels the message that it names", "send orders x -p TIMER_DEL_UNIQKEY=A "+at)
+	l.expect(exitNotFound, "not found", "why 订单-0 --topic other")
+}
+
+func TestWhy_PagesThroughTheStoryOfAKey(t *testing.T) {
+	l, a := newCopyLab(t)
+	first := printed[admin.Sent](l, "send orig x --in 1h -p WMQ_TIMER_KEY=k").MsgID
+	second := printed[admin.Sent](l, "send orig x -p WMQ_TIMER_KEY=k").MsgID
+	l.expect(0, "", "send orig x -p WMQ_TIMER_KEY=k --count 40")
+	l.expect(0, "by message "+second, "why "+first)
+	page := printed[explain.Explanation](l, "why k")
+	assert.Contains(t, page.Story[0].Sentence, "reached its topic")
+	l.expect(0, "story: "+first, "why k --to "+instantText(page.EarlierMs))
+	l.visit(a, "GET /console/find?q=k", http.StatusOK, page.MsgID, fmt.Sprint("to=", page.EarlierMs))
+	l.visit(a, fmt.Sprint("GET /console/find?q=k&to=", page.EarlierMs), http.StatusOK, first)
+}
+
+func TestWhy_CallsUnknownWhatNoIndexShows(t *testing.T) {
+	l := newGroupsLab(t)
+	l.join("broker-a", "messageIndexEnable=false")
+	sent := printed[admin.Sent](l, "send orders x --in 1h -p WMQ_TIMER_KEY=k")
+	l.expect(0, "", "timers named end orders k")
+	l.expect(0, "whether it still waits is unknown", "why "+sent.OffsetMsgID)
+}
+
+func TestWhy_CountsTheChecksOfATransaction(t *testing.T) {
+	l := newGroupsLab(t)
+	a := l.join("broker-a", "transactionTimeOut=1", "transactionCheckInterval=3600000", "transactionOpBatchInterval=1")
+	producer := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
+	defer producer.Close()
+	require.Value(producer.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","producerDataSet":[{"groupName":"shop"}]}`)))(t)
+	l.request(a.ready.Broker, remoting.SendMessageV2, "x", "a", "shop", "b", "orders", "c", "TBW102", "d", "1", "e", "0", "f", "4", "g", "1", "h", "0",
+		"i", "UNIQ_KEY\x01A\x02TRAN_MSG\x01true\x02PGROUP\x01shop\x02WMQ_TIMER_KEY\x01k\x02")
+	l.await("why k", "producer group shop has said neither commit nor rollback, asked 1 time")
+}
+
+func TestDLQ_ResendTakesAMessageID(t *testing.T) {
+	l, _ := newOrdersLab(t)
+	l.expect(0, "", "groups create billing")
+	l.topic("%DLQ%billing")
+	id := printed[admin.Sent](l, "send %DLQ%billing x -p RETRY_TOPIC=orders").MsgID
+	_, out := execute(strings.Fields("dlq resend billing " + id + " " + id + l.at)...)
+	assert.Contains(t, out, "must stand alone")
+	l.expect(0, "", "dlq resend billing "+id)
+	l.expect(exitNotFound, "no message matches", "dlq resend billing "+id)
 }
 
 // onlyTimer returns the ID of the lab's only pending message.
@@ -106,7 +179,7 @@ func TestWhy_SeesTheOffsetOfAGroupWhoseMembersReadAnotherTopic(t *testing.T) {
 	defer member.Close()
 	require.Value(member.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
 		`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"copy","subString":"*"}]}]}`)))(t)
-	l.expect(0, "consumed: group mixed", "why "+id)
+	l.expect(0, "consumed: consumer group mixed", "why "+id)
 }
 
 func TestWhy_SaysThatARetryWasCancelled(t *testing.T) {
@@ -118,5 +191,5 @@ func TestWhy_SaysThatARetryWasCancelled(t *testing.T) {
 	l.request(a.ready.Broker, remoting.ConsumerSendMsgBack, "", "group", "billing", "offset", fmt.Sprint(offset), "delayLevel", "18")
 	l.expect(0, "once and will retry", "why "+sent.MsgID)
 	l.expect(0, "", "timers cancel "+l.onlyTimer())
-	l.expect(0, "cancelled: group billing failed to consume it once and will not retry: the retry was cancelled at", "why "+sent.MsgID)
+	l.expect(0, "cancelled: consumer group billing failed to consume it once and will not retry: the retry was cancelled at", "why "+sent.MsgID)
 }

@@ -1,12 +1,14 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
@@ -22,7 +24,11 @@ type results struct {
 	Records []keyedRecord
 	Holders []string // topics with more records than are listed
 	Gaps    []string // what could not be searched
+	// Story has the messages with Text as their timer key, and the others that have ended while they waited.
+	Story     []explain.Explanation
+	EarlierMs int64 // where the story's previous page ends, or 0
 
+	ended            []admin.Message
 	isTopic, isGroup bool // Text is the whole name of one
 }
 
@@ -64,7 +70,7 @@ func loadFind(r *request) (any, error) {
 func find(r *request, text string) (*results, error) {
 	f := &results{Text: text}
 	// A message that comes due meanwhile is among the stored ones, which are searched last.
-	for _, step := range []func(*request) error{f.findNames, f.findPending, f.findStored} {
+	for _, step := range []func(*request) error{f.findNames, f.findPending, f.findStored, f.findStory} {
 		if err := step(r); err != nil {
 			return nil, err
 		}
@@ -74,13 +80,13 @@ func find(r *request, text string) (*results, error) {
 
 // Empty reports whether nothing was found.
 func (f *results) Empty() bool {
-	return len(f.Records)+len(f.Holders)+len(f.Pending.Pending) == 0 && f.Pending.InTransit+f.Topics.Total+f.Groups.Total == 0
+	return len(f.Records)+len(f.Story)+len(f.Holders)+len(f.Pending.Pending) == 0 && f.Pending.InTransit+f.Topics.Total+f.Groups.Total == 0
 }
 
 // only returns the link to the one thing that the text names, or "".
 func (f *results) only(r *request) string {
 	named := f.isTopic || f.isGroup
-	stored := len(f.Records) > 0
+	stored := len(f.Records)+len(f.Story) > 0
 	waits := len(f.Pending.Pending) > 0 || f.Pending.InTransit > 0
 	byID := slices.IndexFunc(f.Pending.Pending, func(p control.Pending) bool {
 		return message.MeansID(f.Text, p.MsgID) || message.MeansID(f.Text, p.OffsetMsgID)
@@ -94,7 +100,8 @@ func (f *results) only(r *request) string {
 		return link("group", "group", f.Text)
 	case byID >= 0:
 		return link("message", "id", f.Text, "due", f.Pending.Pending[byID].DueMs)
-	case slices.ContainsFunc(f.Records, func(m keyedRecord) bool { return m.MsgID == f.Text }):
+	case slices.ContainsFunc(f.Records, func(m keyedRecord) bool { return m.MsgID == f.Text }),
+		len(f.Story) == 1 && f.Story[0].MsgID == f.Text:
 		return link("message", "id", f.Text)
 	case stored, f.Topics.Total+f.Groups.Total > 0:
 		return ""
@@ -211,12 +218,31 @@ func (f *results) findStored(r *request) error {
 			found.cut = append(found.cut, m.Topic)
 		case !isDelay(m):
 			f.Records = append(f.Records, keyedRecord{*m, m.Target(), describe(r, m)})
-		case whole && !listed[key(m)] && len(f.Records) < pageSize:
+		case whole && !listed[key(m)] && len(f.ended) < pageSize:
 			listed[key(m)] = true
-			f.Records = append(f.Records, keyedRecord{*m, m.Target(), r.T("Was delayed, and is no longer pending")})
+			f.ended = append(f.ended, *m)
 		}
 	}
 	f.Holders = union(found.cut, nil)
+	return nil
+}
+
+func (f *results) findStory(r *request) error {
+	ctx, cancel := context.WithTimeout(r.ctx, searchTime())
+	defer cancel()
+	records, earlierMs, err := r.admin.RecordsWithKey(ctx, admin.KeySearch{Key: f.Text, ToMs: r.instant("to"), OnlyTimers: true})
+	records = slices.DeleteFunc(append(records, f.ended...), func(m admin.Message) bool { return !r.Visitor.MayReadMessage(m.Target(), m.Properties) })
+	slices.SortStableFunc(records, func(a, b admin.Message) int { return cmp.Compare(a.StoreMs, b.StoreMs) })
+	if err == nil {
+		f.Story, err = explain.Story(ctx, r.admin, records, r.NowMs, r.holders)
+	}
+	if err != nil {
+		f.Gaps = append(f.Gaps, r.T("The story of the key is incomplete: %s", r.Server(err.Error())))
+	}
+	f.EarlierMs = earlierMs
+	if earlierMs == 0 && len(f.Pending.Pending) > 0 && !slices.ContainsFunc(f.Story, func(e explain.Explanation) bool { return e.State != explain.Timer }) {
+		f.Story = nil // the list of pending messages says it all
+	}
 	return nil
 }
 

@@ -25,8 +25,8 @@ type keyed struct {
 // the key, so that those which the visitor may not read take no room in the second.
 func searchKey(r *request, text string) (found keyed, err error) {
 	words := message.SplitKeys(text)
-	rarest := words[len(words)-1]
-	holders, err := readHolders.All(r.ctx, r.view, rarest)
+	slices.Sort(words) // their order must not change the result
+	holders, err := readHolders.All(r.ctx, r.view, words[0])
 	if err != nil {
 		return found, err
 	}
@@ -100,9 +100,14 @@ func (p *keyPart) add(t operations.Target, topic string, words []string) error {
 	const mostBytes, mostRecords = 16 << 20, 4 * pageSize
 	s := t.Broker.Store()
 	most := min(pageSize+1, s.MaxQueryRecords())
-	found := s.Query(store.KeyQuery{Topic: topic, Key: words[len(words)-1], MaxNum: most, MaxBytes: mostBytes, End: math.MaxInt64})
+	var found store.KeyResult
 	defer found.Release()
-	if found.Truncated || len(found.Records) == most {
+	isRare := func(word string) bool {
+		found.Release()
+		found = s.Query(store.KeyQuery{Topic: topic, Key: word, MaxNum: most, MaxBytes: mostBytes, End: math.MaxInt64})
+		return !found.Truncated && len(found.Records) < most
+	}
+	if !slices.ContainsFunc(words, isRare) {
 		p.cut(topic)
 	}
 	for _, record := range slices.Backward(found.Records) {

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
@@ -195,12 +196,11 @@ func retryGroup(m *admin.Message) string {
 func describeWaiting(r *request, m *admin.Message) string {
 	due, _ := m.Due(nil)
 	at := cmp.Or(r.Format(due, time.DateTime), "?")
-	replaced, replaces := message.ParseSupersedes([]byte(m.Properties[message.PropertySupersedes]))
-	switch {
-	case replaces && replaced.Generation == 0, m.Properties[message.PropertyTimerDelUniqKey] != "":
+	switch change := explain.Change(m); {
+	case change != "":
+		return r.Server(change)
+	case m.Properties[message.PropertyTimerDelUniqKey] != "", timer.RoleOf(m.Properties[message.PropertyPlan]).Cancels:
 		return r.T("Cancelled")
-	case replaces:
-		return r.T("Moved to %s", at)
 	case m.ReconsumeTimes > 0:
 		return r.T("Consumption failed; retry at %s", at)
 	}

@@ -13,15 +13,16 @@ var readHolders = operations.Define("console-holders", func(_ context.Context, t
 
 // findRecords returns all records of a message. Each broker looks through its own topics, unless one is too old for that.
 func (r *request) findRecords(id, topic string) ([]admin.Message, error) {
-	holders := func(key string) (topics []string, err error) {
-		for _, m := range r.view.Members() {
-			own, err := readHolders.On(r.ctx, m, key)
-			if err != nil {
-				return nil, err
-			}
-			topics = append(topics, own...)
+	return r.admin.FindAmong(r.ctx, id, topic, r.holders, noProgress)
+}
+
+func (r *request) holders(key string) (topics []string, err error) {
+	for _, m := range r.view.Members() {
+		own, err := readHolders.On(r.ctx, m, key)
+		if err != nil {
+			return nil, err
 		}
-		return topics, nil
+		topics = append(topics, own...)
 	}
-	return r.admin.FindAmong(r.ctx, id, topic, holders, noProgress)
+	return topics, nil
 }

@@ -178,6 +178,9 @@ func (c *checker) indexHashes(dst []uint32, offset int64) ([]uint32, error) {
 	if key := message.CancelledKey(v.Properties); key != nil && string(v.Topic) == message.TopicTimer {
 		dst = append(dst, positive(message.JavaHash(prefix, key)))
 	}
+	if key := message.IndexedTimerKey(v.Topic, v.Properties); key != nil {
+		dst = append(dst, positive(message.JavaHash(prefix, append([]byte(message.TimerKeyPrefix), key...))))
+	}
 	return dst, nil
 }
 

@@ -107,7 +107,7 @@ func TestWhy_NobodyReadsIt(t *testing.T) {
 	s := newStory(t)
 	s.group = ""
 	id, _ := s.send()
-	s.why(id, "stored", "no group reads its topic")
+	s.why(id, "stored", "no consumer group reads its topic")
 	if peer.TargetKind() == peer.Real {
 		return
 	}
@@ -196,7 +196,7 @@ func TestWhy_Filtered(t *testing.T) {
 	wanted, _ := s.send("TAGS", "blue")
 	s.c.Heartbeat(t, wire.Member{ClientID: "member", Group: s.group, Subscriptions: map[string]string{s.topic: "blue"}})
 	s.c.Commit(t, s.group, s.topic, 0, 2)
-	s.why(id, "filtered", `its tags are "red", the group subscribes to TAG "blue"`)
+	s.why(id, "filtered", `its tags are "red", the consumer group subscribes to TAG "blue"`)
 	s.why(wanted, "consumed", "")
 }
 

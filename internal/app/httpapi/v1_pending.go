@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/auth/httpauth"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/message"
@@ -206,6 +207,10 @@ func (m *Messages) changePending(c *messageCall, change func(context.Context, *f
 		}
 		if err := c.direct.CheckPublish(c.Context(), c.user, p.broker, c.topic); err != nil {
 			return p, err
+		}
+		p.view.Caller.Name = c.RemoteAddr
+		if name, _ := httpauth.Credentials(c.Request); c.caller != nil && name != "" {
+			p.view.Caller.Name = name + "@" + c.RemoteAddr
 		}
 		if _, err = change(c.Context(), &p); !errors.Is(err, control.ErrNotFound) {
 			break

@@ -195,9 +195,13 @@ func TestConsole_SearchAndDownloadShowOnlyWhatTheVisitorMayRead(t *testing.T) {
 		hidden = g.produce(control.Produce{Topic: "Payroll", Keys: "k", Body: []byte("classified")})
 		g.produce(control.Produce{Topic: "Payroll", Keys: "k", Body: []byte("classified"), DelayLevel: 17})
 	}
+	for _, topic := range []string{"T", "Payroll", "T", "Payroll"} {
+		g.produce(control.Produce{Topic: topic, Body: []byte("x"), Properties: map[string]string{"TIMER_DELAY_SEC": "9000", "WMQ_TIMER_KEY": "k"}})
+	}
 	page := g.visit(visit{"GET find?q=k", reader, "", 200})
 	for text, want := range map[string]bool{
 		">delivered<": true, ">waiting<": true, "on which you have Sub": true, "classified": false, "Payroll": false, "Only the": false,
+		"was replaced at": true,
 	} {
 		assert.True(t, strings.Contains(page, text) == want, "want %q: %v; got %s", text, want, page)
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 )
 
 const exampleName = "?topic=orders&key=report"
@@ -32,14 +33,15 @@ type TimerName struct {
 
 type namedChange struct {
 	TimerName
-	To control.NamedChange `json:",omitzero"`
+	To   control.NamedChange `json:",omitzero"`
+	User string              `json:",omitempty"`
 }
 
 func defineByName(
 	name string, do func(c Control, ctx context.Context, topic, key string) (control.NamedTimer, error),
 ) Operation[namedChange, control.NamedTimer] {
 	return defineChange(name, func(ctx context.Context, t Target, c namedChange) (control.NamedTimer, error) {
-		return do(t.Control, ctx, c.Topic, c.Key)
+		return do(t.Control, author.With(ctx, t.author(c.User)), c.Topic, c.Key)
 	})
 }
 
@@ -51,7 +53,7 @@ var (
 		return control.NamedTimer{}, c.EndNamed(ctx, topic, key)
 	})
 	changeNamed = defineChange("named-change", func(ctx context.Context, t Target, c namedChange) (control.NamedTimer, error) {
-		return t.Control.ChangeNamed(ctx, c.Topic, c.Key, c.To)
+		return t.Control.ChangeNamed(author.With(ctx, t.author(c.User)), c.Topic, c.Key, c.To)
 	})
 )
 
@@ -126,6 +128,7 @@ func (v *View) NamedTimer(ctx context.Context, topic, key string) (control.Named
 // changeByName changes a named timer on every group that has it.
 func (v *View) changeByName(ctx context.Context, op Operation[namedChange, control.NamedTimer], c namedChange) (control.NamedTimer, error) {
 	v.NameOutsiders(c.Topic)
+	c.User = v.Caller.Name
 	parts, err := op.All(context.WithoutCancel(ctx), v, c)
 	if err != nil {
 		return control.NamedTimer{}, err
@@ -165,5 +168,5 @@ func (v *View) changeNamed(ctx context.Context, in seriesInput) (any, error) {
 	if to == (control.NamedChange{}) {
 		return nil, Invalid("nothing to change: want repeat, at, until, times or missed")
 	}
-	return v.changeByName(ctx, changeNamed, namedChange{in.TimerName, to})
+	return v.changeByName(ctx, changeNamed, namedChange{TimerName: in.TimerName, To: to})
 }

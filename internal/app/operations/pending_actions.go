@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 )
 
 const exampleID = "d1800000000-4096"
@@ -89,8 +90,9 @@ type MessageID struct {
 
 // messageChange names a message, and for a move its new time.
 type messageChange struct {
-	ID string
-	At time.Time `json:",omitzero"`
+	ID   string
+	At   time.Time `json:",omitzero"`
+	User string    `json:",omitempty"`
 }
 
 // changesMessage has the operations that the log must tell of, because their services name no user.
@@ -104,7 +106,7 @@ func defineChange[In, Out any](name string, run func(context.Context, Target, In
 // byID defines the operation that changes one message, and returns the work of its action.
 func byID(name string, do func(Control, context.Context, string) error) func(*View, context.Context, MessageID) (None, error) {
 	op := defineChange(name, func(ctx context.Context, t Target, c messageChange) (string, error) {
-		return "", do(t.Control, ctx, c.ID)
+		return "", do(t.Control, author.With(ctx, t.author(c.User)), c.ID)
 	})
 	return func(v *View, ctx context.Context, in MessageID) (None, error) {
 		_, err := v.change(ctx, op, messageChange{ID: in.ID})
@@ -119,12 +121,12 @@ func (v *View) change(ctx context.Context, op Operation[messageChange, string], 
 		return "", err
 	}
 	v.concern(m)
-	id, err := op.On(context.WithoutCancel(ctx), m, messageChange{own, c.At})
+	id, err := op.On(context.WithoutCancel(ctx), m, messageChange{own, c.At, v.Caller.Name})
 	return v.qualify(id, m), v.blame(m, err)
 }
 
 var reschedule = defineChange("reschedule", func(ctx context.Context, t Target, c messageChange) (string, error) {
-	return t.Control.Reschedule(ctx, c.ID, c.At)
+	return t.Control.Reschedule(author.With(ctx, t.author(c.User)), c.ID, c.At)
 })
 
 type rescheduleInput struct {
@@ -147,6 +149,6 @@ func (v *View) reschedule(ctx context.Context, in rescheduleInput) (_ any, err e
 
 // Reschedule gives a pending message another due time, and returns its new ID.
 func (v *View) Reschedule(ctx context.Context, id string, at time.Time) (MessageID, error) {
-	id, err := v.change(ctx, reschedule, messageChange{id, at})
+	id, err := v.change(ctx, reschedule, messageChange{ID: id, At: at})
 	return MessageID{id}, err
 }

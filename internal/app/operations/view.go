@@ -188,7 +188,7 @@ func (v *View) owner(id string) (m *Member, own string, err error) {
 		name = v.members[0].Name
 	case v.cluster.Own != nil && v.cluster.Own.Name != "":
 		name = v.cluster.Own.Name
-	case isClientID(id): // no group would take it
+	case IsClientID(id): // no group would take it
 		return nil, "", fmt.Errorf(
 			"%w: %q %w and is a message ID: wheelmq timers find shows the ID of a pending message; give that with its @ part",
 			control.ErrInvalid, id, ErrIncompleteID)
@@ -210,8 +210,8 @@ func (v *View) owner(id string) (m *Member, own string, err error) {
 	return nil, "", v.unknown(name)
 }
 
-// isClientID reports whether id looks like the message ID that a client makes.
-func isClientID(id string) bool {
+// IsClientID reports whether id looks like the message ID that a client makes.
+func IsClientID(id string) bool {
 	const shortest = 32
 	return len(id) >= shortest && strings.Trim(id, "0123456789abcdefABCDEF") == "" && !admin.IsOffsetID(id)
 }

@@ -101,6 +101,7 @@ var Table = []Row{
 	// Recovery would take a second copy with the same source or job for a second delivery.
 	{"__WMQ_SRC", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter, "the source of a delivered copy"},
 	{"__WMQ_JOB", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter | Reschedule | Redrive, "the job that wrote the record"},
+	{"__WMQ_BY", Scheduler, Steers, nextRecord | MoveRetry | TransferLetter | Reschedule | Redrive, "who has cancelled or moved a pending message"},
 	{"__WMQ_PLAN", Scheduler, Steers, unmarked | Named | Due | ToRocketMQ, "the schedule of a keyed timer"},
 	{"__WMQ_DEDUP", Scheduler, Steers | Identifies, unmarked, "the record has taken a dedup key"},
 	{"__WMQ_*", Scheduler, Steers, unmarked, "the other [marks on records](../internals/formats.md)"},

@@ -13,7 +13,7 @@ import (
 )
 
 // notProperties are a prefix and the names of indexes.
-var notProperties = []string{"WMQ_DEDUP", "WMQ_HIDDEN", "WMQ_ORPHANED", "WMQ_WAITS"}
+var notProperties = []string{"WMQ_DEDUP", "WMQ_ENDING", "WMQ_HIDDEN", "WMQ_ORPHANED", "WMQ_WAITS"}
 
 func TestProperties_HaveARow(t *testing.T) {
 	list, _ := files(t)

@@ -36,14 +36,14 @@ const portsOfServer, portsOfSite = 4, 3 * portsOfServer
 // A cluster is the servers of a history, with the connections to them.
 type cluster struct {
 	site
-	nameServer *node.Instance
-	masters    []*server // of broker-a, and maybe broker-b
-	slave      *server   // of broker-a, or nil
-	front      *server   // for HTTP and gRPC: the newest master, which has no old routes
-	draining   bool      // broker-a
-	routes     int       // counts the changes of the topic's route
-	logExpired bool
-	strangers  bool // a group that nobody consumes has offsets
+	nameServer   *node.Instance
+	masters      []*server // of broker-a, and maybe broker-b
+	slave        *server   // of broker-a, or nil
+	front        *server   // for HTTP and gRPC: the newest master, which has no old routes
+	draining     bool      // broker-a
+	routes       int       // counts the changes of the topic's route
+	logExpiredAt int64
+	strangers    bool // a group that nobody consumes has offsets
 
 	admin   *admin.Client
 	web     http.Transport

@@ -80,7 +80,7 @@ var eventFeatures = []feature{
 	{actions: []action{redrive}, once: []action{makeTopicAnew}},
 	{once: []action{resize, resize, purge}},
 	{sends: "timer far", actions: []action{cancelByJob, moveByJob, undoJob, undoJob}},
-	{actions: []action{receiveAndFail, receiveAndFail, resendLetters, resendLetters}},
+	{actions: []action{receiveAndFail, receiveAndFail, skip, skip, resendLetters, resendLetters}},
 	{actions: []action{paceGroup}},
 	{sends: "lane lane", actions: []action{openLane, openLane, closeLane}},
 	{sends: "lane lane", actions: []action{openLane, openLane, closeLane, receiveAndFail, resendLetters}},

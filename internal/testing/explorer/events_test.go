@@ -74,7 +74,7 @@ func (w *world) goOn(s *server, crashed bool) {
 	w.awaitRoute(topic)
 	w.restarted(s.name, crashed)
 	for _, m := range w.messages {
-		if m.has("transaction") && m.fate == delivered && !m.orphaned && !w.logExpired {
+		if m.has("transaction") && m.fate == delivered && !m.orphaned && w.logExpiredAt == 0 {
 			w.endTransaction(m, commitCode) // must store nothing
 		}
 	}
@@ -122,6 +122,7 @@ func drain(w *world) {
 // finish lets everything become due, and every group consume all that is left.
 func finish(w *world) {
 	w.tell("finish")
+	w.compareWhy(w.messages...)
 	for _, m := range w.with(half) {
 		w.endTransaction(m, rollbackCode)
 		m.fate = rolledBack

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -100,6 +102,22 @@ func acknowledge(w *world) {
 	b.state = done
 }
 
+// skip passes a popped message in the topic's own queues.
+func skip(w *world) {
+	b := pick(w, lists.Where(w.debts, func(b *debt) bool {
+		return b.state == held && !b.retry && !b.wasHanded && !w.hidden(b) && b.group.reads() && !b.group.has("lite", "light")
+	})...)
+	w.tell("skip %s for %s", b.name, b.group.name)
+	w.post(fmt.Sprintf("/admin/skip?group=%s&topic=%s&broker=%s&queue=%d&offset=%d", b.group.name, topic, b.place.broker, b.place.queue, b.queueOffset), "", nil)
+	b.state, b.retry = dead, true
+	w.why(b.message, b.runID, func(got explain.Explanation) error {
+		told := func(g explain.Group) bool {
+			return g.Group == b.group.name && strings.Contains(g.Says, "skipped it: it is in")
+		}
+		return errorUnless(slices.ContainsFunc(got.Groups, told), "want it skipped")
+	})
+}
+
 func paceGroup(w *world) {
 	g := pick(w, lists.Where(w.groups, func(g *group) bool { return !g.has("expired.to.dlq") })...)
 	if g.pace != "" {
@@ -159,10 +177,12 @@ func resendLetters(w *world) {
 		toTopic = toTopic && !slices.ContainsFunc(w.debts, awaited)
 		need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.group.family() == g.family() && awaited(b) }))
 	}
+	need(toTopic || !g.has("ordered")) // an ordered pop reads no retry topic
 	w.tell("resend the dead letters of %s, to the topic: %t", g.name, toTopic)
 	w.runJob("/admin/jobs", fields{"action": "resend", "group": g.name, "all": true, "toTopic": toTopic})
 	for _, b := range letters {
 		*b = debt{entry: b.entry, group: g, state: ready, livesAt: w.now, retry: true, wasHanded: b.wasHanded}
+		b.resent = true
 		if toTopic {
 			b.state = done
 			w.enter(&entry{message: b.message, name: b.name, copyOf: b.entry, topicOnly: b.wasHanded})

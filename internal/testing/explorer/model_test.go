@@ -65,8 +65,11 @@ type message struct {
 	schedule
 	startedAt int64
 	orphaned  bool   // its topic was deleted while it waited
+	resent    bool   // as a dead letter
 	recalled  bool   // the counts include it until it is due
 	changedBy *job   // the job that an undo would take back
+	ending    string // a pattern for what why says of its cancel
+	runID     string // the ID with which it was last listed as pending
 	waitsAt   string // the broker group that last listed it
 }
 
@@ -84,12 +87,14 @@ type schedule struct {
 // An entry is a message in its topic.
 type entry struct {
 	*message
-	name      string // the body, and the number of a run
-	at        int64
-	place     place // the zero value until the server has shown it
-	copyOf    *entry
-	topicOnly bool // a hand-over has dropped the light queues
-	gone      bool
+	name        string // the body, and the number of a run
+	runID       string // its ID, once the server has shown it
+	at          int64
+	place       place // the zero value until the server has shown it
+	queueOffset int64
+	copyOf      *entry
+	topicOnly   bool // a hand-over has dropped the light queues
+	gone        bool
 }
 
 // isDirect reports whether the entry went straight from its send into its queue.
@@ -172,7 +177,10 @@ func (d *model) begin(m *message) {
 		m.until = m.lastRun()
 	}
 	if old := d.named(m.key); old != nil && !m.orphaned {
-		old.fate = cancelled
+		old.fate, old.ending = cancelled, "replaced at .* by message "+m.id
+		if m.has("cancel") {
+			old.ending = "cancelled at .* by message " + m.id
+		}
 		if m.has("keep") && old.has("series") {
 			m.schedule = old.schedule
 		}
@@ -187,7 +195,7 @@ func (d *model) begin(m *message) {
 	case m.orphaned:
 		m.fate, m.traits = parked, m.without("series")
 	case m.has("cancel"):
-		m.fate = cancelled
+		m.fate, m.ending = cancelled, "only cancels"
 	}
 	d.catchUp()
 }

@@ -57,7 +57,7 @@ func (w *world) comparePending() error {
 	for _, s := range w.masters {
 		for _, p := range w.pendingAt(s, topic) {
 			for _, m := range lists.Where(waiting, func(m *message) bool { return m.body == string(p.Body) }) {
-				m.waitsAt = s.name
+				m.waitsAt, m.runID = s.name, p.MsgID
 				if m.due <= p.DueMs && p.DueMs <= m.due+m.slack {
 					m.due, m.slack = p.DueMs, 0
 				}
@@ -96,6 +96,7 @@ func (w *world) compareStored() error {
 			got = append(got, fmt.Sprint(name, at))
 			i := slices.IndexFunc(stored, func(e *entry) bool { return e.name == name && (e.place == at || e.place == place{}) })
 			if i >= 0 && stored[i].place != at {
+				stored[i].runID, stored[i].queueOffset = m.MsgID, m.QueueOffset
 				w.locate(stored[i], at)
 			}
 		}

@@ -80,18 +80,21 @@ func recall(w *world) {
 	w.tell("recall %s", m.body)
 	handle, _ := record.ParseRecallHandle(m.answer["recallHandle"])
 	w.call(handle.Broker, remoting.RecallMessage, fields{"topic": topic, "recallHandle": m.answer["recallHandle"]})
-	m.withdraw()
+	m.withdraw("a recall")
 	m.recalled = true
 }
 
-func (m *message) withdraw() { m.fate, m.changedBy = cancelled, nil }
+func (m *message) withdraw(by string) {
+	m.fate, m.changedBy = cancelled, nil
+	m.ending = "cancelled at .* by " + by
+}
 
 func cancelByMarker(w *world) {
 	m := w.pickPending(func(m *message) bool { return m.has("absolute") && w.recallable(m) })
 	marker := &message{body: "-", broker: pick(w, w.masters...).name}
 	w.tell("cancel %s with TIMER_DEL_UNIQKEY at %s", m.body, marker.broker)
 	w.offer(marker, topic, fields{"UNIQ_KEY": "X" + m.id, "TIMER_DELIVER_MS": m.sentAt + m.delay, "TIMER_DEL_UNIQKEY": m.id})
-	m.withdraw()
+	m.withdraw("message X" + m.id)
 	m.recalled = true
 }
 
@@ -106,7 +109,7 @@ func deletePending(w *world) {
 	m := w.pickPending(func(*message) bool { return true })
 	w.tell("delete %s over HTTP", m.body)
 	w.must(w.ask("DELETE", m.path(), "", nil))
-	m.withdraw()
+	m.withdraw("a request from")
 }
 
 func movePending(w *world) {
@@ -168,7 +171,7 @@ func (w *world) changeByJob(tag string, change fields, candidates []*message) []
 func cancelByJob(w *world) {
 	tag := w.pickPending(func(*message) bool { return true }).tag
 	for _, m := range w.changeByJob(tag, fields{"action": "cancel"}, w.with(pending)) {
-		m.fate = cancelled
+		m.fate, m.ending = cancelled, fmt.Sprint("cancelled at .* by job ", m.changedBy.id)
 	}
 }
 

@@ -105,7 +105,7 @@ func purge(w *world) {
 
 // expireLog must change nothing, because the topic outlives the log. Retries, dead letters and light queues would not.
 func expireLog(w *world) {
-	need(w.setup.has("short-log") && !w.logExpired && !w.draining && len(w.with(half)) == 0)
+	need(w.setup.has("short-log") && w.logExpiredAt == 0 && !w.draining && len(w.with(half)) == 0)
 	need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.state != done && (b.retry || b.group.has("light")) }))
 	w.tell("fill the log file of broker-a, advance by 2h, and delete the expired files")
 	first := w.masters[0].Control()
@@ -115,7 +115,7 @@ func expireLog(w *world) {
 	}
 	w.pass(2 * hour)
 	first.Broker().Store().DeleteExpired()
-	w.logExpired, w.jobs = true, nil
+	w.logExpiredAt, w.jobs = w.now, nil
 }
 
 // exportAndImport copies the topic to a new one. The groups must get nothing from that.

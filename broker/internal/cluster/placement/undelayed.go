@@ -4,6 +4,7 @@ import (
 	"context"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -75,7 +76,7 @@ func (r *request) asCancel() (*request, error) {
 func cancelProperties(sent []byte) []byte {
 	props := message.PropertyRemove(nil, sent, message.PropertyUniqKey, message.PropertyKeys, message.PropertyTimerCancel)
 	if id := message.PropertyText(sent, message.PropertyUniqKey); id != "" {
-		props = message.PropertyAppend(props, message.PropertyUniqKey, id+"-cancel")
+		props = message.PropertyAppend(props, message.PropertyUniqKey, id+author.CancelSuffix)
 	}
 	return message.PropertyAppend(props, message.PropertyTimerCancel, "true")
 }

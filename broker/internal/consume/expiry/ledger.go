@@ -227,6 +227,6 @@ func (s *Service) Describe(group string, q *store.ConsumeQueue, offset int64) *r
 	a := cmp.Or(l.newer[at], l.older[at], &account{})
 	_, listed := a.find(offset)
 	e.LeftOut = listed && v.CommitLogOffset <= a.LastInLog
-	e.Forgotten = e.Over && !e.LeftOut && (e.AtMs < l.knownFrom || offset < a.ForgotBelow || s.standby.Load())
+	e.Forgotten = e.Over && !e.LeftOut && (e.AtMs <= l.knownFrom || offset < a.ForgotBelow || s.standby.Load())
 	return &e
 }
