@@ -36,7 +36,7 @@ func (c *Client) RecordsWithKey(ctx context.Context, s KeySearch) (records []Mes
 		}
 	}
 	var mu sync.Mutex
-	err = eachAtOnce(maxConcurrent, len(queries), func(_, _ int64) {}, func(i int) error {
+	err = each(len(queries), noProgress, func(i int) error {
 		found, err := c.queryUntil(ctx, brokers, queries[i].topic, queries[i].key, indexKey, cmp.Or(s.ToMs, math.MaxInt64))
 		for i := range found {
 			found[i].Body = nil

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -24,33 +25,9 @@ type inventory struct {
 	settings  map[string]string
 
 	keepsUsers bool
-	users      map[string]user
-	acls       map[string]acl // by subject
+	users      map[string]userwire.User
+	acls       map[string]userwire.ACL // by subject
 }
-
-// user and acl are the bodies of RocketMQ's requests.
-type (
-	user struct {
-		Username   string `json:"username"`
-		Password   string `json:"password,omitempty"` // only a super user is told
-		UserType   string `json:"userType"`
-		UserStatus string `json:"userStatus"`
-	}
-	acl struct {
-		Subject  string   `json:"subject"`
-		Policies []policy `json:"policies"`
-	}
-	policy struct {
-		PolicyType string        `json:"policyType"`
-		Entries    []policyEntry `json:"entries"`
-	}
-	policyEntry struct {
-		Resource  string   `json:"resource"`
-		Actions   []string `json:"actions"`
-		SourceIPs []string `json:"sourceIps,omitempty"`
-		Decision  string   `json:"decision"`
-	}
-)
 
 // inventories reads those of some brokers at once.
 func (c *Client) inventories(ctx context.Context, brokers []Broker) ([]*inventory, error) {
@@ -100,8 +77,8 @@ func (c *Client) readConsumers(ctx context.Context, v *inventory) error {
 }
 
 func (c *Client) readUsers(ctx context.Context, v *inventory) error {
-	var users []user
-	var acls []acl
+	var users []userwire.User
+	var acls []userwire.ACL
 	err := c.read(ctx, v.Addr, remoting.AuthListUser, nil, &users)
 	if hasCode(err, remoting.SystemError, remoting.RequestCodeNotSupported) && v.settings["authenticationEnabled"] != "true" {
 		return nil // the broker keeps no users
@@ -110,14 +87,14 @@ func (c *Client) readUsers(ctx context.Context, v *inventory) error {
 		err = c.read(ctx, v.Addr, remoting.AuthListACL, nil, &acls)
 	}
 	v.keepsUsers = true
-	v.users, v.acls = make(map[string]user), make(map[string]acl)
+	v.users, v.acls = make(map[string]userwire.User), make(map[string]userwire.ACL)
 	for _, u := range users {
 		v.users[u.Username] = u
 	}
 	for _, a := range acls {
-		slices.SortFunc(a.Policies, func(a, b policy) int { return cmp.Compare(a.PolicyType, b.PolicyType) })
+		slices.SortFunc(a.Policies, func(a, b userwire.Policy) int { return cmp.Compare(a.PolicyType, b.PolicyType) })
 		for _, p := range a.Policies {
-			slices.SortStableFunc(p.Entries, func(a, b policyEntry) int { return cmp.Compare(a.Resource, b.Resource) })
+			slices.SortStableFunc(p.Entries, func(a, b userwire.Entry) int { return cmp.Compare(a.Resource, b.Resource) })
 		}
 		v.acls[a.Subject] = a
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -70,7 +71,7 @@ func (r Rule) actions() (set auth.Actions) {
 	return set
 }
 
-func rulesOf(a acl) (rules []Rule) {
+func rulesOf(a userwire.ACL) (rules []Rule) {
 	for _, p := range a.Policies {
 		for _, e := range p.Entries {
 			r := Rule{Resource: e.Resource, Actions: e.Actions, Deny: e.Decision != decisionAllow, Default: p.PolicyType == policyDefault}
@@ -221,7 +222,7 @@ func bySlot(rules []Rule) map[slot][]Rule {
 // putRules sends the slots that differ from the stored ones, so that it does not undo others' changes of the rest.
 func (c *userChange) putRules(stored *User, rules []Rule) error {
 	before, after := bySlot(stored.Rules), bySlot(sortRules(rules))
-	body := acl{Subject: subjectPrefix + stored.Name}
+	body := userwire.ACL{Subject: subjectPrefix + stored.Name}
 	for _, r := range rules {
 		s := r.slot()
 		if sameRules(before[s], after[s]) {
@@ -231,10 +232,10 @@ func (c *userChange) putRules(stored *User, rules []Rule) error {
 			return userErrorf(ErrRefused, "RocketMQ keeps one rule for %s, so its actions must share their decision and sources", s.resource)
 		}
 		if n := len(body.Policies); n == 0 || body.Policies[n-1].PolicyType != s.policyType {
-			body.Policies = append(body.Policies, policy{PolicyType: s.policyType})
+			body.Policies = append(body.Policies, userwire.Policy{PolicyType: s.policyType})
 		}
 		p := &body.Policies[len(body.Policies)-1]
-		p.Entries = append(p.Entries, policyEntry{Resource: r.Resource, Actions: r.Actions, SourceIPs: r.SourceIPs, Decision: r.Decision()})
+		p.Entries = append(p.Entries, userwire.Entry{Resource: r.Resource, Actions: r.Actions, SourceIPs: r.SourceIPs, Decision: r.Decision()})
 	}
 	if body.Policies != nil {
 		// This code also updates.

@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -135,7 +136,7 @@ func (u *Users) Create(ctx context.Context, name, password string, super bool, g
 				"the user %s exists on %s: to add it to the other groups, a super user must give the same password and type", name, t.Name)
 		}
 	}
-	body := user{Username: name, Password: password, UserType: typeNormal, UserStatus: statusOn}
+	body := userwire.User{Username: name, Password: password, UserType: typeNormal, UserStatus: statusOn}
 	if super {
 		body.UserType = typeSuper
 	}

@@ -41,19 +41,28 @@ func Export(ctx context.Context, from, dir string, heir Heir, log logrus.FieldLo
 	return e.run(dir, fileSize)
 }
 
-// exportable validates the store and returns its commit log file size.
-func exportable(from string) (fileSize int64, err error) {
-	d, err := offline.Open(region.OS{Root: from, ReadOnly: true})
+// inspectSupported describes a stopped store, or refuses one that this server cannot open.
+func inspectSupported(dir string) (*offline.Report, error) {
+	d, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
 	if err != nil {
-		return 0, fmt.Errorf("broker: %s: %w", from, err)
+		return nil, fmt.Errorf("broker: %s: %w", dir, err)
 	}
 	report, err := d.Inspect()
 	if err := errors.Join(err, d.Close()); err != nil {
-		return 0, fmt.Errorf("broker: %s: %w", from, err)
+		return nil, fmt.Errorf("broker: %s: %w", dir, err)
 	}
+	if len(report.Unsupported) > 0 {
+		return nil, fmt.Errorf("broker: %s: %w: it has %s", dir, store.ErrUnsupported, report.Unsupported[0])
+	}
+	return report, nil
+}
+
+// exportable validates the store and returns its commit log file size.
+func exportable(from string) (fileSize int64, err error) {
+	report, err := inspectSupported(from)
 	switch {
-	case len(report.Unsupported) > 0:
-		return 0, fmt.Errorf("broker: %s: %w: it has %s", from, store.ErrUnsupported, report.Unsupported[0])
+	case err != nil:
+		return 0, err
 	case report.Waiting.Timers > 0:
 		return 0, fmt.Errorf("broker: %s: %w: its %s already in RocketMQ's format",
 			from, ErrNotExportable, plural.Count(report.Waiting.Timers, "timer is|timers are"))

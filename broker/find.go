@@ -96,22 +96,31 @@ func (s *pendingSearch) addTimers(found timer.Found, err error) error {
 
 // byID adds the message whose record an ID names, wherever it is now.
 func (s *pendingSearch) byID(id string) error {
-	record, err := s.recordOf(id)
-	if record == nil {
+	v, err := s.viewOf(id)
+	if v == nil {
 		return err
-	}
-	v, err := message.Parse(record)
-	if err != nil {
-		return fmt.Errorf("broker: the record of %s: %w", id, err)
 	}
 	switch string(v.Topic) {
 	case message.TopicSchedule:
-		s.addLevel(&v)
+		s.addLevel(v)
 	case message.TopicTimer:
 	default:
 		return nil
 	}
-	return s.addTimers(s.finder.ByRecord(s.ctx, &v))
+	return s.addTimers(s.finder.ByRecord(s.ctx, v))
+}
+
+// viewOf is recordOf with the record parsed.
+func (s *pendingSearch) viewOf(id string) (*message.View, error) {
+	record, err := s.recordOf(id)
+	if record == nil {
+		return nil, err
+	}
+	v, err := message.Parse(record)
+	if err != nil {
+		return nil, fmt.Errorf("broker: the record of %s: %w", id, err)
+	}
+	return &v, nil
 }
 
 // recordOf returns a record of the message that any kind of ID names, or nil.
@@ -190,20 +199,13 @@ func (b *Broker) waits(topic, id string) (waits, known bool, err error) {
 	return false, b.store.AwaitPublished(ctx, b.store.LogEnd()) == nil, nil
 }
 
-// recordIn is recordOf for a user whose permission covers only one topic.
+// recordIn is viewOf for a user whose permission covers only one topic.
 func (s *pendingSearch) recordIn(topic, id string) (*message.View, error) {
-	record, err := s.recordOf(id)
-	if record == nil {
+	v, err := s.viewOf(id)
+	if v == nil || string(provenance.Origin(v)) != topic {
 		return nil, err
 	}
-	v, err := message.Parse(record)
-	if err != nil {
-		return nil, fmt.Errorf("broker: the record of %s: %w", id, err)
-	}
-	if string(provenance.Origin(&v)) != topic {
-		return nil, nil
-	}
-	return &v, nil
+	return v, nil
 }
 
 // ending returns the record that has cancelled or replaced the delayed record of a topic with an offset message ID, or nil.

@@ -3,7 +3,6 @@ package broker
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/message"
@@ -16,13 +15,9 @@ func (b *Broker) HasMovedPending() bool { return b.cluster.transfer.Moved() }
 // LastingKey translates an ID that only this group knows into a key that finds the message in any group: the name of a
 // series, or else the message ID. The key is "" if the ID names no delayed message here.
 func (b *Broker) LastingKey(ctx context.Context, id string) (topic, key string, err error) {
-	record, err := (&pendingSearch{Broker: b, ctx: ctx}).recordOf(id)
-	if record != nil {
-		v, err := message.Parse(record)
-		if err != nil {
-			return "", "", fmt.Errorf("broker: the record of %s: %w", id, err)
-		}
-		topic, key = lastingKeyOf(&v)
+	v, err := b.newSearch(ctx).viewOf(id)
+	if v != nil {
+		topic, key = lastingKeyOf(v)
 		return topic, key, nil
 	}
 	if err == nil {

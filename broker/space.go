@@ -43,7 +43,7 @@ func (b *Broker) AcceptLoss(group string) int64 { return b.space.Accept(group) }
 func (b *Broker) DiskUsage() (diskuse.Usage, error) {
 	var topics []diskuse.Item
 	for _, name := range b.store.QueueTopics() {
-		_, stored := b.extent(name)
+		stored := b.Stored(name)
 		topics = append(topics, diskuse.Item{Name: name, Messages: stored, Bytes: stored * meanSize(b.store.Queues(name), stored)})
 	}
 	return b.space.Usage(topics, b.pendingBytes(), b.oldestPending)

@@ -26,16 +26,9 @@ type Stopped struct {
 // OpenStopped opens the store in dir, which must not change meanwhile. The error wraps store.ErrUnsupported for an
 // unsupported store.
 func OpenStopped(dir string, log logrus.FieldLogger) (*Stopped, error) {
-	d, err := offline.Open(region.OS{Root: dir, ReadOnly: true})
+	report, err := inspectSupported(dir)
 	if err != nil {
-		return nil, fmt.Errorf("broker: %s: %w", dir, err)
-	}
-	report, err := d.Inspect()
-	if err := errors.Join(err, d.Close()); err != nil {
-		return nil, fmt.Errorf("broker: %s: %w", dir, err)
-	}
-	if len(report.Unsupported) > 0 {
-		return nil, fmt.Errorf("broker: %s: %w: it has %s", dir, store.ErrUnsupported, report.Unsupported[0])
+		return nil, err
 	}
 	var now clock.Clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, "config", "wheelmqClock.json"), Log: log})
 	if report.VirtualNow != 0 {

@@ -279,7 +279,7 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		return g, nil
 	case passed:
 		g, err = x.consumed(ctx, g, m)
-		if g.AtMs == 0 && m != x.h.retries[name] && !subscribes(details, m.Topic) {
+		if g.AtMs == 0 && m != x.h.retries[name] && subscriptionTo(details, m.Topic) == nil {
 			g.Says = "has consumed it, or skipped it with a filter: its offset is past it, and its subscription is unknown"
 		}
 		return x.withExpiry(g, f.Expiry), err
@@ -361,29 +361,28 @@ func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Gr
 	return g, nil
 }
 
-// subscribes reports whether a group's filter for a topic is known. A receive over HTTP registers none.
-func subscribes(g *admin.Group, topic string) bool {
+// subscriptionTo returns a group's filter for a topic, or nil if it is unknown. A receive over HTTP registers none.
+func subscriptionTo(g *admin.Group, topic string) *admin.Subscription {
 	for _, s := range g.Subscriptions {
 		if s.Topic == topic {
-			return true
+			return &s
 		}
 	}
-	return false
+	return nil
 }
 
 // filteredOut reports whether a group's subscription excludes m, and why.
 func (x *explainer) filteredOut(g *admin.Group, m *admin.Message) (bool, string) {
-	for _, s := range g.Subscriptions {
-		if s.Topic != m.Topic {
-			continue
-		}
-		f, err := filter.Compile(s.Type, s.Text)
-		if err != nil {
-			return false, ""
-		}
-		if !f.IsAll() && (!f.Match(message.TagsHash([]byte(m.Tags))) || (f.ByProperties() && !matchesSQL(f, m))) {
-			return true, fmt.Sprintf("its tags are %q, the consumer group subscribes to %s %q", m.Tags, cmp.Or(s.Type, filter.TypeTag), s.Text)
-		}
+	s := subscriptionTo(g, m.Topic)
+	if s == nil {
+		return false, ""
+	}
+	f, err := filter.Compile(s.Type, s.Text)
+	if err != nil {
+		return false, ""
+	}
+	if !f.IsAll() && (!f.Match(message.TagsHash([]byte(m.Tags))) || (f.ByProperties() && !matchesSQL(f, m))) {
+		return true, fmt.Sprintf("its tags are %q, the consumer group subscribes to %s %q", m.Tags, cmp.Or(s.Type, filter.TypeTag), s.Text)
 	}
 	return false, ""
 }

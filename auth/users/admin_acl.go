@@ -7,12 +7,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // putACL serves both creation and update, which are the same in RocketMQ.
 func (c *call) putACL() error {
-	var acl aclInfo
+	var acl userwire.ACL
 	if err := c.decode(&acl); err != nil {
 		return err
 	}
@@ -23,7 +24,7 @@ func (c *call) putACL() error {
 	if err != nil {
 		return err
 	}
-	policies, err := acl.parse()
+	policies, err := parseACL(acl)
 	if err != nil {
 		return err
 	}
@@ -104,7 +105,7 @@ func (c *call) getACL() error {
 
 func (c *call) listACLs() error {
 	subject, resource := strings.TrimSpace(c.field("subjectFilter")), strings.TrimSpace(c.field("resourceFilter"))
-	var list []aclInfo
+	var list []userwire.ACL
 	for _, u := range c.directory.List() {
 		u.remove(func(_ bool, r auth.Resource) bool { return !strings.Contains(r.String(), resource) })
 		if len(u.Policies) > 0 && strings.Contains(subjectPrefix+u.Name, subject) {

@@ -4,16 +4,17 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // userRequest decodes a creation or an update. The header's name wins over the body's.
-func (c *call) userRequest(verb string) (*userInfo, error) {
+func (c *call) userRequest(verb string) (*userwire.User, error) {
 	name, err := c.username()
 	if err != nil {
 		return nil, err
 	}
-	info := new(userInfo)
+	info := new(userwire.User)
 	if err := c.decode(info); err != nil {
 		return nil, err
 	}
@@ -94,7 +95,7 @@ func (c *call) getUser() error {
 // listUsers includes the passwords for a super user: mqadmin copyUser and stand-alone proxies read them here.
 func (c *call) listUsers() error {
 	filter := strings.TrimSpace(c.field("filter"))
-	var list []userInfo
+	var list []userwire.User
 	for _, u := range c.directory.List() {
 		if strings.Contains(u.Name, filter) {
 			list = append(list, u.info(c.caller.Super()))

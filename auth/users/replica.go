@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/remoting/signature"
@@ -90,8 +91,8 @@ func (r *Replica) compile(users map[string]User) (*auth.Accounts, error) {
 }
 
 func decodeLists(userBody, aclBody []byte, needPasswords bool) (map[string]User, error) {
-	var infos []userInfo
-	var acls []aclInfo
+	var infos []userwire.User
+	var acls []userwire.ACL
 	if (len(userBody) > 0 && fastjson.Unmarshal(userBody, &infos) != nil) ||
 		(len(aclBody) > 0 && fastjson.Unmarshal(aclBody, &acls) != nil) {
 		return nil, errors.New("the broker's list of users or ACLs is malformed")
@@ -110,7 +111,7 @@ func decodeLists(userBody, aclBody []byte, needPasswords bool) (map[string]User,
 	for _, acl := range acls {
 		if u, ok := users[strings.TrimPrefix(acl.Subject, subjectPrefix)]; ok {
 			var err error
-			if u.Policies, err = acl.parse(); err != nil {
+			if u.Policies, err = parseACL(acl); err != nil {
 				return nil, fmt.Errorf("ACL of user %q: %w", u.Name, err)
 			}
 			users[u.Name] = u

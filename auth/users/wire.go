@@ -4,31 +4,8 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/model/userwire"
 	"github.com/wheelmq/wheelmq/remoting"
-)
-
-// The bodies of 3001-3010: JSON with enums as words.
-type (
-	userInfo struct {
-		Password   string `json:"password,omitempty"`
-		UserStatus string `json:"userStatus"`
-		UserType   string `json:"userType"`
-		Username   string `json:"username"`
-	}
-	aclInfo struct {
-		Policies []policyInfo `json:"policies"`
-		Subject  string       `json:"subject"`
-	}
-	policyInfo struct {
-		Entries    []entryInfo `json:"entries"`
-		PolicyType string      `json:"policyType"`
-	}
-	entryInfo struct {
-		Actions   []string `json:"actions"`
-		Decision  string   `json:"decision"`
-		Resource  string   `json:"resource"`
-		SourceIPs []string `json:"sourceIps,omitempty"`
-	}
 )
 
 // A choice is one of RocketMQ's enums with two values, read as a bool. They are stored as 1 and 2.
@@ -73,8 +50,8 @@ func invalid(format string, args ...any) error {
 
 var errResource = invalid("The resource is null.")
 
-func (u *User) info(withPassword bool) userInfo {
-	info := userInfo{Username: u.Name, UserType: super.word(u.Super), UserStatus: enabled.word(!u.Disabled)}
+func (u *User) info(withPassword bool) userwire.User {
+	info := userwire.User{Username: u.Name, UserType: super.word(u.Super), UserStatus: enabled.word(!u.Disabled)}
 	if withPassword {
 		info.Password = u.Password
 	}
@@ -82,7 +59,7 @@ func (u *User) info(withPassword bool) userInfo {
 }
 
 // update applies the members of info that are set.
-func (u *User) update(info *userInfo) (err error) {
+func (u *User) update(info *userwire.User) (err error) {
 	if strings.TrimSpace(info.Password) != "" {
 		u.Password = info.Password
 	}
@@ -94,12 +71,12 @@ func (u *User) update(info *userInfo) (err error) {
 	return err
 }
 
-func (u *User) acl() aclInfo {
-	acl := aclInfo{Subject: subjectPrefix + u.Name}
+func (u *User) acl() userwire.ACL {
+	acl := userwire.ACL{Subject: subjectPrefix + u.Name}
 	for _, policy := range u.Policies {
-		p := policyInfo{PolicyType: custom.word(!policy.Default)}
+		p := userwire.Policy{PolicyType: custom.word(!policy.Default)}
 		for _, entry := range policy.Entries {
-			e := entryInfo{Resource: entry.Resource.String(), Decision: allow.word(entry.Allow), SourceIPs: entry.SourceIPs}
+			e := userwire.Entry{Resource: entry.Resource.String(), Decision: allow.word(entry.Allow), SourceIPs: entry.SourceIPs}
 			for _, action := range entry.Actions {
 				e.Actions = append(e.Actions, action.String())
 			}
@@ -110,8 +87,8 @@ func (u *User) acl() aclInfo {
 	return acl
 }
 
-// parse returns at most one Custom and one Default policy.
-func (a *aclInfo) parse() (policies []auth.Policy, err error) {
+// parseACL returns at most one Custom and one Default policy.
+func parseACL(a userwire.ACL) (policies []auth.Policy, err error) {
 	position := make(map[bool]int)
 	for _, p := range a.Policies {
 		isCustom, err := custom.parse(p.PolicyType, true)
@@ -127,7 +104,7 @@ func (a *aclInfo) parse() (policies []auth.Policy, err error) {
 		}
 		policy := &policies[position[isCustom]]
 		for _, e := range p.Entries {
-			entry, err := e.parse()
+			entry, err := parseEntry(e)
 			if err != nil {
 				return nil, err
 			}
@@ -137,7 +114,7 @@ func (a *aclInfo) parse() (policies []auth.Policy, err error) {
 	return policies, nil
 }
 
-func (e *entryInfo) parse() (entry auth.Entry, err error) {
+func parseEntry(e userwire.Entry) (entry auth.Entry, err error) {
 	var ok bool
 	if entry.Resource, ok = auth.ParseResource(e.Resource); !ok {
 		return entry, errResource

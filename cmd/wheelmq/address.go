@@ -106,10 +106,7 @@ func locate(cmd *cobra.Command) error {
 }
 
 func changedFlags(cmd *cobra.Command, names []string) []string {
-	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
-		flag := cmd.Flag(name)
-		return flag == nil || flag.Name != name || !flag.Changed
-	})
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !hasFlag(cmd, name) || !cmd.Flag(name).Changed })
 }
 
 // flagText returns the value of a flag, or "" if the command lacks it.

@@ -12,7 +12,7 @@ import (
 type delays struct {
 	control.PendingPage
 	Timeline       *dueChart
-	Spans          []span
+	Spans          []option
 	Later          control.PendingPage // counts the matches after a chosen span
 	All, NextDueMs int64               // of all groups
 	Wider, Change  string              // links
@@ -20,9 +20,7 @@ type delays struct {
 	Unfinished     bool                // the search ran out of time
 }
 
-type span struct{ Length, Title string }
-
-var spans = []span{
+var spans = []option{
 	{"", "All"}, {"1m", "Minute"}, {"1h", "Hour"}, {"1d", "Day"}, {"7d", "Week"}, {"30d", "Month"}, {"365d", "Year"},
 }
 

@@ -33,23 +33,6 @@ func (d *Dir) inspectCarried(r *Report) error {
 	return err
 }
 
-// findKept sets the first offset that consumers can read.
-func (q *queue) findKept() error {
-	q.kept = q.min
-	rule, ok := q.d.rules[q.topic]
-	if !ok {
-		return nil
-	}
-	q.kept = q.max
-	return q.each(0, func(offset int64, u store.Unit) bool {
-		if u.Size == store.FillerSize || u.CommitLogOffset < rule.Below {
-			return true
-		}
-		q.kept = offset
-		return false
-	})
-}
-
 // checkCarried verifies the carried records, and that the queues miss none.
 func (c *checker) checkCarried() error {
 	if _, err := store.ReadTopicRules(c.d.fs); err != nil && !errors.Is(err, fs.ErrNotExist) {

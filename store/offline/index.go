@@ -2,6 +2,7 @@ package offline
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -25,9 +26,9 @@ type indexFile struct {
 	region region.Region
 	b      []byte
 	// slots and units are the file's capacity, or 0 if unknown.
-	slots, units           int64
-	beginOffset, endOffset int64 // log offsets of the first and last record
-	next                   int64 // the unit to be written next; the first is 1
+	slots, units int64
+	endOffset    int64 // the log offset of the last record
+	next         int64 // the unit to be written next; the first is 1
 }
 
 // indexFiles returns the index file names, oldest first.
@@ -61,7 +62,7 @@ func (d *Dir) openIndex(name string, meta store.Meta) (*indexFile, error) {
 		}
 	}
 	be := binary.BigEndian
-	x.beginOffset, x.endOffset = int64(be.Uint64(x.b[16:])), int64(be.Uint64(x.b[24:]))
+	x.endOffset = int64(be.Uint64(x.b[24:]))
 	x.next = int64(be.Uint32(x.b[36:]))
 	return x, nil
 }
@@ -86,11 +87,7 @@ func (c *checker) checkIndex() error {
 		if err != nil {
 			return err
 		}
-		err = c.checkIndexFile(x)
-		if closed := x.region.Close(); err == nil {
-			err = closed
-		}
-		if err != nil {
+		if err := errors.Join(c.checkIndexFile(x), x.region.Close()); err != nil {
 			return err
 		}
 	}

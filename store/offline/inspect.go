@@ -194,10 +194,7 @@ func (d *Dir) inspectIndex(r *Report) error {
 	if err != nil {
 		return err
 	}
-	meta, err := store.ReadMeta(d.fs)
-	if err != nil {
-		meta = store.Meta{} // inspectHistory reports the error
-	}
+	meta, _ := store.ReadMeta(d.fs) // inspectHistory reports the error
 	for _, f := range files {
 		x, err := d.openIndex(f, meta)
 		if err != nil {

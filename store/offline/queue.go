@@ -22,7 +22,7 @@ type queue struct {
 	at     mappedFile
 }
 
-// open sets min after the fillers and max at the first empty unit of the last files.
+// open sets min after the fillers and the expired units, and max at the first empty unit of the last files.
 func (q *queue) open() (err error) {
 	if q.files, err = q.d.list(q.dir()); err != nil || len(q.files) == 0 {
 		return err
@@ -43,10 +43,16 @@ func (q *queue) open() (err error) {
 		}
 	}
 	q.min = min(q.min, q.max)
-	if err := q.skipExpired(); err != nil {
-		return err
+	if logMin := q.d.logMin(); logMin > 0 {
+		if q.min, err = q.first(q.min, func(u store.Unit) bool { return u.CommitLogOffset >= logMin }); err != nil {
+			return err
+		}
 	}
-	return q.findKept()
+	q.kept = q.min
+	if rule, ok := q.d.rules[q.topic]; ok {
+		q.kept, err = q.first(0, func(u store.Unit) bool { return u.Size != store.FillerSize && u.CommitLogOffset >= rule.Below })
+	}
+	return err
 }
 
 func (q *queue) dir() string {
@@ -65,22 +71,17 @@ func (q *queue) count(f mappedFile, wanted func(store.Unit) bool) (n int64, err 
 	return n, r.Close()
 }
 
-// skipExpired moves min to the first unit whose record the log still has.
-func (q *queue) skipExpired() error {
-	logMin := q.d.logMin()
-	if logMin == 0 {
-		return nil
-	}
+// first returns the offset of the first wanted unit in [from, max), or max.
+func (q *queue) first(from int64, wanted func(store.Unit) bool) (int64, error) {
 	first := q.max
-	err := q.each(q.min, func(offset int64, u store.Unit) bool {
-		if u.CommitLogOffset < logMin {
+	err := q.each(from, func(offset int64, u store.Unit) bool {
+		if !wanted(u) {
 			return true
 		}
 		first = offset
 		return false
 	})
-	q.min = first
-	return err
+	return first, err
 }
 
 // each visits the units [from, max) until visit returns false. Units of a missing file are left
