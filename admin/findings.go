@@ -38,11 +38,13 @@ func (t *Topology) Covers(addr string) bool {
 	})
 }
 
-// askFindings returns what a broker has found. RocketMQ's brokers and those of earlier releases find nothing.
+// askFindings returns what a broker has found. RocketMQ's brokers find nothing.
 func (c *Client) askFindings(ctx context.Context, r *Replica) (list []finding.Finding) {
 	err := c.read(ctx, r.Address, remoting.GetFindings, nil, &list)
 	if unless(err, remoting.RequestCodeNotSupported, remoting.NoPermission) != nil {
 		list = append(list, unchecked(err))
+	} else if err != nil && r.settings != nil {
+		list = append(list, finding.Unchecked.Found("this broker's release lists no findings", "upgrade it; until then, read its /health"))
 	}
 	if r.err != nil {
 		return list

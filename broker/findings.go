@@ -93,6 +93,11 @@ func (b *Broker) closedFindings() (list []finding.Finding) {
 	return list
 }
 
+func (b *Broker) closedToConsumers(name string) bool {
+	t := b.topics.GetString(name)
+	return t != nil && t.Perm&int32(b.Config().BrokerPermission)&topic.PermRead == 0
+}
+
 // failedJobMs is for how long a failed job is named.
 const failedJobMs = 24 * 3600_000
 

@@ -74,7 +74,7 @@ func (b *Broker) lagFindings(group string) []finding.Finding {
 	case outlook == history.NoConsumer:
 		f = finding.NoConsumer.Found(fmt.Sprintf("consumer group %s has no consumer, and its messages wait", group),
 			"start a consumer; if nobody needs the consumer group, run wheelmq groups delete "+word)
-	case reading.Paced:
+	case b.pace.RanShort(group, history.BehindMs):
 		f = finding.Limited.Found(fmt.Sprintf("max.receive.tps holds consumer group %s back", group),
 			"to lift the limit, run wheelmq groups set "+word+" --unset max.receive.tps")
 	case outlook == history.StandsStill:

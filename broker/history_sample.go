@@ -191,7 +191,7 @@ func (s *sampler) sampleGroup(r *historyRound, group string) *history.Progress {
 		}
 	})
 	for i, q := range queues {
-		if q.Messages > 0 && q.Stored != nil && !reading.Paused && !reading.Paced && !s.Standby() {
+		if q.Messages > 0 && q.Stored != nil && !reading.Paused && (!reading.Paced || q.InFlight > 0) && !s.Standby() {
 			s.sampleHold(r, group, &queues[i])
 		}
 	}
@@ -232,7 +232,7 @@ func (b *Broker) readGroup(group string, topics []string, visit func(topicReadin
 			t.inFlight += q.InFlight
 			t.popped = t.popped || q.Popped.InFlight > 0
 			t.done += q.Committed - popped
-			r.Owes = r.Owes || q.Messages > max(popped, q.Popped.InFlight)
+			r.Owes = r.Owes || (q.Messages > max(popped, q.Popped.InFlight) && !b.closedToConsumers(topic))
 			oldest.consider(&q)
 		}
 		r.Lag += t.lag

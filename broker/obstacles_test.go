@@ -50,12 +50,13 @@ func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
 		"locked": {client.Clustering, "*", func(_ *lab, m *member) {
 			m.do(remoting.LockBatchMQ, nil, []byte(`{"consumerGroup":"G","clientId":"`+m.clientID+`","mqSet":[{"topic":"T","brokerName":"broker-a"}]}`))
 		}, 0},
+		"held, paced":  {client.Clustering, "*", after("+max.receive.tps=1"), 0},
 		"all filtered": {client.Clustering, "c", pulls, -1},
 		"not pulled":   {client.Clustering, "*", func(*lab, *member) {}, -1},
 		"popped":       {client.Clustering, "*", func(l *lab, _ *member) { l.popForAYear("G", false) }, -1},
 		"abandoned":    {client.Clustering, "*", func(l *lab, _ *member) { l.receive("G", 1, true) }, -1},
 		"paused":       {client.Clustering, "*", after("+paused=true"), -1},
-		"paced":        {client.Clustering, "*", after("+max.receive.tps=1"), -1},
+		"paced":        {client.Clustering, "*", func(l *lab, _ *member) { l.mustEditGroup("G", "+max.receive.tps=1") }, -1},
 		"broadcasts":   {client.Broadcasting, "*", pulls, -1},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -78,12 +79,29 @@ func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
 				l.want("%DLQ%G", "ab"[c.at:c.at+1])
 			}
 			assert.Equal(t, l.blockedSays(), "")
-			if c.at == 0 {
+			if c.at == 0 && name != "held, paced" { // the limit may keep the next message from the member
 				l.passMinutes(3)
 				assert.Contains(t, l.blockedSays(), "still works on a skipped message; restart")
 			}
 		})
 	}
+}
+
+func TestBlocked_NotByAMessageThatExpiredUndelivered(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	l.sendTo("T", 0, "a", "WMQ_TTL", "1s")
+	l.sendTo("T", 0, "b", "WMQ_TTL", "90s")
+	l.sendTo("T", 0, "c")
+	m := l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
+	defer m.leave()
+	l.commit("G", "T", 0)
+	l.passMinutes(1)
+	m.pull("T", 0, 0, 0)
+	l.passMinutes(3)
+	assert.Contains(t, l.blockedSays(), "wheelmq groups skip G T 0 1 ")
+	require.NoError(t, l.skip(1))
+	l.want("%DLQ%G", "b")
 }
 
 func TestSkip_PassesOnePoppedMessageForGood(t *testing.T) {

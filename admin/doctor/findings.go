@@ -25,7 +25,8 @@ func (e *examiner) addFindings(ctx context.Context, c *admin.Client, masters []a
 	for _, f := range t.Findings {
 		otherGroup := f.Group != "" && groups != nil && !slices.Contains(groups, f.Group)
 		otherTopic := f.Topic != "" && e.Topic != "" && f.Topic != e.Topic
-		ownTopic := f.Topic == e.Topic && e.Group == ""
+		mayBeNew := f.Kind == finding.ConsumerRefused || f.Kind == finding.GroupMissing // and so no reader of any topic yet
+		ownTopic := (f.Topic == e.Topic || mayBeNew) && e.Group == ""
 		if ownTopic || (!otherGroup && !otherTopic) {
 			e.report.found(f, e.faultOf(f, masters))
 		}

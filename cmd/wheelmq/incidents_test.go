@@ -149,15 +149,25 @@ var incidents = map[string]incident{
 		cause: inOrder(running("lanes open billing gray"), sending("WMQ_LANE:gray"))},
 	"a consumer group is paused":       {kind: "paused", says: "billing is paused", paste: true, cause: running("groups pause billing")},
 	"a consumer group is switched off": {kind: "paused", says: "switched off", paste: true, cause: running("groups set billing --consume=false")},
-	"a limit is too low": {kind: "limited", says: "max.receive.tps holds", paste: true, mend: committing(1),
+	"a message is poisoned below a limit": {kind: "queue-blocked", says: "offset 0", paste: true,
+		cause: inOrder(running("groups set billing --set max.receive.tps=1000"), passing(1), sending(""), joining("*"), pulling("billing"), passing(4))},
+	"a consumer is slow below a limit": {kind: "falls-behind", says: "billing", mend: committing(1),
+		cause: inOrder(running("groups set billing --set max.receive.tps=1000"), joining("*"), sending(""), passing(2))},
+	"a limit is too low": {kind: "limited", says: "max.receive.tps holds", paste: true, again: pulling("billing"), mend: committing(1),
 		cause: inOrder(running("groups set billing --set max.receive.tps=1"), joining("*"), sending(""), passing(2))},
 
 	"a topic is closed":        {kind: "closed", says: "orders is closed to producers", paste: true, cause: running("topics set orders --perm r")},
 	"a broker group is closed": {kind: "closed", says: "brokerPermission", paste: true, cause: running("config set brokerPermission=4 --broker broker-b")},
 	"a drain is forgotten":     {kind: "drain", says: "broker-b: a drain", paste: true, realTime: true, cause: running("drain broker-b --detach")},
+	"a topic is closed to consumers": {kind: "closed", says: "orders is closed to consumers", paste: true, mend: committing(1),
+		cause: inOrder(sending(""), joining("*"), running("topics set orders --perm w"), passing(4))},
 	"a job runs": {kind: "job", says: "is changing messages", paste: true, realTime: true,
 		cause: running("send orders x --in 1h --count 600", "timers cancel --topic orders --rate 1 --detach")},
 
+	"a broker is too old for findings": {kind: "unchecked", says: "broker-b: this broker's release", compared: true, mend: restarting(""),
+		cause: func(l *incidentLab) {
+			require.Value(l.b.Control().AddFault(fault.Rule{Code: remoting.GetFindings, Respond: remoting.RequestCodeNotSupported}))(l)
+		}},
 	"a server is down": {kind: "no-master", says: "no broker of broker-b is registered", compared: true,
 		cause: func(l *incidentLab) { l.stop(l.b) }, mend: restarting("")},
 	"an advertised address is wrong": {kind: "no-master", says: "clients are told that broker-b is at 127.0.0.1:", compared: true,
@@ -224,6 +234,21 @@ func TestFindings_NoneUnderLoad(t *testing.T) {
 		l.commit(10 * (minute + 1))
 		l.fetch(l.b, http.MethodPost, overHTTP+"ack", l.fetch(l.b, http.MethodPost, overHTTP+"receive?max=32", ""))
 	}
+}
+
+func TestFindings_OfATopicIncludeItsNewConsumers(t *testing.T) {
+	l := newIncidentLab(t, true)
+	l.run("config set autoCreateSubscriptionGroup=false")
+	inOrder(pulling("audit"), pulling("audit"), pulling("audit"))(l)
+	l.expect(0, "audit, which does not exist", "doctor orders")
+}
+
+func TestFindings_WithoutALoginNameNoClient(t *testing.T) {
+	l := newIncidentLab(t, true)
+	l.join("secret")
+	l.run("groups pause billing --member host@secret")
+	found := fmt.Sprint(l.b.Health().Findings)
+	assert.True(t, strings.Contains(found, "member-paused") && !strings.Contains(found, "secret"), found)
 }
 
 func TestFindings_OfAnApplicationsUser(t *testing.T) {

@@ -8,11 +8,11 @@ import (
 // Health returns the health of the instance.
 func (i *Instance) Health() health.Report {
 	report := i.diagnose()
-	report.Findings = finding.Shorten(report.Findings, shownFindings)
 	finding.Unquote(report.Findings)
 	for i, f := range report.Findings {
 		report.Findings[i] = f.Anonymous()
 	}
+	report.Findings = finding.Shorten(report.Findings, shownFindings)
 	return report
 }
 

@@ -20,6 +20,8 @@ func (f Finding) Anonymous() Finding {
 	switch f.Kind {
 	case ConsumerRefused, ClientRefused:
 		f.Evidence, f.Cure = "access control refuses a client", "wheelmq doctor names the client and the cure"
+	case MemberPaused:
+		f.Evidence, f.Cure = "a member of "+f.Group+" is paused", "wheelmq doctor names the client and the cure"
 	case QueueBlocked:
 		f.Evidence = "group " + f.Group + " is blocked in a queue of " + f.Topic
 	}

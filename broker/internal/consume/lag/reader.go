@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -57,13 +58,13 @@ func (l *Left) readerOf(group string, q *store.ConsumeQueue) *reader {
 }
 
 // FirstWanted returns the offset of the first message from an offset on that passes a group's filters, or the queue's
-// end if none is near. The message may have expired since a member received it.
+// end if none is near. The message may have expired since a member received it, but not before.
 func (l *Left) FirstWanted(group string, q *store.ConsumeQueue, from int64) int64 {
 	r := l.readerOf(group, q)
 	r.expiry = nil
 	from = max(from, l.Meter.Offsets.QueryStart([]byte(group), []byte(r.topic), r.queueID))
 	for at := from; at < min(q.Max(), from+readsPerQueue); at++ {
-		if r.wants(at) {
+		if r.wants(at) && !cmp.Or(l.Expiry.Describe(group, q, at), new(remoting.Expiry)).LeftOut {
 			return at
 		}
 	}

@@ -34,6 +34,18 @@ func (s *Service) Status(group string) *remoting.GroupPace {
 	return status
 }
 
+// RanShort reports whether a group's limit has kept a poll waiting within the last ms.
+func (s *Service) RanShort(group string, ms int64) (short bool) {
+	if g := s.Gate(group); g != nil {
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		if b := g.bucket; b != nil {
+			b.change(func() { short = b.shortUntil > 0 && s.opts.Clock.NowMillis()-b.shortUntil < ms })
+		}
+	}
+	return short
+}
+
 func pauseOf(clientID string, until int64) remoting.Pause {
 	if until == subscription.Forever {
 		until = 0
