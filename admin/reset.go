@@ -66,8 +66,14 @@ func (c *Client) PlanReset(ctx context.Context, group, topic string, ms int64) (
 				return plan, err
 			}
 		}
+		var first int64
+		if q.End-q.Committed > q.Lag+q.Expired { // retention may have deleted unread messages
+			if first, err = c.offsetAt(ctx, route.Broker(q.Broker), topic, q.QueueID, 0); err != nil {
+				return plan, err
+			}
+		}
 		plan.Queues = append(plan.Queues, QueueReset{q, target})
-		plan.count(q.Committed, target)
+		plan.count(max(q.Committed, min(first, target)), target)
 	}
 	if len(plan.Queues) == 0 {
 		return plan, fmt.Errorf("admin: offsets of group %q in topic %q: %w", group, topic, ErrNotFound)

@@ -162,5 +162,5 @@ func (c *RefusedClient) Finding() finding.Finding {
 		cure = fmt.Sprintf("grant the permission: wheelmq acl grant %s --consumer %s --group %s",
 			plaintext.ShellWord(r.User), plaintext.ShellWord(c.Topic), plaintext.ShellWord(c.Group))
 	}
-	return finding.ConsumerRefused.Found(fmt.Sprintf("a consumer of group %s at %s is refused: %s", c.Group, r.from, why), cure).About(c.Group, "")
+	return finding.ConsumerRefused.Found(fmt.Sprintf("a member of consumer group %s at %s is refused: %s", c.Group, r.from, why), cure).About(c.Group, "")
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/state/changes"
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/reserve"
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/model/change"
@@ -75,7 +76,7 @@ func (b *Broker) recoverChanges() error {
 		Snapshot: true, Set: infallible(b.modes.Apply),
 		All: func() map[string]map[string]remoting.MessageRequestMode { return b.modes.All().Table },
 	})
-	changes.Add(log, change.Offsets, changes.Kind[offset.Move]{Then: b.repeatMove, Flush: func() error { return b.offsets.Save() }})
+	changes.Add(log, change.Offsets, changes.Kind[move]{Then: b.repeatMove, Flush: func() error { return b.offsets.Save() }})
 	recoverRules := reserve.AddKinds(log, b.store)
 	b.addSharedKinds()
 	log.Recover(b.topics.Covers())
@@ -180,14 +181,23 @@ func (b *Broker) forgetGroup(group string, deletion groupDeletion, _ int64) erro
 	return b.offsets.SaveAll()
 }
 
+// move is the row of change.Offsets.
+type move struct {
+	offset.Move
+	Popped *pop.Skipped `json:"popped,omitempty"`
+}
+
 func (b *Broker) shareMove(m offset.Move) error {
 	b.changes.Share(change.Made{Kind: change.Offsets, Name: m.Group, Row: m})
 	return b.offsets.Save()
 }
 
-func (b *Broker) repeatMove(_ string, m offset.Move, _ int64) error {
-	b.offsets.Apply(m)
-	return b.offsets.Save()
+func (b *Broker) repeatMove(_ string, m move, _ int64) (err error) {
+	b.offsets.Apply(m.Move)
+	if m.Popped != nil {
+		err = b.pops.Repeat(m.Popped)
+	}
+	return errors.Join(err, b.offsets.Save())
 }
 
 // logged makes those of routes that change a table answer when a send would, and returns routes.

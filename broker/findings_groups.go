@@ -2,12 +2,14 @@ package broker
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -34,11 +36,21 @@ func (b *Broker) groupFindings() (list []finding.Finding) {
 	for _, dead := range b.jobs.DeadLetterGroups() {
 		if dead.Messages > 0 {
 			list = append(list, finding.DeadLetters.Found(fmt.Sprintf("consumer group %s has dead letters", dead.Group),
-				"mend the consumer, then run wheelmq dlq resend "+plaintext.ShellWord(dead.Group)+" --all",
+				b.deadLetterCure(dead.Group),
 			).About(dead.Group, "").Counting(dead.Messages))
 		}
 	}
 	return list
+}
+
+func (b *Broker) deadLetterCure(group string) string {
+	config, word := b.groups.Get(group), plaintext.ShellWord(group)
+	drop := fmt.Sprintf("if they are worthless, run wheelmq topics purge %s", plaintext.ShellWord(message.PrefixDLQ+group))
+	popped := slices.ContainsFunc(b.offsets.Topics(group), func(topic string) bool { return b.hasPopped(group, topic) })
+	if config == nil || b.lite.Parent(group) != "" || (config.ConsumeMessageOrderly && b.popsRetries(config, popped)) {
+		return drop + "; or mend the consumer, then send them to every consumer group of their topic: wheelmq dlq resend " + word + " --all --to-topic"
+	}
+	return drop + "; or mend the consumer, then run wheelmq dlq resend " + word + " --all"
 }
 
 func (b *Broker) pauseFindings(config *remoting.SubscriptionGroupConfig) (list []finding.Finding) {
@@ -81,6 +93,9 @@ func (b *Broker) lagFindings(group string) []finding.Finding {
 		still := time.Duration(standing.StandsStillMs()) * time.Millisecond
 		f = finding.StandsStill.Found(fmt.Sprintf("consumer group %s is connected, but has consumed nothing for %v", group, still),
 			"restart its members; wheelmq lag "+word+" shows who owns each queue")
+		if queues := slices.DeleteFunc(b.blocked(group), func(q finding.Blocked) bool { return q.Skipped }); len(queues) > 0 {
+			f.Cure += "; if the same message blocks a queue again, " + queues[0].Cure
+		}
 	case outlook == history.CatchesUp:
 		return nil
 	default:

@@ -233,6 +233,7 @@ func (b *Broker) readGroup(group string, topics []string, visit func(topicReadin
 			t.popped = t.popped || q.Popped.InFlight > 0
 			t.done += q.Committed - popped
 			r.Owes = r.Owes || (q.Messages > max(popped, q.Popped.InFlight) && !b.closedToConsumers(topic))
+			r.Connected = r.Connected || b.pops.Polled(q.Popped.Key, abandonedMs) // an HTTP consumer is no member
 			oldest.consider(&q)
 		}
 		r.Lag += t.lag

@@ -62,23 +62,28 @@ func (b *Broker) retryTopic(group, origin string, popped bool) (string, error) {
 		return "", fmt.Errorf("group %q does not exist", group)
 	}
 	if subscription.LiteParent(config) != "" {
-		return "", fmt.Errorf("group %q reads lite topics, which have no retry topic; send to the original topic instead", group)
+		return "", fmt.Errorf("group %q reads lite topics, which have no retry topic; send to the original topic instead (--to-topic)", group)
 	}
 	name := message.PrefixRetry + group
-	unread := func() bool { return b.offsets.Query([]byte(group), []byte(name), 0) == offset.None }
-	if !b.subscribed(group, name) && (popped || b.hasPopped(group, origin) || (config.ConsumeMessageOrderly && unread())) {
+	if b.popsRetries(config, popped || b.hasPopped(group, origin)) {
 		if config.ConsumeMessageOrderly {
-			return "", fmt.Errorf("group %q pops in order, which a retry would break; send to the original topic instead", group)
+			return "", fmt.Errorf("group %q pops in order, which a retry would break; send to the original topic instead (--to-topic)", group)
 		}
 		name = b.retries.PopTopic(group, origin)
 	}
 	if b.topics.CreateRetry(name, 1, topic.PermRead|topic.PermWrite) == nil {
 		return "", fmt.Errorf("cannot create topic %q", name)
 	}
-	if unread() {
+	if b.committed(pop.Key{Group: group, Topic: name}) == offset.None {
 		b.offsets.Commit([]byte(group), []byte(name), 0, 0)
 	}
 	return name, nil
+}
+
+// popsRetries reports whether a group would miss a message in the retry topic of pulls.
+func (b *Broker) popsRetries(config *subscription.Config, popped bool) bool {
+	k := pop.Key{Group: config.GroupName, Topic: message.PrefixRetry + config.GroupName}
+	return !b.subscribed(k.Group, k.Topic) && (popped || (config.ConsumeMessageOrderly && b.committed(k) == offset.None))
 }
 
 func (b *Broker) hasPopped(group, topicName string) bool {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -84,13 +85,13 @@ func (b *Broker) blockedBy(h holder, k pop.Key, q *lag.Queue, ms int64) finding.
 		return nil
 	})
 	f := finding.QueueBlocked.Found(
-		fmt.Sprintf("group %s is blocked in queue %d of %s: %s has not finished message %s at offset %d for %d minutes",
+		fmt.Sprintf("consumer group %s is blocked in queue %d of %s: %s has not finished message %s at offset %d for %d minutes",
 			k.Group, k.QueueID, k.Topic, owner, id, h.from, ms/60_000),
 		fmt.Sprintf("mend the consumer, or make that message a dead letter: wheelmq groups skip %s %s %d %d --broker %s",
 			plaintext.ShellWord(k.Group), plaintext.ShellWord(k.Topic), k.QueueID, h.from, plaintext.ShellWord(b.opts.Config.BrokerName)))
 	if h.skipped {
 		f = finding.QueueBlocked.Found(
-			fmt.Sprintf("group %s is blocked in queue %d of %s: %s still works on a skipped message", k.Group, k.QueueID, k.Topic, owner),
+			fmt.Sprintf("consumer group %s is blocked in queue %d of %s: %s still works on a skipped message", k.Group, k.QueueID, k.Topic, owner),
 			"restart that consumer")
 	}
 	return finding.Blocked{Finding: f.About(k.Group, k.Topic), QueueID: k.QueueID, Offset: h.from, Skipped: h.skipped}
@@ -134,8 +135,9 @@ func (b *Broker) obstacleFindings() (list []finding.Finding) {
 	}
 	for _, group := range slices.Sorted(maps.Keys(b.sampler.lastMarks().blocked)) {
 		queues := b.blocked(group)
-		if len(queues) > 1 && b.Stillness(group).StandsStillMs() > 0 {
-			continue // the whole group hangs, and no single message is to blame
+		config := b.groups.Get(group)
+		if len(queues) > 1 && config != nil && lane.Of(config.Attributes).Base == "" && b.Stillness(group).StandsStillMs() > 0 {
+			continue // the members may hang, so lagFindings advises a restart before a skip
 		}
 		for _, q := range queues[:min(len(queues), maxBlockedOfGroup)] {
 			list = append(list, q.Finding)

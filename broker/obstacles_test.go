@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"fmt"
 	"math"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -144,6 +146,81 @@ func TestSkip_OutlivesStaleCommitsAKillAndAFailover(t *testing.T) {
 	l.commit("G", "T", 2)
 	l.commit("G", "T", 0)
 	assert.Equal(t, l.broker.Lag("G", "T"), 3, "a client that has moved on may rewind")
+}
+
+func TestSkip_OfAPoppedMessageOutlivesAFailover(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ order, popKnown bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
+		l, slave := newHistoryLab(t), newHistoryLab(t)
+		l.grouped, slave.grouped = true, true
+		p := pairOf(t, l, slave)
+		l.sendAll("T", "a", "b")
+		p.sync()
+		l.wantReceived("G", c.order, "a", "b")
+		if c.popKnown {
+			p.sync()
+		}
+		require.NoError(t, l.skip(0))
+		p.ship()
+		l = p.failover()
+		assert.ErrorIs(t, l.skip(0), broker.ErrPassed)
+		l.want("%DLQ%G", "a")
+		l.advance(2 * time.Minute)
+		l.wantReceived("G", c.order, "b")
+	}
+}
+
+func TestSkip_RepeatedMakesNoSecondDeadLetter(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	l.sendAll("T", "a", "a")
+	l.wantReceived("G", true, "a", "a")
+	require.NoError(t, l.skip(0))
+	require.NoError(t, l.skip(1))
+	l.commit("G", "T", 0) // as if only the letters had survived
+	require.NoError(t, l.skip(0))
+	l.want("%DLQ%G", "a", "a")
+}
+
+func TestFindings_OfAnOrderedGroupThatOnlyPolls(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	config := remoting.DefaultSubscriptionGroupConfig("G")
+	config.ConsumeMessageOrderly = true
+	l.call(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
+	l.sendAll("T", "a", "b")
+	for range 2 { // the second pop finds the queue blocked
+		l.passMinutes(2)
+		before, _ := l.progressOfG()
+		l.popForAYear("G", true)
+		after, body := l.progressOfG()
+		assert.True(t, after.Connected && !before.Connected, body)
+	}
+	require.NoError(t, l.skip(0))
+	assert.Contains(t, fmt.Sprint(l.broker.Findings()), "wheelmq dlq resend G --all --to-topic")
+	l.purge("%DLQ%G")
+	for _, f := range l.broker.Findings() {
+		assert.NotEqual(t, f.Kind, finding.DeadLetters)
+	}
+}
+
+func TestBlocked_EverywhereLeadsToASkip(t *testing.T) {
+	t.Parallel()
+	for group, mark := range map[string]string{"G": "other", lane.GroupName("G", "gray"): "gray"} {
+		l := openHistoryLab(t, false)
+		l.setQueues("T", 2, 2)
+		l.mustEditGroup("G")
+		l.commit("G", "T", 0)
+		l.setLane("G", "gray", "open")
+		m := l.join(group, client.ConsumePassively, client.Clustering, "*", "T")
+		for id := range int32(2) {
+			l.sendTo("T", id, "a", "WMQ_LANE", mark)
+			m.pull("T", id, 0, 0)
+		}
+		l.passMinutes(4)
+		assert.Contains(t, fmt.Sprint(l.broker.Findings()), " T 0 0 --broker broker-a")
+		m.leave()
+	}
 }
 
 func TestOut_CountsWhatIsConsumed(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
+	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/message"
@@ -87,6 +88,9 @@ func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
 	if b.topics.CreateRetry(rec.Topic, 1, topic.PermRead|topic.PermWrite) == nil {
 		return fmt.Errorf("cannot create the topic %s", rec.Topic)
 	}
+	if b.hasSkipped(&rec, v) {
+		return b.store.Flush()
+	}
 	done := make(store.Results, 1)
 	_, pending, err := b.appender.Put(&rec, appender.FromBroker, done)
 	if pending {
@@ -99,9 +103,29 @@ func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
 	return b.store.Flush()
 }
 
+// hasSkipped reports whether an interrupted skip of v has left its letter among the newest dead letters.
+func (b *Broker) hasSkipped(letter *message.Record, v *message.View) (found bool) {
+	const newest = 1000
+	origin := message.PropertyText(letter.Properties, message.PropertyOriginMessageID)
+	for _, q := range b.store.Queues(letter.Topic) {
+		for at := max(q.Min(), q.Max()-newest); at < q.Max() && !found; at++ {
+			_ = b.visitAt(q, at, func(old *message.View) error { // an unreadable letter is made again
+				// A resent message has the origin of its earlier letter.
+				found = old.CommitLogOffset > v.CommitLogOffset && slices.Equal(old.Body, v.Body) &&
+					message.PropertyText(old.Properties, message.PropertyOriginMessageID) == origin
+				return nil
+			})
+		}
+	}
+	return found
+}
+
 func (b *Broker) pass(k pop.Key, at int64) error {
-	if skipped, err := b.pops.Skip(k, at); skipped || err != nil {
+	if skipped, err := b.pops.Skip(k, at); err != nil {
 		return err
+	} else if skipped != nil {
+		b.changes.Share(change.Made{Kind: change.Offsets, Name: k.Group, Row: move{Popped: skipped}})
+		return nil
 	}
 	// The group may have moved while the dead letter was stored.
 	q, err := b.skippable(k, at)

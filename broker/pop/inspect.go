@@ -39,6 +39,12 @@ func (s *Service) AckedAhead(k Key, offset int64) bool {
 	return m != nil && m.acked && offset > w.block.next()
 }
 
+// Polled reports whether a consumer has asked for a queue's messages within the last ms.
+func (s *Service) Polled(k Key, ms int64) bool {
+	w := s.find(k)
+	return w != nil && w.polledMs.Load() > max(0, s.opts.Clock.NowMillis()-ms)
+}
+
 // WindowOf describes a window. ok is false if the group never popped from the queue.
 func (s *Service) WindowOf(k Key) (i Info, ok bool) {
 	w := s.find(k)

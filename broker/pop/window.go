@@ -43,7 +43,8 @@ type Window struct {
 	key          Key
 	group, topic []byte // of key
 	id           uint32
-	busy         atomic.Bool // acquired by a pop
+	busy         atomic.Bool  // acquired by a pop
+	polledMs     atomic.Int64 // when that last happened
 
 	mu        sync.Mutex // guards the fields below
 	cursor    int64      // next offset to deliver, or offset.None
@@ -68,6 +69,7 @@ func (s *Service) Acquire(k Key, begin func() int64) (w *Window, ok bool, err er
 		if !w.busy.CompareAndSwap(false, true) {
 			return nil, false, nil
 		}
+		w.polledMs.Store(s.opts.Clock.NowMillis())
 		if err = w.syncCursor(begin); err == nil {
 			return w, true, nil
 		}

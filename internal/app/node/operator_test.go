@@ -111,6 +111,15 @@ func TestLag_IsOneNumber(t *testing.T) {
 	}
 }
 
+func TestPlanReset_CountsNoDeletedMessage(t *testing.T) {
+	t.Parallel()
+	o := operate(t)
+	o.join("G", "CLUSTERING")
+	require.Value(o.Control().Broker().Purge("T", 1<<62, false))(t)
+	require.Value(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(t)
+	assert.Equal(t, require.Value(o.admin.PlanReset(t.Context(), "G", "T", admin.ToEnd))(t).Skipped, 1)
+}
+
 func TestShrink_IsLogged(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{})

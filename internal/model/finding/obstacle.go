@@ -23,7 +23,7 @@ func (f Finding) Anonymous() Finding {
 	case MemberPaused:
 		f.Evidence, f.Cure = "a member of "+f.Group+" is paused", "wheelmq doctor names the client and the cure"
 	case QueueBlocked:
-		f.Evidence = "group " + f.Group + " is blocked in a queue of " + f.Topic
+		f.Evidence = "consumer group " + f.Group + " is blocked in a queue of " + f.Topic
 	}
 	return f
 }
