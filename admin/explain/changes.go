@@ -26,6 +26,12 @@ func isSend(m *admin.Message) bool {
 	return m.Properties[message.PropertySupersedes]+m.Properties[message.PropertyJob] == ""
 }
 
+// isRestore reports whether a job has written a delayed record to undo a cancel.
+func isRestore(m *admin.Message) bool {
+	job := m.Properties[message.PropertyJob]
+	return m.Topic == message.TopicTimer && job != "" && strings.Count(job, ":") < 2 && m.Properties[message.PropertySupersedes] == ""
+}
+
 // standsFor returns the ID of the message for which a broker has written a cancel, or "".
 func standsFor(m *admin.Message) string {
 	if id, ok := strings.CutPrefix(m.Properties[author.Property], author.Message); ok {
@@ -82,7 +88,7 @@ func Change(m *admin.Message) string {
 		return fmt.Sprintf("left %s for %s at %s", m.Broker, job[2], at)
 	case len(job) == 3:
 		return fmt.Sprintf("arrived on %s at %s", m.Broker, at)
-	case !supersedes:
+	case isRestore(m):
 		return fmt.Sprintf("was restored at %s %s", at, byWhom(m))
 	case sup.Generation == 0:
 		return endedBy(m)

@@ -2,15 +2,17 @@ package explain
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // expired explains a message without records whose id is older than the oldest stored record. For any other it
-// returns notFound.
+// returns notFound, with how far back the logs reach.
 func (x *explainer) expired(ctx context.Context, id, topic string, notFound error) (Explanation, error) {
 	x.e = Explanation{MsgID: id, State: Expired, Groups: []Group{}, Records: []Record{}}
 	if found, err := x.hidden(ctx, topic, 0); found || err != nil {
@@ -31,6 +33,7 @@ func (x *explainer) expired(ctx context.Context, id, topic string, notFound erro
 		if x.e.Sentence != "" {
 			return x.e, nil
 		}
+		notFound = fmt.Errorf("%w; retention may have deleted it: %s", notFound, kept)
 	}
 	return x.e, notFound
 }
@@ -42,9 +45,31 @@ func (x *explainer) hidden(ctx context.Context, only string, sinceMs int64) (fou
 		return false, err
 	}
 	x.e.State, x.e.Topic = Expired, topic
-	x.e.Sentence = fmt.Sprintf("was stored in %s at %s, and has left it: the topic was purged, or its reserve.time has passed; "+
-		"when and by whom is unknown", topic, instant(storeMs))
+	cause, err := x.lossSince(ctx, topic, storeMs)
+	x.e.Sentence = fmt.Sprintf("was stored in %s at %s, and has left it: the topic was purged, or its reserve.time has passed; %s",
+		topic, instant(storeMs), cause)
 	return true, err
+}
+
+// lossSince names what the first group with a loss has lost of a topic since a time. A loss has a count, but no IDs.
+func (x *explainer) lossSince(ctx context.Context, topic string, sinceMs int64) (says string, err error) {
+	var groups []string
+	if !x.brief {
+		groups, err = x.c.Readers(ctx, topic)
+	}
+	for i := 0; i < len(groups) && err == nil; i++ {
+		var lag admin.GroupLag
+		lag, err = x.c.Lag(ctx, groups[i])
+		for _, loss := range lag.UnreadDeleted {
+			if loss.Topic == topic && loss.AtMs >= sinceMs {
+				return fmt.Sprintf("%s: %s; whether that includes this message is unknown", loss.Broker, loss), err
+			}
+		}
+	}
+	if refusal, ok := errors.AsType[*remoting.Error](err); errors.Is(err, admin.ErrNotFound) || (ok && refusal.Code == remoting.NoPermission) {
+		err = nil // the topic is deleted, or the user may not see its groups
+	}
+	return "when and by whom is unknown", err
 }
 
 // deleted describes a message that is older than the oldest stored record; otherwise it returns "".

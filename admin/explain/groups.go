@@ -245,15 +245,17 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		g.State, g.Says = Expired, "cannot get it any more: its topic was deleted, and the consumer group's offsets are those of a new one"
 		return g, nil
 	}
-	if inFlight {
-		return x.inFlight(g, f), nil
-	}
 	lag, err := x.c.TopicLag(ctx, x.brokers[m.Broker], name, m.Topic)
 	if err != nil {
 		return g, err
 	}
-	unwanted, why := x.filteredOut(details, m)
 	row := rowOf(&lag, m)
+	if inFlight {
+		g = x.inFlight(g, f)
+		g.Says = cmp.Or(blockage(row, m), g.Says)
+		return g, nil
+	}
+	unwanted, why := x.filteredOut(details, m)
 	passed := f.Acked || (row != nil && row.Committed > m.QueueOffset)
 	hidden := row == nil && slices.ContainsFunc(lag.Queues, func(q admin.QueueLag) bool { return q.Topic == m.Topic })
 	if hidden && !passed {
@@ -280,7 +282,8 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 	case passed:
 		g, err = x.consumed(ctx, g, m)
 		if g.AtMs == 0 && m != x.h.retries[name] && subscriptionTo(details, m.Topic) == nil {
-			g.Says = "has consumed it, or skipped it with a filter: its offset is past it, and its subscription is unknown"
+			g.Says = "has consumed it, or skipped it with a filter, or a reset or a skip has passed it: its offset is past it, " +
+				"and its subscription is unknown"
 		}
 		return x.withExpiry(g, f.Expiry), err
 	}
@@ -314,6 +317,7 @@ func (x *explainer) backlog(g *admin.Group, row *admin.QueueLag, m *admin.Messag
 	if before == 0 {
 		says = "will consume it next in its queue"
 	}
+	says = cmp.Or(blockage(row, m), says)
 	switch {
 	case !g.Consuming && g.Name != "":
 		return says + "; the consumer group is switched off"
@@ -321,6 +325,18 @@ func (x *explainer) backlog(g *admin.Group, row *admin.QueueLag, m *admin.Messag
 		says += "; none of its members is online"
 	}
 	return says + heldBack(g)
+}
+
+// blockage describes a record that blocks its queue, or lies behind one that does. For any other it returns "".
+func blockage(row *admin.QueueLag, m *admin.Message) string {
+	if row == nil || row.Blocked == nil || m.QueueOffset < row.Blocked.Offset {
+		return ""
+	}
+	says := "has it behind a message that blocks its queue, though a concurrent listener may have handled it"
+	if m.QueueOffset == row.Blocked.Offset && !row.Blocked.Skipped {
+		says = "has not finished it, and it blocks its queue"
+	}
+	return fmt.Sprintf("%s: %s; %s", says, row.Blocked.Evidence, row.Blocked.Cure)
 }
 
 // countBefore counts the messages between a group's offset and m. The offset may lie before the start of the queue,
@@ -341,7 +357,7 @@ func rowOf(lag *admin.GroupLag, m *admin.Message) *admin.QueueLag {
 
 // consumed adds the time of consumption, if a trace has it.
 func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Group, error) {
-	g.State, g.Says = Consumed, "has consumed it: its offset is past it"
+	g.State, g.Says = Consumed, "has consumed it, or a reset or a skip has passed it: the broker knows only that its offset is past it"
 	if _, fetched := x.traces[m.MsgID]; !fetched {
 		traces, err := x.c.Consumptions(ctx, m.MsgID)
 		if err != nil {

@@ -81,8 +81,14 @@ func timingOf(path []*admin.Message, levels schedule.Levels, bootMs int64) *Timi
 	first, delivered := path[0], path[len(path)-1]
 	t := &Timing{DeliveredMs: delivered.StoreMs, DueMs: millis(delivered.Properties[message.PropertyTimerDeliverMs])}
 	w := stopwatch{atMs: first.StoreMs, endMs: delivered.StoreMs, steps: []Step{firstStep(first)}}
+	var missedMs int64 // a due time that has passed while the message was cancelled; the undo overwrites it
 	for i, m := range path[:len(path)-1] {
 		next := path[i+1]
+		if dueMs, ok := m.DueWith(levels, next.WallOffsetMs()); ok && isRestore(next) && dueMs < next.StoreMs {
+			missedMs = cmp.Or(missedMs, dueMs)
+			w.lap(dueMs, "delay", "waiting for its due time")
+			w.lap(next.StoreMs, "cancelled", "overdue until its cancel was undone")
+		}
 		switch m.Topic {
 		case next.Topic: // stored again, perhaps with another due time: the later record counts
 		case message.TopicTransHalf, message.TopicTransCheckMax:
@@ -94,6 +100,7 @@ func timingOf(path []*admin.Message, levels schedule.Levels, bootMs int64) *Timi
 			w.delay(t.DueMs, bootMs, next)
 		}
 	}
+	t.DueMs = cmp.Or(missedMs, t.DueMs)
 	if t.DueMs != 0 {
 		t.LateMs = t.DeliveredMs - t.DueMs
 	}

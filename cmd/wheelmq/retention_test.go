@@ -96,6 +96,7 @@ func TestServe_ExpiresFilesOnAVirtualClock(t *testing.T) {
 	l.says("send orders "+strings.Repeat("x", 3000)+" --count 400", "")
 	l.advance("2h")
 	await.Until(t, "messages are carried", func() bool { return strings.Contains(l.ask("topics", "orders"), "carried beyond the log") })
+	await.Until(t, "why says how far the log reaches", func() bool { return strings.Contains(l.ask("why", "order-1"), "the oldest record that") })
 }
 
 func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {

@@ -193,3 +193,47 @@ func TestWhy_SaysThatARetryWasCancelled(t *testing.T) {
 	l.expect(0, "", "timers cancel "+l.onlyTimer())
 	l.expect(0, "cancelled: consumer group billing failed to consume it once and will not retry: the retry was cancelled at", "why "+sent.MsgID)
 }
+
+func TestWhy_NamesABlockerAndDoubtsAPassedMessage(t *testing.T) {
+	l := newIncidentLab(t, true)
+	inOrder(sending("KEYS:first,UNIQ_KEY:A1"), sending("KEYS:second,UNIQ_KEY:A2"), joining("*"), pulling("billing"), passing(4))(l)
+	const skip = "groups skip billing orders 0 0 --broker broker-b"
+	l.await("why first", "it blocks its queue")
+	l.expect(0, "behind a message that blocks its queue", "why second")
+	l.expect(0, skip, "why second")
+	l.run(skip)
+	l.commit(1)
+	l.await("why first", "skipped it")
+	l.run("topics purge %DLQ%billing")
+	l.await("why first", "or a reset or a skip has passed it")
+}
+
+func TestWhy_KnowsOfResetsAndLosses(t *testing.T) {
+	l, a := newOrdersLab(t)
+	l.expect(0, "", "groups create billing --topic orders --start earliest")
+	l.expect(0, "", "send orders x --key passed")
+	l.expect(0, "", "offsets reset billing orders --to latest --yes")
+	l.await("why passed", "or a reset or a skip has passed it")
+	id := printed[admin.Sent](l, "send orders x --key lost").MsgID
+	l.expect(0, "", "config set cleanResourceInterval=100")
+	l.expect(0, "", "topics create orders --set reserve.time=1s")
+	const lost = "that group billing had not read, last at"
+	l.await("why "+id, lost)
+	l.expect(0, lost, "why lost")
+	l.visit(a, "GET /console/find?q=lost", http.StatusOK, lost)
+}
+
+func TestWhy_CountsTheTimeUntilAnUndoAsLate(t *testing.T) {
+	l := newVirtualLab(t)
+	l.says("send orders x --in 1s --key timer", "")
+	l.says("send orders x --level 1 --key level", "")
+	l.says("timers cancel --topic orders --yes", "")
+	l.advance("21s")
+	l.says("jobs undo 1", "")
+	l.advance("1ms")
+	for _, key := range []string{"timer", "level"} {
+		await.Until(t, "the delivery", func() bool { return strings.Contains(l.ask("why", key), "delivered:") })
+		l.says("why "+key, "s late (due")
+		l.says("why "+key, "s overdue until its cancel was undone")
+	}
+}

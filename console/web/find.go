@@ -70,7 +70,7 @@ func loadFind(r *request) (any, error) {
 func find(r *request, text string) (*results, error) {
 	f := &results{Text: text}
 	// A message that comes due meanwhile is among the stored ones, which are searched last.
-	for _, step := range []func(*request) error{f.findNames, f.findPending, f.findStored, f.findStory} {
+	for _, step := range []func(*request) error{f.findNames, f.findPending, f.findStored, f.findStory, f.findGone} {
 		if err := step(r); err != nil {
 			return nil, err
 		}
@@ -242,6 +242,26 @@ func (f *results) findStory(r *request) error {
 	f.EarlierMs = earlierMs
 	if earlierMs == 0 && len(f.Pending.Pending) > 0 && !slices.ContainsFunc(f.Story, func(e explain.Explanation) bool { return e.State != explain.Timer }) {
 		f.Story = nil // the list of pending messages says it all
+	}
+	return nil
+}
+
+// findGone tells of a message that was purged, or has outlived its topic's reserve.time.
+func (f *results) findGone(r *request) error {
+	if !f.Empty() || len(f.Gaps) > 0 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, searchTime())
+	defer cancel()
+	var story []explain.Explanation
+	topic, _, err := r.admin.Hidden(ctx, f.Text)
+	if topic != "" && r.Visitor.MayRead(topic) {
+		story, err = explain.Story(ctx, r.admin, []admin.Message{{MsgID: f.Text, Topic: topic}}, r.NowMs, r.holders)
+	}
+	if err != nil {
+		f.Gaps = append(f.Gaps, r.T("The story of the key is incomplete: %s", r.Server(err.Error())))
+	} else if len(story) > 0 {
+		f.Gaps = append(f.Gaps, f.Text+" "+r.Server(story[0].Sentence))
 	}
 	return nil
 }
