@@ -71,7 +71,7 @@ func TestSpace_CountsWhatAGroupWouldStillHaveGot(t *testing.T) {
 		given func(*lab)
 		want  []string
 	}{
-		"a pull":    {(*lab).leaveTwoUnread, []string{"2 messages of T that group G"}},
+		"a pull":    {(*lab).leaveTwoUnread, []string{"2 messages of T that consumer group G"}},
 		"all read":  {func(l *lab) { l.leaveTwoUnread(); l.commit("G", "T", 3) }, nil},
 		"a purge":   {func(l *lab) { l.leaveTwoUnread(); l.purge("T") }, nil},
 		"carried":   {func(l *lab) { l.leaveTwoUnread(); l.editTopic("T", "+reserve.time=90d") }, nil},
@@ -124,7 +124,7 @@ func TestSpace_ALaneAndItsBaseCountTheirOwn(t *testing.T) {
 	l.gray("x")
 	l.editTopic("T", "+reserve.time=1s")
 	l.advance(time.Second)
-	l.wantFound(finding.UnreadDeleted, "2 messages of T that group G had", "1 message of T")
+	l.wantFound(finding.UnreadDeleted, "2 messages of T that consumer group G had", "1 message of T")
 }
 
 func TestSpace_ALossOutlastsTheEventsUntilItEnds(t *testing.T) {

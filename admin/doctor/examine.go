@@ -51,16 +51,24 @@ func Examine(ctx context.Context, opts Options) Report {
 		_ = c.Close()
 	}
 	if e.report.Fault == None {
-		e.report.Sentence = "everything answers"
-		if found := e.report.Findings; len(found) > 0 && found[0].Severity.IsFault() {
-			e.report.Sentence = "the masters that are registered answer, but " + found[0].Text()
-		} else if slices.ContainsFunc(e.report.Steps, func(s Step) bool { return s.Warning }) {
-			e.report.Sentence += ", but the warnings need attention"
-		} else if e.Topic != "" {
-			e.report.Sentence += ", and clients can use " + e.Topic
-		}
+		e.report.Sentence = e.verdict()
 	}
 	return e.report
+}
+
+// verdict sums up a report without a fault.
+func (e *examiner) verdict() string {
+	switch found := e.report.Findings; {
+	case len(found) > 0 && found[0].Severity.IsFault():
+		return "the registered masters answer, but " + found[0].Text()
+	case len(found) > 0:
+		return "everything answers, but see the findings"
+	case slices.ContainsFunc(e.report.Steps, func(s Step) bool { return s.Warning }):
+		return "everything answers, but the warnings need attention"
+	case e.Topic != "":
+		return "everything answers, and clients can use " + e.Topic
+	}
+	return "everything answers"
 }
 
 // nameServers returns the name servers that answer.

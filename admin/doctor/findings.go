@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
 
@@ -24,7 +25,7 @@ func (e *examiner) addFindings(ctx context.Context, c *admin.Client, masters []a
 	groups := e.examinedGroups(ctx, c)
 	for _, f := range t.Findings {
 		otherGroup := f.Group != "" && groups != nil && !slices.Contains(groups, f.Group)
-		otherTopic := f.Topic != "" && e.Topic != "" && f.Topic != e.Topic
+		otherTopic := f.Topic != "" && e.Topic != "" && f.Topic != e.Topic && !topicname.IsRetry(f.Topic)
 		mayBeNew := f.Kind == finding.ConsumerRefused || f.Kind == finding.GroupMissing // and so no reader of any topic yet
 		ownTopic := (f.Topic == e.Topic || mayBeNew) && e.Group == ""
 		if ownTopic || (!otherGroup && !otherTopic) {

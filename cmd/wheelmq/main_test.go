@@ -301,7 +301,11 @@ func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 			cmd.Stderr = &stderr
 			_ = cmd.Run()
 			assert.Equal(t, cmd.ProcessState.ExitCode(), 1, "exit code")
-			if got := stderr.String(); strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "wheelmq: ") || !strings.Contains(got, c.want) {
+			got := stderr.String()
+			if strings.HasPrefix(got, "server: ") { // a change names its server first
+				_, got, _ = strings.Cut(got, "\n")
+			}
+			if strings.Count(got, "\n") != 1 || !strings.HasPrefix(got, "wheelmq: ") || !strings.Contains(got, c.want) {
 				t.Errorf("stderr %q, want one line with %q", got, c.want)
 			}
 		})

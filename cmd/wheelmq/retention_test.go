@@ -161,7 +161,7 @@ func TestDisk_RanksAndReportsLossesOnAllGroups(t *testing.T) {
 
 	l.expect(0, "", "config set cleanResourceInterval=100")
 	l.expect(0, "", "topics create orders --set reserve.time=1s")
-	const lost = ": retention has deleted 1 message of orders that group billing had not read"
+	const lost = ": retention has deleted 1 message of orders that consumer group billing had not read"
 	l.await("lag", "broker-a"+lost)
 	l.await("lag billing", "broker-b"+lost)
 	assert.Len(t, printed[lagSample](l, "lag billing").Groups[0].UnreadDeleted, 2)

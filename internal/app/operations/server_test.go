@@ -24,10 +24,10 @@ type running struct{ control.Server }
 func (running) Broker() *broker.Broker { return new(broker.Broker) }
 
 var (
-	failures = []error{control.ErrInvalid, control.ErrNotFound, control.ErrTooLate, control.ErrRefused, control.ErrDown, context.DeadlineExceeded}
-	fail     = defineChange("fail", func(_ context.Context, _ Target, i int) (None, error) { return None{}, failures[i] })
-	hang     = Define("hang", func(ctx context.Context, _ Target, _ None) (None, error) { return <-ctx.Done(), nil })
-	author   = defineChange("author", func(ctx context.Context, t Target, user string) (string, error) { return t.author(user), ctx.Err() })
+	failures  = []error{control.ErrInvalid, control.ErrNotFound, control.ErrTooLate, control.ErrRefused, control.ErrDown, context.DeadlineExceeded}
+	fail      = defineChange("fail", func(_ context.Context, _ Target, i int) (None, error) { return None{}, failures[i] })
+	hang      = Define("hang", func(ctx context.Context, _ Target, _ None) (None, error) { return <-ctx.Done(), nil })
+	askAuthor = defineChange("author", func(ctx context.Context, t Target, user string) (string, error) { return t.author(user), ctx.Err() })
 )
 
 func serve(t *testing.T, wire clock.Clock) (rig.Checks, *Server, *Member) {
@@ -46,9 +46,9 @@ func TestServer_PassesErrorsOn(t *testing.T) {
 	c.Says(shown(fail.On(t.Context(), m, -1)), "fail panicked")
 	c.Says(shown(Operation[string, None]{name: "fail"}.On(t.Context(), m, "text")), "the input of fail")
 	c.Says(shown(Operation[None, None]{name: "future"}.On(t.Context(), m, None{})), "an older WheelMQ")
-	c.Is(shown(author.On(t.Context(), m, "ann")), "ann via "+rig.Host.String())
+	c.Is(shown(askAuthor.On(t.Context(), m, "ann")), "ann via "+rig.Host.String())
 	c.Is(c.Logged("operations request"), 1)
-	c.Must(rig.Err(author.run(rig.Ended(), Target{}, "")))
+	c.Must(rig.Err(askAuthor.run(rig.Ended(), Target{}, "")))
 	assert.ErrorIs(t, rig.Err(m.Backup(t.Context(), nil)), control.ErrRefused)
 	s.Close()
 	c.Says(shown(fail.On(t.Context(), m, 0)), "stopping")

@@ -21,7 +21,7 @@ type Loss struct {
 
 // String returns the clause that commands, pages and findings show.
 func (l Loss) String() string {
-	return fmt.Sprintf("retention has deleted %s of %s that group %s had not read, last at %s because of %s",
+	return fmt.Sprintf("retention has deleted %s of %s that consumer group %s had not read, last at %s because of %s",
 		plural.Count(l.Messages, "message"), l.Topic, l.Group, time.UnixMilli(l.AtMs).UTC().Format(time.RFC3339), l.Setting)
 }
 

@@ -82,15 +82,15 @@ func (f Finding) Text() string {
 
 // Arrange joins what several brokers have found alike, drops the symptoms of a known cause, and puts the worst cause first.
 func Arrange(list []Finding) (arranged []Finding) {
-	explained := make(map[string]bool) // by consumer group
+	explained := make(map[string][]Kind) // by consumer group
 	for _, f := range list {
-		explained[f.Group] = explained[f.Group] || slices.Contains(causesOfLag, f.Kind)
+		explained[f.Group] = append(explained[f.Group], symptoms[f.Kind]...)
 	}
 	places := make(map[[4]string]int)
 	for _, f := range list {
 		key := [...]string{string(f.Severity), f.Evidence, f.Quote, f.Cure}
 		switch i, known := places[key]; {
-		case explained[f.Group] && slices.Contains(symptomsOfLag, f.Kind):
+		case slices.Contains(explained[f.Group], f.Kind):
 		case known:
 			arranged[i].Brokers = slices.Concat(arranged[i].Brokers, f.Brokers)
 			arranged[i].Messages += f.Messages

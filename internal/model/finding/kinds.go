@@ -48,10 +48,8 @@ var (
 	Job          = define("job", Note, "message-missing")
 )
 
-var (
-	causesOfLag   = []Kind{ConsumerRefused, QueueBlocked}
-	symptomsOfLag = []Kind{StandsStill, NoConsumer, FallsBehind}
-)
+// symptoms lists what a cause explains within its consumer group.
+var symptoms = map[Kind][]Kind{ConsumerRefused: {NoConsumer}, QueueBlocked: {StandsStill, NoConsumer, FallsBehind}}
 
 type row struct {
 	rank     int

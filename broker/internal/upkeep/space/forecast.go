@@ -116,8 +116,8 @@ func (o *outlook) goesIn(logOffset int64) (ms int64, setting string) {
 
 // summary says how full the disk is, and whether that needs attention.
 func (o *outlook) summary() (text string, filling bool) {
-	text = fmt.Sprintf("the disk is %.0f %% full, and above %.0f %% sends are refused", o.Ratio()*100, o.limit*100)
-	if o.forces {
+	text = fmt.Sprintf("the disk is %.0f %% full, and above %.0f %% sends are refused", o.Ratio()*100, o.WarnRatio*100)
+	if o.forces && o.Ratio() <= o.WarnRatio {
 		text = fmt.Sprintf("the disk is %.0f %% full, and above %.0f %% the oldest messages go early", o.Ratio()*100, o.limit*100)
 	}
 	ms := o.fullIn(o.endOf(func(at int64) bool { return o.expiresIn(at) <= o.fullIn(at) }))
@@ -190,7 +190,7 @@ func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
 		behind := waited >= max(left, keepsUpMs) || (setting == store.ByDisk && waited >= steps*stepMs)
 		if behind && unread.StoredMs > 0 {
 			list = append(list, finding.UnreadAtRisk.Found(
-				fmt.Sprintf("at this rate, unread messages of group %s in %s go in %s because of %s: %d at risk",
+				fmt.Sprintf("at this rate, unread messages of consumer group %s in %s go in %s because of %s: %d at risk",
 					of.Group, of.Topic, roughly(left), setting, unread.Messages), o.cure(of, setting, rule)).About(of.Group, of.Topic))
 		}
 	}
@@ -203,12 +203,12 @@ func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule) str
 	switch setting {
 	case store.ByTopicTime:
 		hours := (rule.ReserveMs+min(2*rule.ReserveMs, 2*ageAheadMs))/hourMs + 1
-		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq topics set %s --set reserve.time=%dh",
+		return fmt.Sprintf("let the consumers catch up, or keep the messages longer with wheelmq topics set %s --set reserve.time=%dh",
 			plaintext.ShellWord(of.Topic), hours)
 	case store.ByLogTime:
 		age, _ := o.store.FileAge(o.store.MinCommitLogOffset())
-		return fmt.Sprintf("let the group catch up, or keep the messages longer with wheelmq config set fileReservedTime=%d",
+		return fmt.Sprintf("let the consumers catch up, or keep the messages longer with wheelmq config set fileReservedTime=%d",
 			(max(age, o.ReservedMs)+2*ageAheadMs)/hourMs)
 	}
-	return "let the group catch up, add space, or see what would free some with wheelmq disk"
+	return "let the consumers catch up, add space, or see what would free some with wheelmq disk"
 }

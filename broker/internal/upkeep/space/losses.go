@@ -229,7 +229,8 @@ func (s *Service) Findings() (list []finding.Finding) {
 	if losses := s.Losses(""); !s.opts.Standby() {
 		for _, l := range losses[:min(len(losses), maxFindings)] {
 			list = append(list, finding.UnreadDeleted.Found(l.String(),
-				fmt.Sprintf("have the producers send them again if they are needed, then run wheelmq disk accept-loss %s", plaintext.ShellWord(l.Group)),
+				"raise that setting or add space, and let the consumers keep up; "+
+					"have the producers send again what is needed, then run wheelmq disk accept-loss "+plaintext.ShellWord(l.Group),
 			).About(l.Group, l.Topic))
 		}
 	}
