@@ -213,6 +213,10 @@ func (s server) fill() map[string]object {
 		s.call("POST", consume+"/retry?delay=0&handle="+receive()["handle"].(string), "")
 	}
 	values["unsentDeadLetters"] = object{"group": group}
+	values["post-disk-accept-loss"] = object{"group": group}
+	send(topic, "")
+	held := receive()
+	values["post-skip"] = object{"group": group, "topic": topic, "queue": held["queueId"], "offset": held["queueOffset"]}
 	values["resend"] = object{"id": send(topic, "key=k&tag=t&property=a=b")}
 	values["receive"] = object{"topic": topic, "group": group, "max": 16}
 	for _, id := range []string{"getAttributes", "setAttributes", "previewPurge", "purge"} {
