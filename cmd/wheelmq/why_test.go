@@ -217,7 +217,7 @@ func TestWhy_KnowsOfResetsAndLosses(t *testing.T) {
 	id := printed[admin.Sent](l, "send orders x --key lost").MsgID
 	l.expect(0, "", "config set cleanResourceInterval=100")
 	l.expect(0, "", "topics create orders --set reserve.time=1s")
-	const lost = "that group billing had not read, last at"
+	const lost = "that consumer group billing had not read, last at"
 	l.await("why "+id, lost)
 	l.expect(0, lost, "why lost")
 	l.visit(a, "GET /console/find?q=lost", http.StatusOK, lost)

@@ -94,6 +94,16 @@ func (l Locale) Server(text string) string {
 	return l.newReader().read(text).text
 }
 
+var instants = regexp.MustCompile(`\d{4}-\d\d-\d\dT[\d:.]+Z`)
+
+// Event is Server for what has happened to a message. It shows the times in the visitor's zone in English too.
+func (l Locale) Event(text string) string {
+	if l.Language == Chinese {
+		return l.Server(text)
+	}
+	return "It " + instants.ReplaceAllStringFunc(text, func(at string) string { return l.newReader().readTime(at).text })
+}
+
 // A reading is a translation, and the number of letters that it has replaced.
 type reading struct {
 	text    string

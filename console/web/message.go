@@ -198,7 +198,7 @@ func describeWaiting(r *request, m *admin.Message) string {
 	at := cmp.Or(r.Format(due, time.DateTime), "?")
 	switch change := explain.Change(m); {
 	case change != "":
-		return r.Server(change)
+		return r.Event(change)
 	case m.Properties[message.PropertyTimerDelUniqKey] != "", timer.RoleOf(m.Properties[message.PropertyPlan]).Cancels:
 		return r.T("Cancelled")
 	case m.ReconsumeTimes > 0:

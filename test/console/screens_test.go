@@ -57,6 +57,7 @@ func screens(p control.Produce, id string) []screen {
 		{"dead", "dead", "billing"},
 		{"letters", "dead?group=billing", keys},
 		{"parked", "parked", keys},
+		{"disk", "disk", "order-timeouts"},
 		{"transactions", "transactions", keys},
 		{"replicas", "replicas", "docs/run/replication.md"},
 		{"connections", "connections", tag},

@@ -214,9 +214,11 @@ func (s server) fill() map[string]object {
 	}
 	values["unsentDeadLetters"] = object{"group": group}
 	values["post-disk-accept-loss"] = object{"group": group}
-	send(topic, "")
-	held := receive()
-	values["post-skip"] = object{"group": group, "topic": topic, "queue": held["queueId"], "offset": held["queueOffset"]}
+	for range 16 { // each queue gets a message
+		send("held", "")
+	}
+	s.call("POST", "/api/v1/topics/held/groups/"+group+"/receive?wait=1m&invisible=1h&max=32", "")
+	values["post-skip"] = object{"group": group, "topic": "held", "queue": 0, "offset": 0}
 	values["resend"] = object{"id": send(topic, "key=k&tag=t&property=a=b")}
 	values["receive"] = object{"topic": topic, "group": group, "max": 16}
 	for _, id := range []string{"getAttributes", "setAttributes", "previewPurge", "purge"} {

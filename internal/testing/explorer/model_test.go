@@ -65,6 +65,7 @@ type message struct {
 	schedule
 	startedAt int64
 	orphaned  bool   // its topic was deleted while it waited
+	parks     bool   // a retry was waiting when the topic was deleted
 	resent    bool   // as a dead letter
 	recalled  bool   // the counts include it until it is due
 	changedBy *job   // the job that an undo would take back
@@ -270,6 +271,9 @@ func (d *model) remove(before int64) {
 // deleteTopic leaves only dead letters, light queues, and the due retries of groups that pull.
 func (d *model) deleteTopic() {
 	d.remove(d.now + 1)
+	for _, b := range d.debts {
+		b.parks = b.parks || b.state == waiting
+	}
 	d.debts = lists.Where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
 	for _, b := range d.debts {
 		b.stale = true

@@ -79,7 +79,8 @@ func (w *world) compareEntry(e *entry, got explain.Explanation) error {
 	debts := lists.Where(w.debts, func(b *debt) bool { return b.message == e.message && b.name == e.name })
 	err := errorUnless(e.gone || got.Timing != nil, "want a delivery")
 	if e.gone && len(debts) == 0 {
-		return errorUnless(got.State == explain.Expired || (got.State == explain.Dead && e.resent), "want it gone")
+		parked := got.State == explain.Parked || strings.Contains(got.Sentence, "it will be parked")
+		return errorUnless(got.State == explain.Expired || (parked && e.parks) || (got.State == explain.Dead && e.resent), "want it gone")
 	}
 	for _, b := range debts {
 		named := slices.ContainsFunc(got.Groups, func(g explain.Group) bool { return g.Group == b.group.name })

@@ -195,7 +195,7 @@ func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
 		}
 	}
 	slices.SortFunc(list, func(a, b finding.Finding) int { return cmp.Compare(a.Evidence, b.Evidence) })
-	return list[:min(len(list), maxFindings)]
+	return list
 }
 
 // cure advises a time that puts the messages beyond the forecast.

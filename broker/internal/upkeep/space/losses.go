@@ -29,10 +29,9 @@ import (
 )
 
 const (
-	file        = "wheelmqUnread.json"
-	noticeMs    = 24 * hourMs // how long a loss is reported after its last deletion
-	maxRows     = 10_000
-	maxFindings = 50 // of each kind
+	file     = "wheelmqUnread.json"
+	noticeMs = 24 * hourMs // how long a loss is reported after its last deletion
+	maxRows  = 10_000
 )
 
 // Options configure a Service.
@@ -227,7 +226,7 @@ func (s *Service) Losses(group string) (list []diskuse.Loss) {
 // Findings returns a master's losses, and the warnings of the last forecast.
 func (s *Service) Findings() (list []finding.Finding) {
 	if losses := s.Losses(""); !s.opts.Standby() {
-		for _, l := range losses[:min(len(losses), maxFindings)] {
+		for _, l := range losses {
 			list = append(list, finding.UnreadDeleted.Found(l.String(),
 				"raise that setting or add space, and let the consumers keep up; "+
 					"have the producers send again what is needed, then run wheelmq disk accept-loss "+plaintext.ShellWord(l.Group),
