@@ -57,7 +57,7 @@ TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtua
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
 OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
-HISTORIES := 240
+HISTORIES := 330
 # Suites tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 
