@@ -54,7 +54,7 @@ func inOrder(steps ...step) step {
 func onSmallDisk(l *incidentLab) {
 	disk := l.TempDir()
 	if exec.Command("mount", "-t", "tmpfs", "-o", "size=200m", "tmpfs", disk).Run() != nil {
-		l.Skip("cannot mount a small disk")
+		l.Skip("a small disk cannot be mounted here")
 	}
 	l.Cleanup(func() { assert.NoError(l, exec.Command("umount", "-l", disk).Run()) })
 	l.store = filepath.Join(disk, "store")
@@ -130,7 +130,11 @@ var incidents = map[string]incident{
 		again: func(l *incidentLab) { l.send("TAGS:other", "x") }},
 
 	"a message is poisoned": {kind: "queue-blocked", says: `queue 0 of orders: host@\* .* offset 0`, paste: true,
-		cause: inOrder(sending(""), joining("*"), pulling("billing"), passing(4))},
+		cause: inOrder(sending(""), joining("*"), pulling("billing"), passing(4)), mend: func(l *incidentLab) {
+			page := l.fetch(l.a, http.MethodGet, "/console/group?group=billing", "")
+			assert.Contains(l, page, "is blocked in queue 0")
+			assert.Contains(l, page, "Skip the message")
+		}},
 	"a consumer hangs": {kind: "stands-still", says: "billing is connected, but has consumed nothing",
 		cause: inOrder(sending(""), joining("*"), passing(4)), mend: committing(1)},
 	"a consumer is slow": {kind: "falls-behind", says: `billing is more than a minute behind.*\(2 messages\)`, mend: committing(3),

@@ -8,6 +8,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/disk/history/historytest"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
@@ -43,7 +44,12 @@ func TestHistory(t *testing.T) {
 	}
 	goclient.Consumer(t, s.mq.NameServerAddr(), lagging, "orders", hangs, consumer.WithInstance(goclient.InstanceName()+"worker"))
 	b := s.control.Broker()
-	await.Until(t, "the consumer joins", func() bool { return len(b.Consumers(lagging)) > 0 })
+	tools := admin.New(admin.Options{NameServers: []string{s.mq.NameServerAddr()}})
+	defer tools.Close()
+	await.Until(t, "the consumer holds messages of several queues", func() bool {
+		lag, _ := tools.Lag(t.Context(), lagging) // the consumer creates its group
+		return lag.InFlight == 1200
+	})
 	s.advance(5 * time.Hour)
 	s.trade()
 	b.SampleHistory(1)
@@ -56,7 +62,8 @@ func TestHistory(t *testing.T) {
 	b.SampleHistory(180_000)
 
 	s.open("").sees("is connected, but has consumed nothing").press("Yesterday").sees("one step is 10 m", "No record")
-	s.open("").press(lagging).sees("This consumer group has been behind since 2030-03-04 09:00, for 5 h 18 m.", "consumed nothing", "worker")
+	s.open("").press(lagging).sees("This consumer group has been behind since 2030-03-04 09:00, for 5 h 18 m.", "consumed nothing", "worker",
+		"More queues are blocked")
 	for _, page := range []screen{
 		{"history-overview", "?history=week", "Fullest disk"},
 		{"history-topic", "topic?topic=orders&history=day", "Disk, estimated"},
