@@ -26,7 +26,7 @@ type Topology struct {
 	Controllers []*Controller   `json:"controllers"`
 	// Findings lists what needs attention, the worst cause first.
 	Findings []finding.Finding `json:"findings"`
-	// Problems repeats the findings that are faults of servers, and Notes the others.
+	// Problems repeats what is down, or degraded between servers, and Notes the other findings.
 	Problems []replica.Problem `json:"problems"`
 	Notes    []replica.Problem `json:"notes,omitempty"`
 

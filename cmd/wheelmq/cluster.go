@@ -21,7 +21,7 @@ func clusterCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "cluster", Short: "Show masters, slaves and controllers, and what is wrong with them", Args: cobra.NoArgs,
 		Long: "Ask every broker and controller, WheelMQ's or RocketMQ's, compare their answers, and list the findings.\n\n" +
-			"Exit codes: 0 the servers are sound, 8 degraded, 9 a broker group or a broker is down or no broker group takes sends, 6 no name server answers.",
+			"Exit codes: 0 all serve, 8 servers are missing or disagree, 9 a broker group or a broker is down or no broker group takes sends, 6 no name server answers.",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVarP(&cfg.ControllerAddr, "controller", "a", "", "controllers host:port;host:port, instead of the brokers' own")

@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -70,6 +72,14 @@ func filling(percent int64) step {
 	}
 }
 
+// receiving turns the clock until a pull gets messages. A limit earns no turns before the broker has learnt its share.
+func receiving(l *incidentLab) {
+	await.Until(l, "billing gets its turn", func() bool {
+		require.Value(l.b.Control().Advance(l.Context(), time.Second))(l)
+		return l.pull("billing") == remoting.Success
+	})
+}
+
 func freeing(l *incidentLab) { require.NoError(l, os.Remove(l.store+".other")) }
 
 func sendingMegabytes(l *incidentLab) {
@@ -97,7 +107,7 @@ var incidents = map[string]incident{
 	"timers are switched off": {kind: "delays", says: "timerWheelEnable is false", realTime: true,
 		cause: inOrder(sending("TIMER_DELAY_SEC:3600"), restarting("timerWheelEnable=false")), mend: restarting("")},
 	"the topic of a delayed message is gone": {kind: "parked", says: "1 message is parked", paste: true,
-		cause: inOrder(sending("TIMER_DELAY_SEC:30"), running("topics delete orders --yes"), passing(1)), mend: running("topics create orders")},
+		cause: inOrder(sending("TIMER_DELAY_SEC:30"), running("topics delete orders --yes"), passing(1)), mend: running("cluster", "topics create orders")},
 	"a delay is misspelt": {kind: "no-effect", says: "__STARTDELIVERTIME", compared: true,
 		cause: sending("__STARTDELIVERTIME:4000000000000"), mend: running("config set startDeliverTimeEnable=true")},
 	"a delay is too long": {kind: "sends-refused", says: "orders were refused with code 13.*: .", cause: running("config set timerMaxDelaySec=600"),
@@ -154,7 +164,7 @@ var incidents = map[string]incident{
 	"a consumer group is paused":       {kind: "paused", says: "billing is paused", paste: true, cause: running("groups pause billing")},
 	"a consumer group is switched off": {kind: "paused", says: "switched off", paste: true, cause: running("groups set billing --consume=false")},
 	"a message is poisoned below a limit": {kind: "queue-blocked", says: "offset 0", paste: true,
-		cause: inOrder(running("groups set billing --set max.receive.tps=1000"), passing(1), sending(""), joining("*"), pulling("billing"), passing(4))},
+		cause: inOrder(running("groups set billing --set max.receive.tps=1000"), sending(""), joining("*"), receiving, passing(4))},
 	"a consumer is slow below a limit": {kind: "falls-behind", says: "billing", mend: committing(1),
 		cause: inOrder(running("groups set billing --set max.receive.tps=1000"), joining("*"), sending(""), passing(2))},
 	"a limit is too low": {kind: "limited", says: "max.receive.tps holds", paste: true, again: pulling("billing"), mend: committing(1),

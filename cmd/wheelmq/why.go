@@ -17,7 +17,7 @@ func whyCommand() *cobra.Command {
 	var f askFlags
 	var topic string
 	cmd := &cobra.Command{
-		Use: "why ID|KEY", Short: "Explain where a message is and how late it came", Args: cobra.ExactArgs(1),
+		Use: "why ID", Short: "Explain where a message is and how late it came", Args: cobra.ExactArgs(1),
 		Long: "Show where a message is, where its time went and its state in each consumer group. " +
 			"ID is a message id or an offset id.\nFor a timer key or a message key, explain the newest message and list what became of each.\n\n" + askCodes,
 	}

@@ -331,9 +331,12 @@ func TestActions_EachReportsThatItsGroupsFail(t *testing.T) {
 		input.Values.Set("id", id)
 		input.Values.Del("storedBefore")
 		l := newLab(t, down, down)
+		if a.Path() == "skip" { // as with ?broker=a
+			l.members = l.members[:1]
+		}
 		l.addOutsiders(remoting.SystemError)
 		assert.ErrorIs(t, rig.Err(a.Do(t.Context(), l.View, input)), control.ErrDown, a.Route)
-		ownClusterOnly := regexp.MustCompile("{id}|attributes|GET jobs|history").MatchString(a.Route)
+		ownClusterOnly := regexp.MustCompile("{id}|attributes|GET jobs|history|skip").MatchString(a.Route)
 		assert.Equal(t, l.isLeftOut("z"), !ownClusterOnly, a.Route)
 	}
 }

@@ -25,6 +25,7 @@ type Disks struct {
 var readDisk = Define("disk", func(_ context.Context, t Target, _ None) (diskuse.Usage, error) { return t.Broker.DiskUsage() })
 
 func (v *View) disks(ctx context.Context, in None) (all Disks, err error) {
+	v.NameOutsiders("")
 	parts, err := readDisk.All(ctx, v, in)
 	for _, part := range parts {
 		part.Output.Broker = part.Name
@@ -51,6 +52,7 @@ var acceptLoss = defineChange("acceptLoss", func(_ context.Context, t Target, in
 })
 
 func (v *View) acceptLoss(ctx context.Context, in lossInput) (sum AcceptedLoss, err error) {
+	v.NameOutsiders("")
 	parts, err := acceptLoss.All(ctx, v, in)
 	for _, part := range parts {
 		sum.Messages += part.Output
