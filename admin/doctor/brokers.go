@@ -53,7 +53,7 @@ func (e *examiner) countMasters(ctx context.Context, c *admin.Client, masters in
 		e.report.ok(fmt.Sprintf("brokers registered: %d", masters))
 		absent, _ := c.Absent(ctx) // likewise
 		e.report.WithoutMaster = append(e.report.WithoutMaster, absent...)
-	case len(groups) > 0:
+	case len(e.report.WithoutMaster) > 0:
 		e.report.fail(NoMaster, e.report.WithoutMaster[0]+" has slaves but no master, so it takes no messages")
 	default:
 		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
