@@ -8,9 +8,8 @@ import (
 // Health returns the health of the instance.
 func (i *Instance) Health() health.Report {
 	report := i.diagnose()
-	finding.Unquote(report.Findings)
 	for i, f := range report.Findings {
-		report.Findings[i] = f.Anonymous()
+		report.Findings[i] = f.Quoting("").Anonymous()
 	}
 	report.Findings = finding.Shorten(report.Findings, shownFindings)
 	return report

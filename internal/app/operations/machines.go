@@ -3,8 +3,8 @@ package operations
 import (
 	"context"
 	"slices"
-	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/buildinfo"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -42,17 +42,13 @@ func (c *Cluster) Machines(ctx context.Context) ([]Machine, error) {
 		}
 	}
 	machines := make([]Machine, len(members))
-	var asking sync.WaitGroup
-	for i, m := range members {
-		asking.Go(func() {
-			machine, err := askMachine.On(ctx, m, None{})
-			if err != nil {
-				machine.Failure = err.Error()
-			}
-			machine.Name, machine.Addr = m.Name, m.Addr
-			machines[i] = machine
-		})
-	}
-	asking.Wait()
+	tasks.Each(members, func(i int, m *Member) {
+		machine, err := askMachine.On(ctx, m, None{})
+		if err != nil {
+			machine.Failure = err.Error()
+		}
+		machine.Name, machine.Addr = m.Name, m.Addr
+		machines[i] = machine
+	})
 	return machines, err
 }
