@@ -24,6 +24,7 @@ type doubt struct {
 	reason      string                  // why no route is answered, or ""
 	sureSinceMs int64
 	clients     map[uint64]remoting.Conn // that have got a route
+	partings    map[uint64]*parting
 }
 
 // SetCutOff says whether the broker in this process has lost both its group and its controllers.
@@ -77,9 +78,14 @@ func (s *Server) reviewDoubt() (nextMs int64) {
 	return h.nextSilenceMs
 }
 
+// protects reports whether a client is kept from doubtful routes.
+func (s *Server) protects(conn remoting.Conn) bool {
+	return !remoting.IsOwnProxy(conn) && s.opts.Differences.On(difference.StaleRoutesRefused)
+}
+
 // whyDoubtful returns why a client must not get a route, or "". It remembers the clients that get one.
-func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData) string {
-	if remoting.IsOwnProxy(conn) || !s.opts.Differences.On(difference.StaleRoutesRefused) {
+func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData, tooNew bool) string {
+	if !s.protects(conn) {
 		return ""
 	}
 	if s.CutOff() {
@@ -88,8 +94,13 @@ func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData)
 	d := &s.doubt
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.reason != "" {
+	switch p := d.partings[conn.ID()]; {
+	case p != nil:
+		return p.why
+	case d.reason != "":
 		return d.reason
+	case tooNew && len(route.BrokerDatas) == 0:
+		return "no master has registered here yet"
 	}
 	if s.opts.WireClock.NowMillis() < d.sureSinceMs+registrationRoundMs {
 		for _, group := range route.BrokerDatas {
@@ -102,23 +113,11 @@ func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData)
 	return ""
 }
 
-// turnAway refuses a route and disconnects. Only a lost connection makes a Java client choose another name server.
-// The Go client tries the next one only if it gets no answer.
-func (s *Server) turnAway(ex *remoting.Exchange, why string) {
-	s.opts.Differences.Use(difference.StaleRoutesRefused)
-	pending := ex.Defer()
-	if ex.Req.Language == remoting.LanguageGo && ex.Req.Version < remoting.Version {
-		ex.Conn.Close(why)
-	}
-	pending.Reply.Fail(remoting.Errorf(remoting.SystemError, "name server not ready: %s; ask another name server", why))
-	pending.Send()
-	ex.Conn.Close(why)
-}
-
 func (d *doubt) forget(conn remoting.Conn) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.clients, conn.ID())
+	delete(d.partings, conn.ID())
 }
 
 // check is the health check. It never says down: brokers find a name server through the same service as clients do.

@@ -36,10 +36,17 @@ func (f *fixture) wantRoute() *peer {
 func (f *fixture) wantRefusal(why string) {
 	f.t.Helper()
 	client := f.dial("127.0.0.1")
-	reply := client.call(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil)
-	require.Equal(f.t, reply.Code, remoting.SystemError)
-	require.Contains(f.t, reply.Remark, why)
+	client.wantRefused(why, "T", "TBW102")
 	client.wantClosed()
+}
+
+func (p *peer) wantRefused(why string, topics ...string) {
+	p.t.Helper()
+	for _, topic := range topics {
+		reply := p.call(remoting.GetRouteInfoByTopic, []string{"topic", topic}, nil)
+		require.Equal(p.t, reply.Code, remoting.SystemError, topic)
+		require.Contains(p.t, reply.Remark, why)
+	}
 }
 
 func (p *peer) wantClosed() {
@@ -134,6 +141,68 @@ func TestRoute_Doubtful_GoClientGetsNoAnswer(t *testing.T) {
 	client := f.dial("127.0.0.1")
 	require.Value(client.conn.Write(remoting.AppendCommand(nil, &request)))(t)
 	client.wantClosed()
+}
+
+func TestRoute_Refused_TheDefaultTopicIsRefusedToo(t *testing.T) {
+	const why = "has not registered"
+	for name, goOn := range map[string]func(*fixture, *peer){
+		"two threads": func(_ *fixture, p *peer) { p.wantRefused(why, "T", "TBW102", "AUTO_CREATE_TOPIC_KEY") },
+		"a consumer":  func(_ *fixture, p *peer) { p.wantRefused(why, "%RETRY%g") },
+		"a refresh":   func(f *fixture, _ *peer) { f.advance(partingMs) },
+		"a refresh beside sends": func(f *fixture, p *peer) {
+			p.wantRefused(why, "T", "TBW102")
+			f.advance(partingMs / 2)
+			p.wantRefused(why, "T", "TBW102")
+		},
+		"the doubt ends": func(f *fixture, p *peer) {
+			f.join(brokerA)
+			p.wantRefused(why, "TBW102")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := startParallel(t, "", nil)
+			f.join(slaveOfA)
+			client := f.dial("127.0.0.1")
+			client.wantRefused(why, "T")
+			goOn(f, client)
+			client.wantClosed()
+		})
+	}
+}
+
+func TestRoute_BeforeAnyMaster_NoTopicIsCalledMissing(t *testing.T) {
+	f := startParallel(t, "", (*Server).NoteListening)
+	f.advance(gatheringMs)
+	f.wantRefusal("no master has registered")
+	f.advance(registrationRoundMs)
+	assert.Equal(t, f.dial("127.0.0.1").call(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil).Code, remoting.TopicNotExist)
+}
+
+func TestRoute_AtTheStart_WaitsForTheBrokers(t *testing.T) {
+	for name, goOn := range map[string]func(*fixture){
+		"a restart": func(f *fixture) {
+			f.join(brokerA)
+			f.ns.expire()
+			f.join(masterB)
+			f.advance(gatheringMs)
+		},
+		"a new cluster": func(f *fixture) {
+			topics := masterB.wrapper()
+			topics.DataVersion.Timestamp = f.wire.NowMillis()
+			f.ns.RegisterLocal(Registration{BrokerIdentity: remoting.BrokerIdentity{BrokerName: "broker-b", BrokerAddr: masterB.addr}, Topics: topics, ConnID: 1 << 40})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := startParallel(t, "", (*Server).NoteListening)
+			request := remoting.Command{Code: remoting.GetRouteInfoByTopic}
+			request.Ext.Set("topic", "T")
+			client := f.dial("127.0.0.1")
+			require.Value(client.conn.Write(remoting.AppendCommand(nil, &request)))(t)
+			client.must(remoting.GetBrokerClusterInfo, nil, nil) // overtakes the query
+			goOn(f)
+			assert.Contains(t, require.Value(client.in.ReadString(']'))(t), "broker-b")
+		})
+	}
 }
 
 func TestRoute_RocketMQProfile_HasNoDoubt(t *testing.T) {

@@ -51,6 +51,7 @@ func (t *Table) beginOutage(b *broker) {
 func (s *Server) NoteListening() {
 	s.table.mu.Lock()
 	defer s.table.mu.Unlock()
+	s.table.listening = true
 	s.table.startedMs = s.table.nowMs()
 }
 

@@ -52,6 +52,7 @@ type Server struct {
 	relays map[string]openRelay // by broker name
 	retry  RetryShare
 	doubt  doubt
+	early  earlyQueries
 	kick   tasks.Signal
 	tasks  *tasks.Group
 }
@@ -63,6 +64,7 @@ func New(opts Options) *Server {
 	s.table.nowMs = func() int64 { return s.opts.WireClock.NowMillis() }
 	s.table.startedMs, s.table.log = s.table.nowMs(), opts.Log
 	s.doubt.clients = make(map[uint64]remoting.Conn)
+	s.doubt.partings = make(map[uint64]*parting)
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",
 			func() int { n, _ := s.table.Counts(); return n }),
@@ -130,7 +132,7 @@ func (s *Server) Close() (err error) {
 func (s *Server) expire() (nextMs int64) {
 	next, gone := s.table.Expire(s.opts.WireClock.NowMillis())
 	s.report(gone, "broker registration expired")
-	return min(next, s.reviewDoubt())
+	return min(next, s.reviewDoubt(), s.releaseEarly(), s.doubt.endPartings(s.opts.WireClock.NowMillis()))
 }
 
 // wake makes expire look at the brokers again.
@@ -146,6 +148,7 @@ func (s *Server) report(gone []remoting.BrokerIdentity, why string) {
 // RegisterLocal registers the broker of this process, without a socket and without expiry.
 func (s *Server) RegisterLocal(r Registration) {
 	s.table.Register(r, s.opts.WireClock.NowMillis(), func(r *Registration) string { return r.BrokerAddr })
+	s.wake()
 }
 
 // UnregisterLocal removes the broker of this process.

@@ -63,6 +63,7 @@ type Table struct {
 	absent  map[string]string                // the clusters of the groups that have gone, by broker name
 	outages map[string]*outage               // by broker name
 
+	listening bool
 	startedMs int64
 	forgotten []string // the groups that are gone for good, the latest last
 }

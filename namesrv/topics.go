@@ -23,6 +23,10 @@ func (s *Server) Group(brokerName string) map[int64]string {
 }
 
 func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest) error {
+	tooNew := !req.Outages && s.table.awaitsFirstMaster() // a proxy judges the name server's age itself
+	if !req.Outages && s.protects(ex.Conn) && s.holdEarly(ex) {
+		return nil
+	}
 	advertise := s.advertiseOf(ex.Conn, req.Topic)
 	find := s.table.Route
 	if req.Outages {
@@ -36,8 +40,8 @@ func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest)
 	if !ok && req.Topic == message.TopicAutoCreateKey && s.opts.Differences.Use(difference.AutoCreateTopicKey) {
 		route, ok = s.table.Route(message.TopicAutoCreate, advertise)
 	}
-	if why := s.whyDoubtful(ex.Conn, &route); why != "" {
-		s.turnAway(ex, why)
+	if why := s.whyDoubtful(ex.Conn, &route, tooNew); why != "" {
+		s.turnAway(ex, req.Topic, why)
 		return nil
 	}
 	if !ok && req.Outages { // a proxy must know whether this name server is too new to have the topic
