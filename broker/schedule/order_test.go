@@ -348,7 +348,7 @@ func TestService_OffsetsNotSaved(t *testing.T) {
 		l.await("delivery", func() bool { return l.count("T") == int64(i+1) })
 		l.await("health to tell", func() bool {
 			l.clock.Set(l.clock.NowMillis() + 500) // for the log's flush
-			return strings.Contains(part().Reason, "cannot be saved")
+			return strings.Contains(part().Reason, "cannot be saved") && l.says(logrus.ErrorLevel, "cannot be saved") > 0
 		})
 	}
 	assert.Equal(t, l.says(logrus.ErrorLevel, "delay offsets cannot be saved"), 1, "errors")

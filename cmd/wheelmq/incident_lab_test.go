@@ -168,13 +168,14 @@ func (l *incidentLab) awaitFirst(ofDoctor, ofOverview string, meanwhile func(*in
 		if meanwhile != nil {
 			meanwhile(l)
 		}
+		overview := l.overview() // first: only the overview names the kind, and a warning before an incident has similar words
 		_, output := execute(slices.Concat([]string{"doctor"}, strings.Fields(l.at))...)
 		lines = strings.Split(output, "\n")
-		if regexp.MustCompile(ofDoctor).MatchString(lines[0]) && regexp.MustCompile(ofOverview).MatchString(l.overview()) {
+		if regexp.MustCompile(ofDoctor).MatchString(lines[0]) && regexp.MustCompile(ofOverview).MatchString(overview) {
 			return lines
 		}
 		if time.Now().After(end) {
-			l.Fatalf("want %q first; the overview has %.300q, and doctor says\n%s", ofOverview, l.overview(), output)
+			l.Fatalf("want %q first; the overview has %.300q, and doctor says\n%s", ofOverview, overview, output)
 		}
 	}
 }

@@ -125,7 +125,7 @@ var incidents = map[string]incident{
 	"the disk is filling": {kind: "disk-filling", says: "the disk is 8. % full", realTime: true, cause: inOrder(onSmallDisk, filling(82)), mend: freeing},
 	"the disk takes unread messages": {kind: "unread-deleted", says: "billing", realTime: true, paste: true,
 		cause: inOrder(onSmallDisk, sendingMegabytes, filling(88)), mend: inOrder(freeing, committing(9))},
-	"the disk is full": {kind: "disk-full", says: "sends are refused", realTime: true, cause: inOrder(onSmallDisk, filling(95)),
+	"the disk is full": {kind: "disk-full", says: "store: sends are refused", realTime: true, cause: inOrder(onSmallDisk, filling(95)),
 		mend: func(l *incidentLab) {
 			l.expect(exitDown, "sends are refused", "cluster")
 			l.expect(exitUnreachable, "sends are refused", "doctor orders")
