@@ -51,7 +51,10 @@ func (c *Client) askFindings(ctx context.Context, r *Replica) (list []finding.Fi
 	}
 	// The broker's status has the same problems, each with its own remedy.
 	list = slices.DeleteFunc(list, func(f finding.Finding) bool { return strings.HasPrefix(f.Evidence, "replication: ") })
-	notices, _ := c.Notices(ctx, r.Address) // the request above has failed too
+	notices, noticesErr := c.Notices(ctx, r.Address)
+	if err == nil && unless(noticesErr, remoting.NoPermission) != nil {
+		list = append(list, unchecked(noticesErr))
+	}
 	for _, notice := range notices {
 		if !slices.ContainsFunc(list, func(f finding.Finding) bool { return strings.HasSuffix(f.Evidence, notice) }) {
 			list = append(list, finding.NoEffect.Found("a property or a setting has no effect",

@@ -163,15 +163,14 @@ func (s *Service) Count(setting string, below func(topic string) int64) {
 		for of, unread := range lost {
 			old, known := s.rows[of]
 			loss := diskuse.Loss{Group: of.Group, Topic: of.Topic, Messages: unread.Messages, AtMs: now, Setting: setting}
-			switch {
-			case old.reported(now):
+			if old.reported(now) {
 				loss.Messages += old.Loss.Messages
-			case !known && len(s.rows) >= maxRows:
-				continue
-			default:
+			} else {
 				s.opts.Log.Warn(loss)
 			}
-			s.rows[of] = row{Loss: loss, Total: old.Total + unread.Messages, Below: below(of.Topic)}
+			if known || len(s.rows) < maxRows { // further losses stand only in the log
+				s.rows[of] = row{Loss: loss, Total: old.Total + unread.Messages, Below: below(of.Topic)}
+			}
 		}
 	})
 }
