@@ -129,7 +129,7 @@ func (m *liteModel) changeSet(c *modelClient, lite string, names []string) {
 		maps.DeleteFunc(c.set, func(name string, _ bool) bool { return !slices.Contains(set, name) })
 		for _, name := range set {
 			if _, has := c.set[name]; !has {
-				c.set[name] = true
+				c.set[name] = m.mode != exclusive || !slices.ContainsFunc(m.clients, func(o *modelClient) bool { return o.set[name] })
 			}
 		}
 	default:

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"math"
+	"strings"
 	"sync"
 	"time"
+	"unicode/utf8"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -108,7 +110,7 @@ func (s *service) liteChange(ctx context.Context, req *v2.SyncLiteSubscriptionRe
 	change.Arrived = ctx.Value(arrivalKey{}).(time.Time)
 	change.Action, err = convert.LiteAction(req.Action)
 	if change.Action != remoting.LiteCompleteRemove {
-		change.Names = req.LiteTopicSet
+		change.Names = liteNames(ctx, req)
 	}
 	if change.Action != remoting.LitePartialAdd {
 		return change, err
@@ -125,6 +127,17 @@ func (s *service) liteChange(ctx context.Context, req *v2.SyncLiteSubscriptionRe
 	}
 	change.Option = convert.OffsetOption(req.OffsetOption)
 	return change, nil
+}
+
+// liteNames returns the names of a request. Python 5.1.2 adds or removes one name at a time, and may list its letters.
+func liteNames(ctx context.Context, req *v2.SyncLiteSubscriptionRequest) []string {
+	spells := header(ctx, "x-mq-language") == "PYTHON" && header(ctx, "x-mq-client-version") == "5.1.2"
+	if spells && req.Action != v2.LiteSubscriptionAction_COMPLETE_ADD {
+		if name := strings.Join(req.LiteTopicSet, ""); name != "" && utf8.RuneCountInString(name) == len(req.LiteTopicSet) {
+			return []string{name}
+		}
+	}
+	return req.LiteTopicSet
 }
 
 // perSecond counts the events of the current second.

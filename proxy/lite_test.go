@@ -9,6 +9,7 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -244,7 +245,31 @@ func TestLite_ExclusiveTakeoverTellsTheHolder(t *testing.T) {
 		other.put("a", "2")
 		other.put("b", "3")
 		first.consumeLite("b:3", assigned("second"))
+
+		// Python's client ignores the notice, and repeats the name to a broker that has not seen the takeover.
+		second.consumeLite("a:2", assigned("second"))
+		first.status(first.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "a", "b"), v2.Code_OK)
+		l.equal(l.setAtBroker(first)+other.setAtBroker(first), "bb")
+		third := l.connect()
+		third.status(third.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "a", "c"), v2.Code_OK)
+		other.awaitSet(third, "c")
 	})
+}
+
+func TestLite_OnlyTheLettersOfPython512AreJoined(t *testing.T) {
+	l := parallelLab(t).createLite()
+	for client, want := range map[[2]string]string{
+		{"PYTHON", "5.1.2"}: "1 11 12 ab c", {"PYTHON", "5.1.1"}: "1 2 ab c", {"GOLANG", "5.1.2"}: "1 2 ab c",
+	} {
+		u := l.connect()
+		u.ctx = metadata.NewOutgoingContext(u.ctx,
+			metadata.Pairs("x-mq-client-id", u.id, "x-mq-language", client[0], "x-mq-client-version", client[1]))
+		u.subscribe("1").subscribe("1", "1").subscribe("1", "2").subscribe("ab", "c").subscribe("2", "3")
+		u.status(u.syncLite(v2.LiteSubscriptionAction_PARTIAL_REMOVE, nil, "2", "3"), v2.Code_OK)
+		l.equal(l.setAtBroker(u.subscribe("1", "2")), want)
+		u.status(u.syncLite(v2.LiteSubscriptionAction_COMPLETE_ADD, nil, "1", "2"), v2.Code_OK)
+		l.equal(l.setAtBroker(u), "1 2")
+	}
 }
 
 func TestLite_WildcardMemberJoinsWithItsFirstReceive(t *testing.T) {

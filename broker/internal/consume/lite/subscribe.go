@@ -206,6 +206,11 @@ func (s *Service) replaceSet(c *Client, ch *change) error {
 				return err
 			}
 			e = s.subscribe(c, lite)
+			if ch.attributes.Exclusive && e.nextOfPair != nil {
+				e.unlink() // only an addition takes a lite topic from its holder
+				ch.notify(c, lite)
+				break
+			}
 			s.review(e.pair)
 		case e.round == c.round:
 			continue // the request repeats the name
