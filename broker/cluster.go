@@ -43,6 +43,7 @@ type cluster struct {
 	left      func() *lag.Left // its services are assembled after this one
 	placement *placement.Service
 	placed    *remoting.Router // serves sends, recalls and the ends of transactions here, wherever they belong
+	parts     *remoting.Router // serves the parts of a batch
 }
 
 func (b *Broker) assembleCluster() (err error) {
@@ -74,7 +75,8 @@ func (b *Broker) assembleCluster() (err error) {
 	c.placement, err = placement.New(placement.Options{
 		Topics: b.topics, KeyOf: b.timers.KeyOf, Undelayed: b.timers.Undelayed, Names: b.timer, Waits: b.store.Waits, Begin: b.beginPlaced,
 		CancelsByID: b.timers.CancelsByID, Halves: b.halves, Homes: c.homes, Drain: c.drain,
-		Transfer: c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Differences: o.Differences, Log: o.Log, Metrics: o.Metrics,
+		BeginPart: func(frame []byte, from netip.AddrPort) placement.Answer { return begin(c.parts, frame, from) },
+		Transfer:  c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Differences: o.Differences, Log: o.Log, Metrics: o.Metrics,
 	})
 	o.Health.Register("keys", c.homes.Check)
 	o.Health.Register("transfer", c.transfer.Check)
@@ -139,10 +141,11 @@ func (b *Broker) nameServers() []string {
 // withCluster adds the requests of other groups to routes, and lets recalls follow their messages.
 func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
 	c := &b.cluster
-	placed := b.send.Routes()
+	placed, parts := b.send.Routes(), b.send.Routes()
 	for i := range placed {
-		placed[i].Handler = b.send.Store
+		placed[i].Handler, parts[i].Handler = b.send.Store, b.send.ServePart
 	}
+	c.parts = remoting.NewRouter(b.opts.Member.Guard(parts), remoting.RouterOptions{Log: b.opts.Log})
 	placed = append(placed, routes[slices.IndexFunc(routes, func(r remoting.Route) bool { return r.Code == remoting.RecallMessage })])
 	ends := processor.NewEndTransaction(b.halves)
 	ends.Cold = b.cold
@@ -153,7 +156,11 @@ func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
 }
 
 func (b *Broker) beginPlaced(request *remoting.Command, from netip.AddrPort) placement.Answer {
-	conn, err := serveLocally(b.cluster.placed, remoting.AppendCommand(nil, request), from)
+	return begin(b.cluster.placed, remoting.AppendCommand(nil, request), from)
+}
+
+func begin(router *remoting.Router, frame []byte, from netip.AddrPort) placement.Answer {
+	conn, err := serveLocally(router, frame, from)
 	if err != nil {
 		return func(context.Context) (*remoting.Command, error) { return nil, err }
 	}

@@ -28,8 +28,8 @@ func labWithT(t *testing.T) *lab {
 func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
 	l := labWithT(t)
 	at := strconv.FormatInt(startMs+60_000, 10)
-	l.sendTimer("T", "relative", "UNIQ_KEY", "A", "TIMER_DELAY_SEC", "60", "WMQ_SPREAD", "10m")
-	l.sendTimer("T", "again", "UNIQ_KEY", "A", "TIMER_DELIVER_MS", at, "WMQ_SPREAD", " 10 Minutes")
+	l.sendTimer("T", "A", "UNIQ_KEY", "A", "TIMER_DELAY_SEC", "60", "WMQ_SPREAD", "10m")
+	l.sendTimer("T", "A", "UNIQ_KEY", "A", "TIMER_DELIVER_MS", at, "WMQ_SPREAD", " 10 Minutes")
 	l.sendTimer("T", "replaced", "UNIQ_KEY", "B", "TIMER_DELAY_SEC", "60", "WMQ_SPREAD", "10m", "WMQ_TIMER_KEY", "A")
 	l.sendTimer("T", "named", "UNIQ_KEY", "C", "TIMER_DELAY_SEC", "60", "WMQ_SPREAD", "10m", "WMQ_TIMER_KEY", "A")
 	p := l.produce("P")
@@ -37,7 +37,7 @@ func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
 	l.restart()
 	l.advance(11 * time.Minute)
 	by := spread.Offset("A", 600_000)
-	l.same(l.delivered("T"), fmt.Sprintf("relative+%d again+%[1]d named+%[1]d A+%[1]d", 60_000+by))
+	l.same(l.delivered("T"), fmt.Sprintf("A+%d A+%[1]d named+%[1]d A+%[1]d", 60_000+by))
 	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
 		due, _ := message.PropertyGet(v.Properties, message.PropertyTimerDeliverMs)
 		if spread.Asked(v.Properties) || spread.By(v.Properties) != by || string(due) != fmt.Sprint(v.StoreTimestamp) {
@@ -45,6 +45,31 @@ func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
 		}
 		return nil
 	}))
+}
+
+func TestSpread_TellsAReusedIDFromARetry(t *testing.T) {
+	l := labWithT(t)
+	wantDueTimes := func(want int) {
+		t.Helper()
+		times := map[int64]bool{}
+		require.NoError(t, rig.Err(l.broker.EachPending(0, func(p broker.Pending) error {
+			times[p.Due] = true
+			return nil
+		})))
+		require.Equal(t, len(times), want)
+	}
+	sendTwice := func(id, span string) {
+		for i := range 40 {
+			l.sendTimer("T", fmt.Sprint(i%4), "KEYS", fmt.Sprint(i%5), "traceparent", fmt.Sprint(i),
+				"UNIQ_KEY", id, "TIMER_DELAY_SEC", "60", "WMQ_SPREAD", span)
+		}
+	}
+	sendTwice("A", "0s")
+	require.Value(l.broker.Jobs().Submit(t.Context(), bulk.Change{Action: bulk.Reschedule, All: true, SpreadMs: 3_600_000}, ""))(t)
+	await.Until(t, "the end of the job", func() bool { return l.broker.Jobs().Jobs()[0].State == bulk.Done })
+	wantDueTimes(20)
+	sendTwice("B", "1h")
+	wantDueTimes(40)
 }
 
 func TestSpread_RecallAndCancelFindTheMessage(t *testing.T) {

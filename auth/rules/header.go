@@ -104,7 +104,7 @@ func reply(r *request) error {
 	return send(r)
 }
 
-// plain reports whether a send asks for no later work. The handler refuses an unreadable header, and such work in a batch.
+// plain reports whether a send asks for no later work. The handler refuses an unreadable header, and such work in a batch of traces.
 func (r *request) plain() bool {
 	var h remoting.SendMessageRequest
 	return h.Decode(&r.cmd.Ext) != nil || plainsend.Is(h.SysFlag, h.Properties)

@@ -77,13 +77,13 @@ func (s *Service) newDue(c *Change, m *delayed.Message) (due message.Due, err er
 	return due, err
 }
 
-// spreadOffset hashes the key of a named timer, the client's ID of another message, or else the place of its record.
+// spreadOffset hashes the key of a named timer, the ID and content of another message, or else the place of its record.
 func spreadOffset(v *message.View, spanMs int64) int64 {
 	if name := message.TimerName(v.Properties); name != nil {
 		return spread.Offset(name, spanMs)
 	}
 	if id, ok := message.PropertyGet(v.Properties, message.PropertyUniqKey); ok {
-		return spread.Offset(id, spanMs)
+		return spread.OffsetWith(id, spread.Content(v.Body, v.Properties), spanMs)
 	}
 	return spread.Offset(strconv.FormatInt(v.CommitLogOffset, 10), spanMs)
 }

@@ -67,6 +67,9 @@ type SendOptions struct {
 	Placer  Placer         // may be nil
 	Budget  *memory.Budget // may be nil
 	Notices *notice.Board  // may be nil
+	// Apart serves a batch with timers, and may be nil. It needs CheckTimer, which refuses a message without any effect.
+	Apart      func(ex *remoting.Exchange, topic string, alone map[int][]byte) error
+	CheckTimer func(*message.Record) error
 	// Refusals takes the refused sends by topic. It may be nil.
 	Refusals *notice.Refusals
 	// Dedup drops duplicates, and may be nil. With a Placer, Dedup needs Homes.
@@ -90,6 +93,8 @@ type Placer interface {
 
 // errUnplaced ends the handling of a send that the Placer must see first.
 var errUnplaced = errors.New("processor: the send is not placed")
+
+var errEmptyBody = remoting.Errorf(remoting.MessageIllegal, "the message is illegal: its body is empty")
 
 // Send serves SEND_MESSAGE (10), SEND_MESSAGE_V2 (310) and SEND_BATCH_MESSAGE (320).
 //
@@ -231,7 +236,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	}
 	if len(ex.Req.Body) == 0 {
 		s.opts.Differences.Use(difference.EmptyBodyIllegal)
-		return false, remoting.Errorf(remoting.MessageIllegal, "the message is illegal: its body is empty")
+		return false, errEmptyBody
 	}
 	// An updated or recreated topic has a new config pointer.
 	if st.config != config {

@@ -17,7 +17,7 @@ import (
 
 // putBatch stores the messages of a batch with consecutive offsets, all or none. Nothing is
 // added to their properties, as on RocketMQ. A delay inside a batch, which the real
-// broker ignores, is refused.
+// broker ignores, is refused; putApart serves the other timers.
 func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Config) (waits bool, err error) {
 	if err := s.checkBatch(ex, st.header.Properties, config.TopicName); err != nil {
 		return false, err
@@ -33,6 +33,9 @@ func (s *Send) putBatch(ex *remoting.Exchange, st *sendState, config *topic.Conf
 	}
 	if flag, _ := ex.Req.Ext.Get("batch"); string(flag) == "1" {
 		s.opts.Differences.Use(difference.BatchFlagAsNumber)
+	}
+	if st.found.alone != nil {
+		return false, s.putApart(ex, st)
 	}
 	st.keyOfBatch()
 	if (st.dedupsRetries || st.found.dedupKey) && s.dedups(st) {
@@ -59,7 +62,7 @@ func (s *Send) checkBatch(ex *remoting.Exchange, props []byte, topicName string)
 	if most := s.maxBatchBytes.Load(); int64(len(ex.Req.Body)) > most {
 		return appender.Refusal(store.PutResult{Status: store.MessageIllegal, MaxBody: int(most)})
 	}
-	return s.refuseInBatch(props)
+	return s.refuseInBatch(props, s.opts.AnyTime.Asked(props))
 }
 
 // readBatch makes the records of a batch's messages.
@@ -93,7 +96,14 @@ func (s *Send) readBatch(st *sendState, body []byte) error {
 			st.noticeEmptyKey(entry)
 		}
 		rec.Properties = st.withoutInherited(rec, rec.Properties)
-		if err := cmp.Or(s.refuseInBatch(rec.Properties), s.lightInBatch(st, rec)); err != nil {
+		timed := s.opts.AnyTime.Asked(rec.Properties)
+		if timed && s.goesAlone(rec) {
+			if st.found.alone == nil {
+				st.found.alone = make(map[int][]byte)
+			}
+			st.found.alone[len(st.recs)-1], timed = bytes.Clone(rec.Properties), false
+		}
+		if err := cmp.Or(s.refuseInBatch(rec.Properties, timed), s.lightInBatch(st, rec)); err != nil {
 			return err
 		}
 	}
@@ -125,14 +135,14 @@ func (st *sendState) keyOfBatch() {
 }
 
 // refuseInBatch refuses properties that a batch cannot honour.
-func (s *Send) refuseInBatch(props []byte) error {
+func (s *Send) refuseInBatch(props []byte, timed bool) error {
 	if v, ok := message.PropertyGet(props, message.PropertyDelay); ok {
 		if level, err := strconv.Atoi(string(v)); err != nil || level > 0 {
 			s.opts.Differences.Use(difference.BatchDelayRefused)
 			return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: a message of a batch cannot be delayed (DELAY=%s)", v)
 		}
 	}
-	if s.opts.AnyTime.Asked(props) {
+	if timed {
 		s.opts.Differences.Use(difference.BatchDelayRefused)
 		return remoting.Errorf(remoting.MessageIllegal, "the message is illegal: a message of a batch cannot be delayed (TIMER_*)")
 	}

@@ -29,6 +29,8 @@ type foundProperties struct {
 	delayed     bool   // by a level
 	fifo        bool   // has a sharding key
 	replyTo     []byte // REPLY_TO_CLIENT of a request; nil in a reply
+	// alone has, by position, the properties of a batch's messages that need their own send.
+	alone map[int][]byte
 }
 
 var trueValue = []byte("true")

@@ -61,6 +61,7 @@ type Admission struct {
 	opts       AdmissionOptions
 	notes      ruleNotes
 	putOff     putOffSeries
+	recent     *recentIDs
 	limits     atomic.Pointer[Limits]
 	congestion congestion
 	unmatched  unmatched
@@ -68,7 +69,7 @@ type Admission struct {
 
 // NewAdmission returns an Admission.
 func NewAdmission(opts AdmissionOptions) *Admission {
-	a := &Admission{opts: opts, congestion: congestion{countAt: opts.CountAt, random: rand.Float64}}
+	a := &Admission{opts: opts, recent: new(recentIDs), congestion: congestion{countAt: opts.CountAt, random: rand.Float64}}
 	a.Limit(Limits{MaxDelayMs: opts.MaxDelayMs, CongestNum: opts.CongestNum, StartDeliverTime: opts.StartDeliverTime})
 	return a
 }
@@ -114,6 +115,18 @@ func (a *Admission) Admit(rec *message.Record) error {
 	return a.admit(rec, span{})
 }
 
+// Check returns the refusal that Admit has for a record whatever is pending. It changes nothing and reads no disk.
+func (a *Admission) Check(rec *message.Record) error {
+	o, limits, trial := &a.opts, *a.limits.Load(), *rec
+	limits.CongestNum = math.MaxInt32
+	dry := Admission{opts: AdmissionOptions{
+		Enabled: o.Enabled, PrecisionMs: o.PrecisionMs, Virtual: o.Virtual, Clock: o.Clock, Differences: o.Differences,
+	}}
+	dry.limits.Store(&limits)
+	trial.Scratch, trial.Properties = nil, message.PropertySet(nil, rec.Properties, message.PropertyUniqKey, "any") // every send gets one
+	return dry.Admit(&trial)
+}
+
 func (a *Admission) admit(rec *message.Record, over span) error {
 	if asked := namedRequest(rec); asked != nil {
 		if _, derived := topic.GroupOf(rec.Topic); !derived && a.opts.Differences.Use(namedDifference(asked)) {
@@ -144,7 +157,7 @@ func (a *Admission) admit(rec *message.Record, over span) error {
 	}
 	// The limit is the same for every ID of a spread. A cancel follows its message, which a pause files beyond the limit.
 	tooFar := req.targetMs == 0 && due.Ms+over.ms-now > a.limits.Load().MaxDelayMs
-	req.spreadOut(rec, &due, over)
+	req.spreadOut(rec, &due, over, a.recent)
 	past := due.Ms <= now
 	switch {
 	case past && !req.cancels:

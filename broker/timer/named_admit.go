@@ -111,6 +111,9 @@ func (a *Admission) admitNamed(rec *message.Record, asked namedAsk, over span) e
 	if p.rule == "" && !p.cancel && dueMs <= now {
 		return a.admitAtOnce(rec, key)
 	}
+	if asked.get(message.PropertyTimerKey) == "" {
+		a.noticeReusedID(rec, key, p.rule)
+	}
 	return a.admitPlanned(rec, key, &p, dueMs)
 }
 

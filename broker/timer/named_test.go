@@ -338,6 +338,27 @@ func TestSeries_ThatNeverRuns_IsNoticedUntilItIsKept(t *testing.T) {
 	}
 }
 
+func TestSeries_ThatShareAnID_AreNoticed(t *testing.T) {
+	for _, c := range []struct {
+		body, rule string
+		more       property
+		noticed    bool
+	}{
+		{"m", "@daily", property{"traceparent", "retry"}, false},
+		{"other", "@daily", name("k"), false},
+		{"other", "@daily", property{"traceparent", "next"}, true},
+		{"m", "@hourly", property{"traceparent", "next"}, true},
+		{"m", "@daily", property{"tenant", "2"}, true},
+	} {
+		l := labWith(t)
+		l.send("T", "m", key("A"), repeats("@daily"))
+		l.send("T", c.body, key("A"), repeats(c.rule), c.more)
+		notices := map[string]string{}
+		l.notices.AddTo(notices)
+		assert.Equal(t, strings.Contains(fmt.Sprint(notices), "its own WMQ_TIMER_KEY"), c.noticed, "%v", c)
+	}
+}
+
 // Since 2007, summer time skips the hour that this line names.
 func TestSeries_WhoseLaterMatchesAreAllSkipped_EndsAfterAStart(t *testing.T) {
 	l := parallelLab(t, func(l *lab) { l.clock = clock.NewVirtual(time.Date(2006, 3, 12, 0, 0, 0, 0, time.UTC).UnixMilli()) })

@@ -53,7 +53,8 @@ func (a *Admission) admitSpread(rec *message.Record, spanMs int64) error {
 }
 
 // spreadOut moves the due time of a message without a name. A cancel that repeats the span of its message moves with it.
-func (r *request) spreadOut(rec *message.Record, due *message.Due, over span) {
+// A cancel knows only the ID, so the content counts only for further messages with that ID in the same span of time.
+func (r *request) spreadOut(rec *message.Record, due *message.Due, over span, recent *recentIDs) {
 	if over.ms == 0 || r.targetMs > 0 {
 		return
 	}
@@ -62,6 +63,10 @@ func (r *request) spreadOut(rec *message.Record, due *message.Due, over span) {
 		id = message.PlainKey([]byte(rec.Topic), r.props.DelUniqKey)
 	}
 	offsetMs := spread.Offset(id, over.ms)
+	content := spread.Content(rec.Body, rec.Properties)
+	if !r.cancels && recent.reused(hashOfID(rec.Topic, id)+uint64(due.Ms/over.ms), content) {
+		offsetMs = spread.OffsetWith(id, content, over.ms)
+	}
 	due.Ms += offsetMs
 	rec.Properties = spread.AppendApplied(over.room, rec.Properties, offsetMs)
 	r.props, r.moved = message.TimerPropertiesOf(rec.Properties), true

@@ -24,6 +24,7 @@ const (
 	EmptyDedupKey
 	EmptyTimerKey
 	SeriesPutOff
+	SeriesShareID
 	count
 )
 
@@ -38,6 +39,8 @@ var kinds = [count]struct{ name, text string }{
 	EmptyTimerKey:    {"EmptyTimerKey", "a message to %.127q has an empty WMQ_TIMER_KEY, so it replaces nothing and cannot be replaced"},
 	SeriesPutOff: {"SeriesPutOff", "the series %q of topic %.127q never runs: it is sent again before %q is due, and each send " +
 		"starts the wait anew; send it with WMQ_TIMER_KEEP=true"},
+	SeriesShareID: {"SeriesShareID", "different series of topic %.127q were sent with the one message ID %q, so each has replaced " +
+		"the one before; give each its own WMQ_TIMER_KEY"},
 }
 
 // A Board holds the notices of one server. It is safe for concurrent use. A nil Board drops them.
@@ -81,12 +84,14 @@ func (b *Board) PostAbout(kind Kind, subject string, example ...any) {
 	if b == nil {
 		return
 	}
-	b.WithdrawAbout(kind, subject)
 	text := fmt.Sprintf(kinds[kind].text, example...)
-	b.Log.Warn(text)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	cases := append(b.cases[kind], noticed{subject, text})
+	if !slices.Contains(b.cases[kind], noticed{subject, text}) {
+		b.Log.Warn(text)
+	}
+	cases := slices.DeleteFunc(b.cases[kind], func(n noticed) bool { return n.subject == subject })
+	cases = append(cases, noticed{subject, text})
 	b.cases[kind] = cases[max(0, len(cases)-maxCases):]
 }
 

@@ -9,6 +9,9 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/text/duration"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -44,8 +47,22 @@ func Parse(text []byte) (ms int64, err error) {
 
 // Offset returns how much later the message with an ID is due: at least 0 and less than a positive span. All brokers and
 // versions must agree on it, or a client's retry would be due at another time.
-func Offset[ID string | []byte](id ID, spanMs int64) (ms int64) {
-	h := uint64(14695981039346656037) // FNV-1a
+func Offset[ID string | []byte](id ID, spanMs int64) (ms int64) { return OffsetWith(id, 0, spanMs) }
+
+// Content hashes what tells messages with one ID apart, and what no retry changes.
+func Content(body, props []byte) uint64 {
+	sum := xxhash.Sum64(body)
+	message.PropertyEach(props, func(name, value []byte) {
+		if row := property.Of(name); row.SetBy == property.Client && row.Has(property.Identifies) && !row.Has(property.Defers) {
+			sum += (xxhash.Sum64(name) | 1) * xxhash.Sum64(value)
+		}
+	})
+	return sum
+}
+
+// OffsetWith is Offset for an ID and a Content.
+func OffsetWith[ID string | []byte](id ID, content uint64, spanMs int64) (ms int64) {
+	h := 14695981039346656037 ^ content // FNV-1a
 	for i := range len(id) {
 		h = (h ^ uint64(id[i])) * 1099511628211
 	}

@@ -87,11 +87,12 @@ func (s *Service) placeBatch(ex *remoting.Exchange, name string, b *batch, store
 	})
 }
 
-// A part is the messages of a batch that have one home.
+// A part is the messages of a batch that one send carries.
 type part struct {
 	request
 	home, key string
 	positions []int
+	flag      int32 // of a message that goes alone
 
 	answer *remoting.Command
 	err    error

@@ -3,7 +3,7 @@
 //   - A send with a timer key or a dedup key goes to the key's home (package homes). The dedup key of an ordered
 //     message has no home, nor has any key of a static topic. A half message without a dedup key is never passed on.
 //   - If a send has a timer key but no delay and no dedup key, only a cancel goes to the home (undelayed.go).
-//   - The messages of a batch go to the homes of their dedup keys (batch.go).
+//   - The messages of a batch go to the homes of their dedup keys (batch.go). Its timers become single sends (apart.go).
 //   - The end of a transaction follows a half message that went to such a home. A commit that cancels a key sends the
 //     cancel to the key's present home first (end.go).
 //   - Any other send to a group that is being drained goes to a group that takes the topic. Retries and dead letters

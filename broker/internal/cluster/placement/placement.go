@@ -59,15 +59,17 @@ type Options struct {
 	// Waits reports whether answers wait for the disk or for slaves.
 	Waits func() bool
 	// Begin serves a request on this broker, even if another group is the home. It does not wait for the disk or for slaves.
-	Begin    func(request *remoting.Command, from netip.AddrPort) Answer
-	Homes    *homes.Service
-	Drain    *drain.Service
-	Transfer *transfer.Service
-	Peers    *peers.Directory
-	Members  *peers.Members
-	Tasks    *tasks.Group
-	Log      logrus.FieldLogger
-	Metrics  prometheus.Registerer
+	Begin func(request *remoting.Command, from netip.AddrPort) Answer
+	// BeginPart serves a part of a batch like a client's send, without rights and rates.
+	BeginPart func(frame []byte, from netip.AddrPort) Answer
+	Homes     *homes.Service
+	Drain     *drain.Service
+	Transfer  *transfer.Service
+	Peers     *peers.Directory
+	Members   *peers.Members
+	Tasks     *tasks.Group
+	Log       logrus.FieldLogger
+	Metrics   prometheus.Registerer
 
 	Differences *difference.Set
 }
@@ -169,7 +171,7 @@ func (s *Service) Place(ex *remoting.Exchange, h *remoting.SendMessageRequest, s
 func keyOrder(name, key string) string { return name + "\x00" + key }
 
 // keyOf returns the key that decides where a send is stored, or "". A timer key wins over a dedup key: duplicates have
-// the same timer key, and so the same home. Every group refuses a batch with a timer key.
+// the same timer key, and so the same home. Any group can take a batch with timer keys apart.
 func (s *Service) keyOf(name string, h *remoting.SendMessageRequest, code int32) (key string, once bool) {
 	if isBatch(h, code) || !HasHomes(s.opts.Topics, name) {
 		return "", false

@@ -1,0 +1,106 @@
+package placement
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/model/spread"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// maxAtOnce is how many timers of a batch wait together for the disk, the slaves or their homes.
+const maxAtOnce = 128
+
+// Apart serves a valid batch as several sends. alone has, by position, the properties of the messages that need their own send.
+func (s *Service) Apart(ex *remoting.Exchange, name string, alone map[int][]byte) error {
+	order := fmt.Sprint(name, "\x02", ex.Conn.RemoteAddr())
+	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) {
+		parts, messages := s.cut(r.command.Body, alone)
+		for rest := parts; len(rest) > 0; {
+			together := rest[:independent(rest)]
+			rest = rest[len(together):]
+			tasks.Each(together, func(_ int, p *part) { p.answer, p.err = s.sendPart(ctx, r, p, alone[p.positions[0]]) })
+			for _, p := range together {
+				if p.err != nil {
+					return nil, p.err
+				}
+			}
+		}
+		return joinApart(parts, messages)
+	})
+}
+
+// cut returns the parts of a batch in the order of their sends. Only a cancel, a series or a spread gets a key. It has no
+// place in the queue, so it overtakes plain messages: if its home is down, the client's retries do not multiply those.
+func (s *Service) cut(body []byte, alone map[int][]byte) (parts []*part, messages int) {
+	plain := new(part)
+	for ; len(body) > 0; messages++ {
+		item, rest, _ := message.NextInBatch(body) // the batch is valid
+		p, content := plain, body[:len(body)-len(rest)]
+		if props := alone[messages]; props != nil {
+			p, content = &part{flag: item.Flag}, item.Body
+			if message.CancelsByKey(props) || message.PropertyValue(props, message.PropertyRepeat) != nil || spread.Asked(props) {
+				key, _ := s.opts.KeyOf(props)
+				p.key = cmp.Or(key, strconv.Itoa(messages))
+			} else {
+				parts, plain = append(parts, plain), new(part)
+			}
+			parts = append(parts, p)
+		}
+		p.positions, p.command.Body = append(p.positions, messages), append(p.command.Body, content...)
+		body = rest
+	}
+	return slices.DeleteFunc(append(parts, plain), func(p *part) bool { return p.positions == nil }), messages
+}
+
+// independent returns how many of the first parts need no order among themselves.
+func independent(parts []*part) (n int) {
+	for taken := map[string]bool{"": true}; n < min(len(parts), maxAtOnce) && !taken[parts[n].key]; n++ {
+		taken[parts[n].key] = true
+	}
+	return max(n, 1)
+}
+
+// sendPart sends a single message with its properties, or else a batch.
+func (s *Service) sendPart(ctx context.Context, whole *request, p *part, props []byte) (answer *remoting.Command, err error) {
+	var h remoting.SendMessageRequest
+	if err := h.Decode(&whole.command.Ext); err != nil {
+		return nil, err
+	}
+	id := message.PropertyText(h.Properties, message.PropertyUniqKey)
+	h.SysFlag &^= message.SysFlagTransactionMask
+	h.Batch = props == nil
+	if !h.Batch {
+		h.Properties, h.Flag = props, p.flag
+	}
+	if id != "" && message.PropertyValue(props, message.PropertyUniqKey) == nil { // for clients that give only the batch an ID
+		h.Properties = message.PropertySet(nil, h.Properties, message.PropertyUniqKey, fmt.Sprintf("%s%06X", id, p.positions[0]))
+	}
+	var fields remoting.ExtWriter
+	h.EncodeV2(&fields)
+	if err = ctx.Err(); err == nil {
+		answer, err = s.opts.BeginPart(remoting.AppendRequest(nil, remoting.SendMessageV2, 0, 0, &fields, p.command.Body), whole.From)(ctx)
+	}
+	if err != nil {
+		return nil, remoting.Errorf(remoting.SystemError, "the batch may be stored in part: message %d: %v", p.positions[0]+1, err)
+	}
+	return answer, refusal(answer)
+}
+
+// joinApart answers for the first part that may have entered the queue. Clients add each message's position to the offset, and
+// would give one recall handle to all messages.
+func joinApart(parts []*part, messages int) (*remoting.Command, error) {
+	first := max(0, slices.IndexFunc(parts, func(p *part) bool { return p.key == "" }))
+	parts[0], parts[first] = parts[first], parts[0]
+	answer, err := join(parts, messages)
+	if err != nil || messages == 1 {
+		return answer, err
+	}
+	offset, _ := strconv.Atoi(parts[0].field("queueOffset")) // a broker has written it
+	return withFields(answer, map[string]string{"queueOffset": strconv.Itoa(max(0, offset-parts[0].positions[0])), "recallHandle": ""}), nil
+}

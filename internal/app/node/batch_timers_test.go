@@ -1,0 +1,99 @@
+package node_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// autoBatch encodes messages such as "body;A=1;B=2".
+func autoBatch(messages ...string) string {
+	var items []byte
+	for _, m := range messages {
+		body, props, _ := strings.Cut(m, ";")
+		items = appendBatchItem(items, []byte(body), []byte(strings.NewReplacer("=", "\x01", ";", "\x02").Replace(props)))
+	}
+	return string(items)
+}
+
+// sendAutoBatch also expects one offset ID for each message, as Java's accumulator does.
+func (g guarded) sendAutoBatch(user, id string, messages ...string) *remoting.Command {
+	g.t.Helper()
+	reply := g.want(0, user, remoting.SendBatchMessage, withProperties("T", "UNIQ_KEY="+id), autoBatch(messages...))
+	ids := strings.Split(fieldOf(reply, "msgId"), ",")
+	assert.True(g.t, len(ids) == len(messages) && !slices.Contains(ids, ""), "the IDs are %q", ids)
+	return reply
+}
+
+func TestAutoBatch_KeepsTheOrderOfItsQueueAndPaysOnce(t *testing.T) {
+	g := startLimited(t, "startDeliverTimeEnable=true")
+	g.sendAutoBatch("", "A", "0", "1")
+	reply := g.sendAutoBatch("", "B", "gone;WMQ_TIMER_KEY=k;WMQ_REPEAT=@daily", "2", "3;WMQ_TIMER_KEY=k", "4;WMQ_TTL=1h",
+		"5;TIMER_DELAY_MS=0", "spread;TIMER_DELAY_MS=0;WMQ_SPREAD=1h", "6;__STARTDELIVERTIME=0", "7", "series;WMQ_REPEAT=@daily")
+	assert.Equal(t, fieldOf(reply, "queueOffset"), "1", "Java adds each message's position to this offset")
+	assert.Equal(t, fieldOf(reply, "recallHandle"), "")
+	stored := lists.Map(require.Value(g.Control().Messages("T"))(t), func(m control.Message) string { return string(m.Body) })
+	assert.Equal(t, strings.Join(stored, ""), "01234567")
+	pending := lists.Map(require.Value(g.Control().Pending(t.Context()))(t), func(p control.Pending) string { return string(p.Body) })
+	assert.EqualSlices(t, slices.Sorted(slices.Values(pending)), []string{"series", "spread"})
+
+	g.limitTopic("100")
+	g.sendAutoBatch("", "C", slices.Repeat([]string{"-;WMQ_TIMER_KEY=k;WMQ_TIMER_CANCEL=true"}, 200)...)
+	g.want(remoting.FlowControl, "", remoting.SendMessageV2, sendFields("T"), "x")
+}
+
+func TestAutoBatch_ThatIsRefusedStoresNothing(t *testing.T) {
+	g := startLimited(t, protection...)
+	g.addUser("nobody")
+	valid := autoBatch("plain", "now;WMQ_TIMER_KEY=k", "series;WMQ_REPEAT=@daily")
+	for reason, items := range map[string]string{
+		"WMQ_REPEAT":               autoBatch("m;WMQ_REPEAT=often"),
+		"message 4 of the batch":   autoBatch("m;WMQ_TIMER_CANCEL=true"),
+		"WMQ_TTL":                  autoBatch("m;WMQ_TTL=long"),
+		"WMQ_SPREAD needs a delay": autoBatch("m;WMQ_SPREAD=1h"),
+		"body is empty":            autoBatch(";WMQ_TIMER_KEY=k"),
+		"(TIMER_*)":                autoBatch("m;WMQ_TIMER_KEY=k;TIMER_DELAY_SEC=1"),
+		"transactional":            autoBatch("m;WMQ_TIMER_KEY=k;TRAN_MSG=true"),
+		"more than 10000":          strings.Repeat(autoBatch("m;WMQ_TIMER_KEY=k"), 9999),
+	} {
+		assert.Contains(t, g.want(remoting.MessageIllegal, "root", remoting.SendBatchMessage, sendFields("T"), valid+items).Remark, reason)
+	}
+	g.want(remoting.NoPermission, "nobody", remoting.SendBatchMessage, sendFields("T"), valid)
+	g.want(remoting.MessageIllegal, "nobody", remoting.SendBatchMessage, sendFields(message.TopicTrace), valid)
+	g.wantStored(0)
+	assert.Len(t, require.Value(g.Control().Pending(t.Context()))(t), 0)
+}
+
+func TestAutoBatch_ReachesTheHomesOfItsKeysOnce(t *testing.T) {
+	l, a, b := startTwoGroups(t, protection...)
+	putKeys(12, "old", a, b)
+	var messages, cancels, pending, stored []string
+	for i := range 12 {
+		cancel := fmt.Sprint("-;WMQ_TIMER_CANCEL=true;WMQ_TIMER_KEY=k", i)
+		messages = append(messages, "plain", cancel, fmt.Sprint("once;WMQ_DEDUP_KEY=d", i), fmt.Sprint("now;WMQ_TIMER_KEY=n", i))
+		cancels, stored = append(cancels, cancel), append(stored, "plain", "once", "now")
+		if i%2 == 0 {
+			messages, pending = append(messages, fmt.Sprint("series;WMQ_REPEAT=@every 9h;WMQ_TIMER_KEY=k", i)), append(pending, "series")
+		}
+	}
+	a.setAttributes("+dedup.retries=true")
+	b.setAttributes("+dedup.retries=true")
+	first, retried := a.sendAutoBatch("root", "A", messages...), b.sendAutoBatch("root", "A", messages...)
+	assert.Equal(t, fieldOf(retried, "msgId"), fieldOf(first, "msgId"))
+	l.awaitPending(pending)
+	l.wantStored(stored...)
+
+	a.drain("{}")
+	l.awaitPending(pending, b)
+	a.sendAutoBatch("root", "B", append(cancels, "late")...)
+	l.awaitPending(nil)
+	assert.True(t, slices.Contains(b.stored("T"), "late"))
+}
