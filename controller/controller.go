@@ -106,7 +106,9 @@ func (c *Controller) directory() string {
 }
 
 // Close stops the controller. Call it before closing the port, or it takes the closed connections for dead brokers.
+// A leader first passes on its leadership.
 func (c *Controller) Close() error {
+	c.node.Resign()
 	err := c.node.Close()
 	c.deciding.Lock() // lets a decision finish starting its notifications
 	c.cancel()

@@ -138,13 +138,15 @@ func (n *Node) followLeadership() {
 }
 
 // await returns a future's result. Raft abandons some futures when it shuts down.
-func (n *Node) await(f raft.Future) error {
+func (n *Node) await(f raft.Future) error { return awaitUntil(n.ctx, f) }
+
+func awaitUntil(ctx context.Context, f raft.Future) error {
 	result := make(chan error, 1)
 	go func() { result <- f.Error() }()
 	select {
 	case err := <-result:
 		return err
-	case <-n.ctx.Done():
+	case <-ctx.Done():
 		return raft.ErrRaftShutdown
 	}
 }
@@ -165,7 +167,7 @@ func (n *Node) Term() (Term, bool) {
 // may still be applied.
 func (n *Node) Commit(term Term, entry []byte) error {
 	f := n.raft.ApplyLog(raft.Log{Data: entry, Extensions: binary.BigEndian.AppendUint64(nil, term.Number)}, 0)
-	if err := n.await(f); errors.Is(err, raft.ErrNotLeader) {
+	if err := n.await(f); errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipTransferInProgress) {
 		return ErrNotLeader
 	} else if err != nil {
 		return err

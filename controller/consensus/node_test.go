@@ -110,6 +110,17 @@ func TestStoppedLeader_IsOpposedWithoutATimeout(t *testing.T) {
 	await.Until(t, "an election", func() bool { return group[1].raft.CurrentTerm() > term.Number })
 }
 
+func TestResign_PassesOverAStoppedPeer(t *testing.T) {
+	group, _ := startAll(t)
+	group[1].stop()
+	group[2].Resign() // a follower has nothing to pass on
+	await.Until(t, "the successor", func() bool {
+		group[0].Resign()
+		_, leads := group[2].Term()
+		return leads
+	})
+}
+
 func TestDeposedLeader_ConfirmsAndCommitsNothing(t *testing.T) {
 	group, old := startAll(t)
 	require.NoError(t, group[0].Confirm(old))

@@ -8,6 +8,12 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
+const (
+	// handOverPatience outlasts an election among the controllers, and leaves most of a minute for the stop.
+	handOverPatience = 15 * time.Second
+	handOverPause    = 100 * time.Millisecond
+)
+
 // linger precedes a stop. A master hands over and goes on as a slave, which forwards sends and serves pulls until
 // the clients have fetched the new route.
 func (n *node) linger(ctx context.Context) {
@@ -17,10 +23,25 @@ func (n *node) linger(ctx context.Context) {
 	if _, slave := n.member.Master(); slave {
 		return
 	}
-	if _, err := n.member.Demote(ctx, replica.Change{}); err != nil {
+	length := time.Duration(n.cfg.StopLingerSeconds) * time.Second
+	if err := n.handOver(ctx, min(length, handOverPatience)); err != nil {
 		n.log.WithError(err).Warn("the master cannot hand over before its stop")
 		return
 	}
 	n.log.WithField("seconds", n.cfg.StopLingerSeconds).Info("handed over; forwarding to the new master before the stop")
-	tasks.Pause(ctx, time.Duration(n.cfg.StopLingerSeconds)*time.Second)
+	tasks.Pause(ctx, length)
+}
+
+// handOver repeats a failed demotion, because the controllers' leader or the successor may stop in the same moment.
+func (n *node) handOver(ctx context.Context, patience time.Duration) error {
+	repeating, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	_, err := n.member.Demote(ctx, replica.Change{})
+	if err != nil {
+		n.log.WithError(err).Info("the master cannot hand over yet, and tries again")
+	}
+	for err != nil && tasks.Pause(repeating, handOverPause) {
+		_, err = n.member.Demote(ctx, replica.Change{})
+	}
+	return err
 }

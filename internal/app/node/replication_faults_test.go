@@ -248,3 +248,23 @@ func TestLinger_MasterHandsOverBeforeItsStop(t *testing.T) {
 	slave.awaitWritable()
 	assert.Equal(t, master.logged("forwarding to the new master before the stop"), 1, "the master did not go on as a slave")
 }
+
+func TestLinger_MasterRepeatsAFailedHandOver(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	master := join(t, controller, "stopLingerSeconds=600")
+	master.awaitWritable()
+	cable := newCable(t, controller)
+	cable.silent.Store(true)
+	slave := join(t, cable.addr)
+
+	ctx, endLinger := context.WithCancel(t.Context())
+	var stopping sync.WaitGroup
+	defer stopping.Wait()
+	defer endLinger()
+	stopping.Go(func() { _ = master.Close(ctx) }) // may report the cancelled context
+	await.Until(t, "a failed hand-over", func() bool { return master.logged("cannot hand over") > 0 })
+	cable.silent.Store(false)
+	await.Until(t, "the linger", func() bool { return master.logged("forwarding to the new master before the stop") > 0 })
+	slave.awaitWritable()
+}
