@@ -58,6 +58,21 @@ func wrap(err error) error {
 	return fmt.Errorf("sort in a temporary file, whose directory TMPDIR chooses: %w", err)
 }
 
+// createFile falls back to the working directory, unless the user has chosen tempDir. The container image has no /tmp,
+// and works in its volume.
+func createFile(tempDir string) (*os.File, error) {
+	const prefix = "wheelmq-sort-"
+	file, tempErr := os.CreateTemp(tempDir, prefix)
+	if tempErr == nil || os.Getenv("TMPDIR") != "" {
+		return file, tempErr
+	}
+	file, err := os.CreateTemp(".", prefix)
+	if err != nil {
+		return nil, fmt.Errorf("%w; %w", tempErr, err)
+	}
+	return file, nil
+}
+
 func (s *Sorter) sortHeld() {
 	slices.SortFunc(s.held, func(a, b record) int { return compare(a.head, b.head) })
 }
@@ -65,7 +80,7 @@ func (s *Sorter) sortHeld() {
 // spill writes the held records as one run.
 func (s *Sorter) spill() (err error) {
 	if s.file == nil {
-		if s.file, err = os.CreateTemp("", "wheelmq-sort-"); err != nil {
+		if s.file, err = createFile(os.TempDir()); err != nil {
 			return err
 		}
 		// A kill then leaves nothing behind. Windows refuses this, so Close tries again.
