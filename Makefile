@@ -62,7 +62,7 @@ HISTORIES := 330
 AT_ONCE := 3
 
 help: ## this list
-	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 18
 
 run: build ## build and run name server and broker in one process
 	$(BIN) serve
@@ -142,6 +142,9 @@ test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both ser
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
 
+test-kubernetes: deps build $(OLDER_BIN) ## the chart on a real control plane: thirty rolling updates under Java producers; needs micromamba
+	cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OLDER_BIN=$(OLDER_BIN) go test -count=1 -timeout 60m -parallel 9 -v ./kubernetes -control-plane
+
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
@@ -188,4 +191,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-kubernetes crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

@@ -134,6 +134,7 @@ func TestValues_MistakesAreNamed(t *testing.T) {
 		"group: [a]":                      "group",
 		"storage: {Size: 100Gi}":          "Size",
 		"serviceMonitor: {enabled: 'no'}": "enabled",
+		"extraEnv: {TZ: UTC}":             "extraEnv",
 		"groups: 2":                       "groups",
 		"groups: [a, a]":                  "groups",
 		"groups: [Broker_A]":              "groups",
@@ -143,5 +144,40 @@ func TestValues_MistakesAreNamed(t *testing.T) {
 		if out, err := helmTemplate(values); err == nil || !strings.Contains(string(out), want) {
 			t.Errorf("%q: got %v, %.200s; want an error with %q", values, err, out, want)
 		}
+	}
+}
+
+const usualValues = `
+image: {tag: 20260101, pullPolicy: Always}
+imagePullSecrets: [plain, {name: named}]
+resources: {requests: {memory: 3G}}
+commonLabels: {cost: 12345678, app.kubernetes.io/name: other}
+commonAnnotations: {owner: "a: b"}
+podLabels: {team: shop}
+podAnnotations: {scrape: true}
+service: {annotations: {balancer: inner}}
+extraEnv: [{name: GOMAXPROCS, value: 2}]
+extraEnvFrom: [{secretRef: {name: keys}}]
+extraVolumes: [{name: tls, secret: {secretName: mq-tls}}]
+extraVolumeMounts: [{name: tls, mountPath: /etc/tls}]
+nodeSelector: {disk: ssd}
+tolerations: [{operator: Exists}]
+`
+
+func TestValues_ReachEveryPod(t *testing.T) {
+	requireHelm(t)
+	for groups, sets := range map[string]int{"groups: []": 1, "groups: [a]": 2} {
+		out, err := helmTemplate(usualValues + groups)
+		require.NoError(t, err, "%s", out)
+		text := strings.Join(strings.Fields(string(out)), " ")
+		for _, want := range []string{
+			"wheelmq:20260101 ", "imagePullPolicy: Always", "imagePullSecrets: - name: plain - name: named", "limits: memory:",
+			`cost: "12345678"`, "owner: 'a: b'", "team: shop", `scrape: "true"`, `"balancer":"inner"`, `GOMAXPROCS value: "2"`,
+			"name: keys", "secretName: mq-tls", "mountPath: /etc/tls", "disk: ssd", "operator: Exists",
+		} {
+			assert.Equal(t, strings.Count(text, want), sets, "%s with %s", want, groups)
+		}
+		assert.Contains(t, text, "limits: memory: 3G ", "a request above the default limit")
+		assert.False(t, strings.Contains(text, "name: other"), "a common label replaces one that selects")
 	}
 }

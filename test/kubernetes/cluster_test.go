@@ -2,6 +2,8 @@ package kubernetes
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +12,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -29,6 +30,8 @@ func TestMain(m *testing.M) { lab.Main(m, prepare) }
 
 func checkout() string { return filepath.Dir(peer.ModuleDir()) }
 
+func chart() string { return filepath.Join(checkout(), "deploy/helm/wheelmq") }
+
 func prepare() error {
 	bin, err := peer.Binary()
 	if err != nil {
@@ -38,6 +41,12 @@ func prepare() error {
 		return os.Setenv("WHEELMQ_BIN", bin) // the script would compile Helm
 	}
 	install := exec.Command(filepath.Join(checkout(), "tools/release/tool.sh"), "helm")
+	if *withControlPlane {
+		install.Args = append(install.Args, "kubernetes")
+		if _, err := peer.Classpath(context.Background()); err != nil {
+			return err
+		}
+	}
 	install.Stderr = os.Stderr
 	path, err := install.Output()
 	return errors.Join(err, os.Setenv("PATH", strings.TrimSpace(string(path))), os.Setenv("WHEELMQ_BIN", bin))
@@ -68,8 +77,9 @@ type probe struct {
 }
 
 type container struct {
-	Args []string
-	Env  []struct {
+	Image string
+	Args  []string
+	Env   []struct {
 		Name, Value string
 		ValueFrom   struct {
 			FieldRef struct {
@@ -107,8 +117,11 @@ type object struct {
 			Port   int
 			Target string `yaml:"targetPort"`
 		}
+		Strategy struct {
+			Rolling struct{ Partition int } `yaml:"rollingUpdate"`
+		} `yaml:"updateStrategy"`
 		Template struct {
-			Metadata struct{ Labels labels }
+			Metadata struct{ Labels, Annotations labels }
 			Spec     struct {
 				Containers []container
 				Affinity   yaml.Node
@@ -129,15 +142,16 @@ func (o *object) selector(t *testing.T) (selector labels) {
 	return nested.MatchLabels
 }
 
-func helmTemplate(values string) ([]byte, error) {
-	helm := exec.Command("helm", "template", "mq", filepath.Join(checkout(), "deploy/helm/wheelmq"), "-n", "shop", "-f", "-")
+func helmTemplate(values string, flags ...string) ([]byte, error) {
+	helm := exec.Command("helm", "template", "mq", chart(), "-n", "shop", "-f", "-")
+	helm.Args = append(helm.Args, flags...)
 	helm.Stdin = strings.NewReader(values)
 	return helm.CombinedOutput()
 }
 
-func render(t *testing.T, values string) (objects []*object) {
+func render(t *testing.T, values string, flags ...string) (objects []*object) {
 	t.Helper()
-	out, err := helmTemplate(values)
+	out, err := helmTemplate(values, flags...)
 	require.NoError(t, err, "%s", out)
 	for decoder := yaml.NewDecoder(bytes.NewReader(out)); ; {
 		o := new(object)
@@ -159,7 +173,7 @@ type pod struct {
 	container
 	t       *testing.T
 	name    string
-	labels  labels
+	volumes map[string]string // directories by name
 	command []string
 	log     string
 	disk    *lab.Disk
@@ -180,11 +194,12 @@ func install(t *testing.T, values string) *cluster {
 	hosts := "127.0.0.1 localhost\n"
 	for _, set := range ofKind(objects, "StatefulSet") {
 		for index := range set.Spec.Replicas {
-			p := newPod(t, network.AddHost(), set, index, ofKind(objects, "Secret")[0])
+			p := newPod(t, network.AddHost(), fmt.Sprint(set.Metadata.Name, "-", index))
+			p.configure(set.Spec.Template.Spec.Containers[0], ofKind(objects, "Secret")[0].StringData["broker.conf"])
 			c.pods = append(c.pods, p)
 			for _, service := range ofKind(objects, "Service") {
 				switch name := service.Metadata.Name; {
-				case !service.selector(t).selects(p.labels):
+				case !service.selector(t).selects(set.Spec.Template.Metadata.Labels):
 				case service.Spec.ClusterIP != "None":
 					hosts += fmt.Sprintf("%s %s.shop.svc\n", p.IP, name)
 				case name == set.Spec.ServiceName && service.Spec.Unready:
@@ -211,12 +226,24 @@ func setHosts(t *testing.T, text string) {
 	t.Cleanup(func() { require.NoError(t, exec.Command("umount", "/etc/hosts").Run()) })
 }
 
-func newPod(t *testing.T, host *lab.Host, set *object, index int, secret *object) *pod {
+func newPod(t *testing.T, host *lab.Host, name string) *pod {
 	p := &pod{
-		Host: host, container: set.Spec.Template.Spec.Containers[0], t: t, name: fmt.Sprint(set.Metadata.Name, "-", index),
-		labels: set.Spec.Template.Metadata.Labels, log: filepath.Join(t.TempDir(), "log"),
+		Host: host, t: t, name: name, log: filepath.Join(t.TempDir(), "log"),
+		volumes: map[string]string{"data": t.TempDir(), "config": t.TempDir()},
 	}
-	fields := map[string]string{"metadata.name": p.name, "metadata.labels['apps.kubernetes.io/pod-index']": strconv.Itoa(index)}
+	p.disk = lab.Mount(t, p.volumes["data"], 256)
+	t.Cleanup(func() {
+		if text, _ := os.ReadFile(p.log); t.Failed() {
+			t.Logf("%s:\n%s", p.name, text)
+		}
+	})
+	return p
+}
+
+// configure prepares the next start. The image tag "older" stands for the last release.
+func (p *pod) configure(c container, config string) {
+	p.container = c
+	fields := map[string]string{"metadata.name": p.name, "metadata.labels['apps.kubernetes.io/pod-index']": p.name[len(p.name)-1:]}
 	var replacements []string
 	p.command = []string{"env", "-i"}
 	for _, variable := range p.Env {
@@ -225,26 +252,32 @@ func newPod(t *testing.T, host *lab.Host, set *object, index int, secret *object
 		replacements = append(replacements, "$("+variable.Name+")", value)
 	}
 	for _, mount := range p.Mounts {
-		dir := t.TempDir()
-		replacements = append(replacements, "="+mount.Path+"/", "="+dir+"/")
-		if mount.Name == "data" {
-			p.disk = lab.Mount(t, dir, 256)
-			continue
-		}
-		for name, text := range secret.StringData {
-			require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o400))
-		}
+		replacements = append(replacements, "="+mount.Path+"/", "="+p.volumes[mount.Name]+"/")
 	}
-	p.command = append(p.command, os.Getenv("WHEELMQ_BIN"))
+	require.NoError(p.t, os.WriteFile(filepath.Join(p.volumes["config"], "broker.conf"), []byte(config), 0o600))
+	binary := os.Getenv("WHEELMQ_BIN")
+	if strings.HasSuffix(p.Image, ":older") {
+		binary = cmp.Or(os.Getenv("WHEELMQ_OLDER_BIN"), binary)
+	}
+	p.command = append(p.command, binary)
 	for _, arg := range p.Args {
 		p.command = append(p.command, strings.NewReplacer(replacements...).Replace(arg))
 	}
-	t.Cleanup(func() {
-		if text, _ := os.ReadFile(p.log); t.Failed() {
-			t.Logf("%s:\n%s", p.name, text)
-		}
+}
+
+// exec runs wheelmq in the pod's network and environment, as kubectl exec does.
+func (p *pod) exec(args ...string) string {
+	p.t.Helper()
+	output := filepath.Join(p.t.TempDir(), "output")
+	process := p.Start(p.volumes["data"], output, slices.Concat(p.command[:len(p.command)-len(p.Args)], args)...)
+	var err error
+	await.Until(p.t, "the end of "+args[0], func() (ended bool) {
+		ended, err = process.Ended()
+		return ended
 	})
-	return p
+	text := require.Value(os.ReadFile(output))(p.t)
+	require.NoError(p.t, err, "wheelmq %v in %s: %s", args, p.name, text)
+	return string(text)
 }
 
 func (p *pod) start() { p.process, p.started = p.Start("/", p.log, p.command...), time.Now() }

@@ -12,12 +12,18 @@ found=
 # go_tool COMMAND VERSION CONDA_PACKAGE GO_PACKAGE
 go_tool() {
   local dir=$cache/$1-$2
-  found+=$dir/bin:
-  [ -x "$dir/bin/$1" ] && return
-  command -v micromamba >/dev/null && micromamba create -qy -p "$dir" --override-channels -c conda-forge "$3=$2" && return
+  conda_tool "$@" && return
   # A module of its own, because `go install` refuses tools whose go.mod has exclude directives.
   mkdir -p "$dir"
   (cd "$dir" && echo 'module tool' >go.mod && go get "$4@v$2" && go build -o "bin/$1" "$4")
+}
+
+# conda_tool COMMAND VERSION CONDA_PACKAGE
+conda_tool() {
+  local dir=$cache/$1-$2
+  found+=$dir/bin:
+  [ -x "$dir/bin/$1" ] && return
+  command -v micromamba >/dev/null && micromamba create -qy -p "$dir" --override-channels -c conda-forge "$3=$2"
 }
 
 # debian_tool COMMAND PACKAGE...
@@ -48,6 +54,10 @@ for tool; do
     actionlint) go_tool actionlint 1.7.12 actionlint github.com/rhysd/actionlint/cmd/actionlint ;;
     docker-compose) go_tool docker-compose 5.5.1 docker-compose github.com/docker/compose/v5/cmd ;;
     helm) go_tool helm 4.2.0 kubernetes-helm helm.sh/helm/v4/cmd/helm ;;
+    kubernetes)
+      if ! conda_tool etcd 3.4.16 etcd || ! conda_tool kube-apiserver 1.34.3 kubernetes-server; then
+        echo "etcd and Kubernetes need micromamba and conda-forge" && exit 1
+      fi ;;
     runc | debootstrap) debian_tool "$tool" "$tool" ;;
     dockerd) debian_tool dockerd docker.io containerd ;;
     *) echo "unknown tool $tool" && exit 1 ;;

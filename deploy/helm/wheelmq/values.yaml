@@ -1,6 +1,9 @@
 image:
   repository: ghcr.io/wheelmq/wheelmq
-  tag: "" # default: the chart's appVersion
+  tag: "" # default: the chart's appVersion. Quote a tag such as "1.10", which YAML reads as 1.1.
+  pullPolicy: ""
+
+imagePullSecrets: [] # such as [{name: registry}]
 
 # Without groups the chart runs one server. With them, such as [a, b], it runs three brokers for each group, and three
 # name servers that are also the controllers. That needs Kubernetes 1.28 and three nodes.
@@ -14,13 +17,31 @@ config: ""
 
 service:
   type: ClusterIP
+  annotations: {}
 
 storage:
-  size: 10Gi
+  size: 10Gi # after you raise it, helm upgrade prints the commands that enlarge the disks
   className: ""
 
+# The server sizes its buffers by the memory limit. A larger request raises the limit, and "limits: null" removes it.
 resources:
   requests: {cpu: 100m, memory: 128Mi}
+  limits: {memory: 2Gi}
+
+# For all objects and pods.
+commonLabels: {}
+commonAnnotations: {}
+
+# For all pods, in the syntax of Kubernetes.
+podLabels: {}
+podAnnotations: {}
+extraEnv: [] # such as [{name: TZ, value: Asia/Shanghai}]
+extraEnvFrom: []
+extraVolumes: [] # such as [{name: tls, secret: {secretName: mq-tls}}]
+extraVolumeMounts: [] # such as [{name: tls, mountPath: /etc/tls}]
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
 
 # The keys below, up to serviceMonitor, apply only with groups.
 
@@ -29,6 +50,7 @@ nameServers:
     size: 1Gi
   resources:
     requests: {cpu: 50m, memory: 64Mi}
+    limits: {memory: 1Gi}
 
 # The pods of a group never share a value of this label. "preferred" lets them, for a trial on fewer than three nodes.
 antiAffinity:
@@ -37,6 +59,9 @@ antiAffinity:
 
 # How long a master that is stopped goes on as a slave and forwards sends. Clients fetch their routes every 30 s.
 stopLingerSeconds: 35
+
+# Lets helm upgrade stop a pod while another one of its set is down. Sends then fail until one of them is back.
+updateWithPodsDown: false
 
 # Needs the Prometheus operator.
 serviceMonitor:

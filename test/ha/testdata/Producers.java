@@ -1,10 +1,12 @@
+import java.time.Instant;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.common.message.Message;
 
 /**
  * Sends until it is killed, with one producer that has the default settings and one that asks for the route every
- * second. It prints "name began ended" for each SEND_OK, in ms since 1970. Arguments: name server, topic.
+ * second. It prints "name began ended" for each SEND_OK, in ms since 1970, and "failed name time cause" otherwise.
+ * Arguments: name server, topic.
  */
 public final class Producers {
     public static void main(String[] args) throws Exception {
@@ -24,11 +26,14 @@ public final class Producers {
             try {
                 Thread.sleep(50);
                 long began = System.currentTimeMillis();
-                if (producer.send(new Message(topic, new byte[16])).getSendStatus() == SendStatus.SEND_OK) {
+                SendStatus status = producer.send(new Message(topic, new byte[16])).getSendStatus();
+                if (status == SendStatus.SEND_OK) {
                     System.out.println(producer.getProducerGroup() + " " + began + " " + System.currentTimeMillis());
+                } else {
+                    System.out.println("failed " + producer.getProducerGroup() + " " + Instant.now() + " " + status);
                 }
             } catch (Exception e) {
-                System.out.println(e.getClass().getSimpleName());
+                System.out.println("failed " + producer.getProducerGroup() + " " + Instant.now() + " " + e.getCause() + " " + e);
             }
         }
     }

@@ -11,96 +11,30 @@ With a "part" it has three pods on different nodes and a disruption budget; with
 {{- $name = printf "%s-%s" $name .part }}
 {{- $labels = printf "%s\napp.kubernetes.io/component: %s\nwheelmq.io/part: %q" $labels .command .part }}
 {{- end }}
+{{- $_ := merge . (dict "name" $name "labels" $labels) }}
+{{- $pod := include "wheelmq.pod" . | fromYaml }}
+{{- with $pod.Error }}{{ fail . }}{{ end }}
+{{- $_ = set . "checksum" (toJson $pod | sha256sum) }}
+{{- $_ = set $pod.metadata.annotations "checksum/pod" .checksum }}
 apiVersion: apps/v1
 kind: StatefulSet
-metadata:
-  name: {{ $name | quote }}
-  labels: {{- $labels | nindent 4 }}
+metadata: {{- include "wheelmq.metadata" . | nindent 2 }}
 spec:
   {{- if .part }}
   replicas: 3
   serviceName: "{{ $root.Release.Name }}-pods"
   podManagementPolicy: Parallel # no pod is ready alone
   minReadySeconds: 5
+  updateStrategy:
+    type: RollingUpdate
+    rollingUpdate: {partition: {{ include "wheelmq.partition" . }}}
   {{- else }}
   replicas: 1 # a second pod would not join the first: set groups instead
   serviceName: {{ $name | quote }}
   {{- end }}
   selector:
     matchLabels: {{- $labels | nindent 6 }}
-  template:
-    metadata:
-      labels: {{- $labels | nindent 8 }}
-      annotations:
-        checksum/config: {{ $values.config | sha256sum | quote }}
-    spec:
-      automountServiceAccountToken: false
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ add 60 (.lingerSeconds | default 0) }}
-      securityContext:
-        runAsNonRoot: true
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- if .part }}
-      {{- $term := dict "topologyKey" $values.antiAffinity.topologyKey "labelSelector" (dict "matchLabels" (fromYaml $labels)) }}
-      affinity:
-        podAntiAffinity:
-          {{- if eq $values.antiAffinity.rule "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $term }}]
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
-          {{- end }}
-      {{- end }}
-      containers:
-        - name: wheelmq
-          image: "{{ $values.image.repository }}:{{ $values.image.tag | default $root.Chart.AppVersion }}"
-          args:
-            - {{ .command }}
-            - --config=/etc/wheelmq/broker.conf
-            - --store=/data/wheelmq-data
-            {{- range .settings }}
-            - {{ . | quote }}
-            {{- end }}
-          {{- if .part }}
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - name: POD_INDEX
-              valueFrom: {fieldRef: {fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']"}}
-            - name: NAMESRV_ADDR # also for kubectl exec
-              value: {{ include "wheelmq.nameServers" $root | quote }}
-          {{- end }}
-          ports:
-            {{- range $port, $number := .ports }}
-            - {name: {{ $port }}, containerPort: {{ $number }}}
-            {{- end }}
-            - {name: http, containerPort: 9878}
-          startupProbe: # allows an hour for the recovery of a large store
-            httpGet: {path: /live, port: http}
-            periodSeconds: 1
-            failureThreshold: 3600
-          livenessProbe:
-            httpGet: {path: /live, port: http}
-            timeoutSeconds: 5
-          readinessProbe:
-            httpGet: {path: {{ .ready | quote }}, port: http}
-            {{- if eq .command "namesrv" }}
-            initialDelaySeconds: 2 # the brokers register within a second
-            {{- end }}
-            periodSeconds: 2
-            timeoutSeconds: 5
-          resources: {{- toYaml .resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: data, mountPath: /data}
-            - {name: config, mountPath: /etc/wheelmq, readOnly: true}
-      volumes:
-        - name: config
-          secret: {secretName: {{ $root.Release.Name | quote }}}
+  template: {{- toYaml $pod | nindent 4 }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:
@@ -109,14 +43,12 @@ spec:
         storageClassName: {{ . | quote }}
         {{- end }}
         resources:
-          requests: {storage: {{ .size | quote }}}
+          requests: {storage: {{ include "wheelmq.claimSize" . | quote }}}
 {{- if .part }}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata:
-  name: {{ $name | quote }}
-  labels: {{- $labels | nindent 4 }}
+metadata: {{- include "wheelmq.metadata" . | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:

@@ -1,6 +1,6 @@
 apiVersion: v1
 kind: Secret
-metadata: {{- include "wheelmq.metadata" . | nindent 2 }}
+metadata: {{- include "wheelmq.metadata" (dict "root" .) | nindent 2 }}
 stringData:
   broker.conf: |
     # Written by Helm from the value "config".

@@ -1,6 +1,6 @@
 apiVersion: v1
 kind: Service
-metadata: {{- include "wheelmq.metadata" . | nindent 2 }}
+metadata: {{- include "wheelmq.metadata" (dict "root" . "annotations" .Values.service.annotations) | nindent 2 }}
 spec:
   type: {{ .Values.service.type }}
   selector: {{- include "wheelmq.labels" . | nindent 4 }}
@@ -13,9 +13,8 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata:
-  name: "{{ .Release.Name }}-grpc"
-  labels: {{- include "wheelmq.labels" . | nindent 4 }}
+metadata: {{- include "wheelmq.metadata" (dict "root" . "name" (print .Release.Name "-grpc")
+  "annotations" .Values.service.annotations) | nindent 2 }}
 spec:
   type: {{ .Values.service.type }}
   selector: {{- include "wheelmq.labels" . | nindent 4 }}
@@ -28,10 +27,8 @@ spec:
 # Gives each pod a name. The pods must find each other before any of them is ready.
 apiVersion: v1
 kind: Service
-metadata:
-  name: "{{ .Release.Name }}-pods"
-  labels: {{- include "wheelmq.labels" . | nindent 4 }}
-    app.kubernetes.io/component: pods
+metadata: {{- include "wheelmq.metadata" (dict "root" . "name" (print .Release.Name "-pods")
+  "labels" "app.kubernetes.io/component: pods") | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true

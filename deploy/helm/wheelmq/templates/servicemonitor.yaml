@@ -2,9 +2,7 @@
 {{- if .enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-metadata:
-  name: {{ $.Release.Name | quote }}
-  labels: {{- merge (include "wheelmq.labels" $ | fromYaml) .labels | toYaml | nindent 4 }}
+metadata: {{- include "wheelmq.metadata" (dict "root" $ "labels" (toYaml .labels)) | nindent 2 }}
 spec:
   selector:
     matchLabels: {{- include "wheelmq.labels" $ | nindent 6 }}
