@@ -143,7 +143,7 @@ test-grpc: deps build ## all eight official gRPC clients in all three arrangemen
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
 
 test-kubernetes: deps build $(OLDER_BIN) ## the chart on a real control plane: thirty rolling updates under Java producers; needs micromamba
-	cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OLDER_BIN=$(OLDER_BIN) go test -count=1 -timeout 60m -parallel 9 -v ./kubernetes -control-plane
+	$(THRIFTY) cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OLDER_BIN=$(OLDER_BIN) go test -count=1 -timeout 60m -parallel 6 -v ./kubernetes -control-plane
 
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh

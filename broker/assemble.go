@@ -34,8 +34,11 @@ func (b *Broker) assemble() error {
 		return err
 	}
 	routes := b.opts.Member.Guard(b.routes())
-	forwarder := forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
-	b.closers = append(b.closers, forwarder.Close)
+	forwarder := b.opts.Forwarder
+	if forwarder == nil {
+		forwarder = forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
+		b.closers = append(b.closers, forwarder.Close)
+	}
 	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
 	b.router = remoting.NewRouter(b.keepingOwn(forwarder.Wrap(b.static.Wrap(routes))), remoting.RouterOptions{Before: before, Log: b.opts.Log})
 	b.localRouter = remoting.NewRouter(b.keepingOwn(routes), remoting.RouterOptions{Log: b.opts.Log})

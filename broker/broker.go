@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/delayed"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/forward"
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/admit/quota"
@@ -115,6 +116,8 @@ type Options struct {
 	// Member decides the role; nil means a lone broker. PeerDialer connects to its master.
 	Member     *replica.Member
 	PeerDialer remotingclient.Dialer
+	// Forwarder, if set, takes the place of the broker's own, and outlives the broker.
+	Forwarder *forward.Forwarder
 	// RequireGet, if set, refuses a request whose sender may not inspect a topic that the request does not name.
 	RequireGet func(ex *remoting.Exchange, topic string) error
 	// Rights, if set, decides the permissions that depend on what the broker has stored.

@@ -29,7 +29,7 @@ func (v *view) refusal() error {
 			return err
 		}
 	}
-	if v.inherits {
+	if v.inherits || v.gathers() {
 		return errInherits
 	}
 	return nil

@@ -93,6 +93,9 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term, byOperator 
 		m.update(func(v *view) { v.stale = true })
 		return err
 	}
+	if term != nil && s.MinInSyncReplicas > 1 && len(term.InSync.Members) > 1 {
+		m.gather(s.MinInSyncReplicas)
+	}
 	m.setRole(func(v *view) {
 		v.role = Master
 		v.id = id

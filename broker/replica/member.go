@@ -111,6 +111,7 @@ type view struct {
 	haPort      uint16       // on which server listens
 	fence       func() error // of a controller's master
 	inherits    bool         // a master is still in standby; see inherit.go
+	quorum      int          // a new master holds writes until so many brokers are present; 0 afterwards
 	paused      bool         // a master hands over
 	deposed     time.Time    // when the broker last stepped down
 	follower    *follower

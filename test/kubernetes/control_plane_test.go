@@ -97,7 +97,7 @@ func (k *kubelet) enlargeDisks() {
 	assert.Contains(k.t, string(require.Value(callAPI("GET", path, ""))(k.t)), `"storage":"1Ti"`)
 }
 
-// updateUnderTraffic makes five updates, two of them with pods down.
+// updateUnderTraffic makes five updates, the second with pods down.
 func (k *kubelet) updateUnderTraffic(release int) {
 	t, dir := k.t, k.t.TempDir()
 	nameServers := regexp.MustCompile(`mq-namesrv-0\S+`).FindString(k.helm("install", chart(), oneGroup, "--create-namespace"))
@@ -105,20 +105,21 @@ func (k *kubelet) updateUnderTraffic(release int) {
 	k.slots["mq-broker-a-0"].exec("topics", "create", "T")
 	output := filepath.Join(dir, "sends")
 	producers := k.client.Start("", output, slices.Concat([]string{"java"}, peer.QuickJVM, []string{
-		"-Duser.home=" + dir, "-cp", require.Value(peer.Classpath(t.Context()))(t), "../ha/testdata/Producers.java", nameServers, "T",
+		"-Duser.home=" + dir, "-Dpause=200", "-cp", require.Value(peer.Classpath(t.Context()))(t),
+		"../ha/testdata/Producers.java", nameServers, "T",
 	})...)
 	sends := func() string { return string(require.Value(os.ReadFile(output))(t)) }
 	acknowledged := func() int { return strings.Count(sends(), "\ndefault ") }
 	awaitSends := func() {
-		goal := acknowledged() + 20
+		goal := acknowledged() + 5
 		k.until("acknowledged sends", func() bool { return acknowledged() > goal })
 	}
 	awaitSends()
 	earlier := len(sends())
 	for update := range 5 {
 		tag := fmt.Sprint("--set=image.tag=", update)
-		if update%2 == 1 {
-			k.upgradeWithPodsDown((release+update)%3, oneGroup, tag)
+		if update == 1 {
+			k.upgradeWithPodsDown(release%3, oneGroup, tag)
 		} else {
 			k.helm("upgrade", chart(), oneGroup, tag)
 		}

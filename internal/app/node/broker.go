@@ -11,11 +11,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/access"
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/forward"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/server"
 )
 
 func (n *node) startBroker() error {
@@ -31,6 +33,10 @@ func (n *node) startBroker() error {
 	if n.member, err = n.newMember(); err != nil {
 		return err
 	}
+	if n.cfg.lingers() {
+		n.slot.forwarder = forward.New(n.member, n.proxyDialer(), n.differences)
+		n.onClose("forwarder", func(context.Context) error { return n.slot.forwarder.Close() })
+	}
 	run, err := n.openFirstRun()
 	if err != nil {
 		return err
@@ -39,6 +45,11 @@ func (n *node) startBroker() error {
 		return err
 	}
 	n.onClose("broker", n.closeRun)
+	if n.cfg.lingers() {
+		if err := n.listenAcrossRuns(run); err != nil {
+			return err
+		}
+	}
 	n.log.WithFields(logrus.Fields{"address": n.storeHost, "why": why}).Info("broker address in message ids")
 	if n.sharesRequests() {
 		return n.listenNameServer()
@@ -76,7 +87,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 	check := n.access.BrokerStep(func(offset int64) (string, bool) { return run.broker.TopicAt(offset) })
 	_, standby := n.member.Master()
 	run.broker, err = broker.New(broker.Options{
-		Member: n.member, Standby: standby, PeerDialer: n.dialer(),
+		Member: n.member, Standby: standby, PeerDialer: n.dialer(), Forwarder: n.slot.forwarder,
 		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
 		Before: n.before("broker", check), Users: n.access.UserAdmin(), Secret: n.access.Secret(), Log: n.log,
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences, Notices: &n.notices,
@@ -93,8 +104,11 @@ func (n *node) openRun() (run *brokerRun, err error) {
 func (n *node) startRun(run *brokerRun) error {
 	run.onClose("store and services", func(context.Context) error { return run.broker.Close() })
 	err := run.broker.Start()
-	if err == nil {
-		err = n.listenBroker(run)
+	if n.cfg.lingers() {
+		run.server.Store(n.slot.port)
+	} else if err == nil {
+		b := run.broker
+		err = n.listenBroker(run, &run.scope, server.Options{Router: b.Router(), OnClose: b.ConnClosed, Observer: b.Observer()})
 	}
 	if err != nil {
 		return errors.Join(err, run.closeParts(context.Background()))

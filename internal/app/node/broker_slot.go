@@ -7,6 +7,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/forward"
 	"github.com/wheelmq/wheelmq/broker/registration"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
@@ -28,6 +29,11 @@ type brokerRun struct {
 // A brokerSlot leads the parts that outlive a run to the current one.
 type brokerSlot struct {
 	latest atomic.Pointer[brokerRun] // stays set while the slot is empty
+
+	// These are nil unless the broker lingers.
+	port      *server.Server
+	forwarder *forward.Forwarder
+	between   *remoting.Router // forwards while the slot is empty
 
 	mu  sync.RWMutex // read-locked while run is in use
 	run *brokerRun   // nil between two runs
@@ -70,13 +76,18 @@ var errReopening = &remoting.Error{
 	Code: remoting.ServiceNotAvailable, Remark: "the broker is reopening its store: try again later",
 }
 
+func refuseReopening(ex *remoting.Exchange) error { return ex.Refuse(errReopening) }
+
 // router returns a router that passes each request to the current broker.
 func (s *brokerSlot) router(log logrus.FieldLogger) *remoting.Router {
 	serve := func(ex *remoting.Exchange) (err error) {
-		if !s.use(func(run *brokerRun) { err = run.broker.Router().Handle(ex) }) {
-			return ex.Refuse(errReopening)
+		if s.use(func(run *brokerRun) { err = run.broker.Router().Handle(ex) }) {
+			return err
 		}
-		return err
+		if s.between != nil && s.between.Route(ex.Req.Code) != nil {
+			return s.between.Handle(ex)
+		}
+		return refuseReopening(ex)
 	}
 	var routes []remoting.Route
 	for _, route := range s.last().Router().Routes() {

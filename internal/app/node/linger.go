@@ -14,10 +14,12 @@ const (
 	handOverPause    = 100 * time.Millisecond
 )
 
+func (c *Config) lingers() bool { return c.EnableControllerMode && c.StopLingerSeconds > 0 }
+
 // linger precedes a stop. A master hands over and goes on as a slave, which forwards sends and serves pulls until
 // the clients have fetched the new route.
 func (n *node) linger(ctx context.Context) {
-	if n.member == nil || !n.cfg.EnableControllerMode || n.cfg.StopLingerSeconds == 0 {
+	if n.member == nil || !n.cfg.lingers() {
 		return
 	}
 	if _, slave := n.member.Master(); slave {

@@ -6,7 +6,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
@@ -18,15 +17,13 @@ func (n *node) sharesRequests() bool {
 }
 
 // brokerPort returns the options of a port that serves the broker's requests.
-func (n *node) brokerPort(b *broker.Broker, name string, loops int) server.Options {
-	opts := server.Options{
-		Name: name, NumEventLoop: loops, Router: b.Router(), OnClose: b.ConnClosed,
-		Observer: b.Observer(),
-	}
+func (n *node) brokerPort(broker server.Options, name string, loops int) server.Options {
+	opts := broker
+	opts.Name, opts.NumEventLoop = name, loops
 	if n.sharesRequests() {
-		opts.Router = b.Router().Join(n.namesrvRouter)
+		opts.Router = broker.Router.Join(n.namesrvRouter)
 		opts.OnClose = func(c remoting.Conn) {
-			b.ConnClosed(c)
+			broker.OnClose(c)
 			n.namesrv.ConnClosed(c)
 		}
 	}
@@ -34,24 +31,43 @@ func (n *node) brokerPort(b *broker.Broker, name string, loops int) server.Optio
 }
 
 // listenBroker opens the broker's port and, unless listenPort is 0, the VIP port two below.
-func (n *node) listenBroker(run *brokerRun) error {
-	s, err := n.listenIn(&run.scope, "broker port", n.ports.broker, n.brokerPort(run.broker, "broker", n.cfg.EventLoops))
+func (n *node) listenBroker(run *brokerRun, owner *scope, broker server.Options) error {
+	s, err := n.listenIn(owner, "broker port", n.ports.broker, n.brokerPort(broker, "broker", n.cfg.EventLoops))
 	if err != nil {
 		return err
 	}
 	run.server.Store(s)
-	n.receiveRemoting(&run.scope, s)
-	if err := n.labelled(run.metrics).Register(watermarks{s}); err != nil {
+	n.receiveRemoting(owner, s)
+	if err := n.labelled(owner.metrics).Register(watermarks{s}); err != nil {
 		return fmt.Errorf("wheelmq: register metrics: %w", err)
 	}
 	vip := n.ports.broker - 2
 	if n.cfg.ListenPort == 0 || n.ports.broker <= 2 || (n.sharesRequests() && vip == n.ports.namesrv) {
 		return nil
 	}
-	if _, err := n.listenIn(&run.scope, "broker-vip port", vip, n.brokerPort(run.broker, "broker-vip", 1)); err != nil {
+	if _, err := n.listenIn(owner, "broker-vip port", vip, n.brokerPort(broker, "broker-vip", 1)); err != nil {
 		n.log.WithError(err).Warn("cannot open the VIP port: old clients with vipChannelEnabled cannot send")
 	}
 	return nil
+}
+
+// listenAcrossRuns opens the broker's ports for the life of the node. A former master then forwards sends even while it
+// reopens its store. Each request pays for a look into the slot.
+func (n *node) listenAcrossRuns(first *brokerRun) error {
+	var routes []remoting.Route
+	for _, route := range first.broker.Router().Routes() {
+		// Only the broker knows which settings are its own.
+		if route.Does.Forwarded() && route.Does != remoting.ChangesShared {
+			refused := *route
+			refused.Handler = refuseReopening
+			routes = append(routes, refused)
+		}
+	}
+	routing := remoting.RouterOptions{Before: n.before("broker", n.access.ForwardStep()), Log: n.log}
+	n.slot.between = remoting.NewRouter(n.slot.forwarder.Wrap(routes), routing)
+	err := n.listenBroker(first, &n.scope, server.Options{Router: n.slot.router(n.log), OnClose: n.slot.connClosed, Observer: &n.slot})
+	n.slot.port = first.server.Load()
+	return err
 }
 
 // listenNameServer opens the name server's port. If it serves the broker too, the broker must be running.

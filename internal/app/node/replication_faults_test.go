@@ -268,3 +268,26 @@ func TestLinger_MasterRepeatsAFailedHandOver(t *testing.T) {
 	await.Until(t, "the linger", func() bool { return master.logged("forwarding to the new master before the stop") > 0 })
 	slave.awaitWritable()
 }
+
+func TestLinger_OneConnectionSendsThroughAHandOver(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	master := join(t, controller, "stopLingerSeconds=1")
+	defer master.Crash()
+	master.awaitWritable()
+	slave := join(t, controller, "minInSyncReplicas=2") // it must wait for the former master
+	slave.awaitFollowing(master)
+	conn := require.Value(client.Dial(t.Context(), master.BrokerAddr()))(t)
+	defer conn.Close()
+	send := func() bool {
+		reply := require.Value(conn.Exchange(await.Deadline(t), remoting.SendMessageV2, extOf(sendFields("T")), []byte("x")))(t)
+		assert.False(t, strings.Contains(reply.Remark, "reopening"), reply.Remark)
+		return reply.Code == remoting.Success
+	}
+	await.Until(t, "the hand-over", func() bool {
+		return master.callAt(master.BrokerAddr(), "", remoting.DemoteBroker, "", "").Code == remoting.Success
+	})
+	await.Until(t, "a forwarded send", send)
+	master.awaitFollowing(slave)
+	await.Until(t, "a send after the store has reopened", send)
+}

@@ -6,7 +6,7 @@ import org.apache.rocketmq.common.message.Message;
 /**
  * Sends until it is killed, with one producer that has the default settings and one that asks for the route every
  * second. It prints "name began ended" for each SEND_OK, in ms since 1970, and "failed name time cause" otherwise.
- * Arguments: name server, topic.
+ * Arguments: name server, topic. The property "pause" gives the ms between two sends.
  */
 public final class Producers {
     public static void main(String[] args) throws Exception {
@@ -24,7 +24,7 @@ public final class Producers {
     private static void send(DefaultMQProducer producer, String topic) {
         while (true) {
             try {
-                Thread.sleep(50);
+                Thread.sleep(Long.getLong("pause", 50));
                 long began = System.currentTimeMillis();
                 SendStatus status = producer.send(new Message(topic, new byte[16])).getSendStatus();
                 if (status == SendStatus.SEND_OK) {
