@@ -282,6 +282,9 @@ func (p *elected) appoint(ctx context.Context, id int64, addr string, force bool
 		return err
 	}
 	p.m.update(func(v *view) { v.resigned = v.epoch })
+	if p.m.opts.Config.StopLingerSeconds > 0 {
+		p.m.awaitReplacedInRoutes(ctx)
+	}
 	p.m.stepDown(p.m.view().id, addr, "it has handed over")
 	return nil
 }

@@ -19,6 +19,8 @@ const (
 	flushTimeout = time.Second
 	// catchUpTimeout bounds each of the two waits of a hand-over: for the log, and for the tables.
 	catchUpTimeout = 3 * time.Second
+	// routesTimeout is shorter than the time for which sends are held.
+	routesTimeout = 500 * time.Millisecond
 )
 
 var errHandingOver = errors.New("the master is handing over to a slave")
@@ -129,6 +131,18 @@ func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.R
 		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{v.broker.Store().LogEnd()})
 		return err
 	})
+}
+
+// awaitReplacedInRoutes waits until the successor has taken this master's place at the name servers. If this master left
+// first, a producer could fetch a route without a master.
+func (m *Member) awaitReplacedInRoutes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, routesTimeout)
+	defer cancel()
+	for {
+		if _, listed := m.registered(ctx)[m.opts.Address]; !listed || !tasks.Pause(ctx, linkPoll) {
+			return
+		}
+	}
 }
 
 // seal ends the log until resume.
