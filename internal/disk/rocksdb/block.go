@@ -1,9 +1,13 @@
 package rocksdb
 
 import (
+	"bytes"
+	"compress/bzip2"
+	"compress/flate"
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"sync"
 
@@ -23,6 +27,8 @@ const (
 const (
 	compressionNone   = 0
 	compressionSnappy = 1
+	compressionZlib   = 2
+	compressionBZip2  = 3
 	compressionLZ4    = 4
 	compressionLZ4HC  = 5
 	compressionZSTD   = 7
@@ -87,6 +93,10 @@ func (b *block) decompress(compression byte, stored []byte) (content []byte, err
 	switch compression {
 	case compressionSnappy:
 		content, err = snappy.Decode(b.plain, stored)
+	case compressionZlib: // RocksDB leaves out zlib's header and checksum
+		content, err = b.inflate(flate.NewReader(bytes.NewReader(d.rest)))
+	case compressionBZip2:
+		content, err = b.inflate(bzip2.NewReader(bytes.NewReader(d.rest)))
 	case compressionLZ4, compressionLZ4HC:
 		var n int
 		n, err = lz4.UncompressBlock(d.rest, b.plain)
@@ -103,6 +113,14 @@ func (b *block) decompress(compression byte, stored []byte) (content []byte, err
 		err = errTruncated
 	}
 	return content, err
+}
+
+// inflate reads at most one byte beyond the size that the block declares.
+func (b *block) inflate(stream io.Reader) ([]byte, error) {
+	content := bytes.NewBuffer(b.plain[:0])
+	_, err := content.ReadFrom(io.LimitReader(stream, int64(len(b.plain))+1))
+	b.plain = content.Bytes()
+	return b.plain, err
 }
 
 // entriesOf cuts off the offsets of the restart points and their number.

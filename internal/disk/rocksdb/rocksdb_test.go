@@ -33,6 +33,22 @@ func mustRead(t *testing.T, tree region.FS) map[string]string {
 	return require.Value(Read(tree, "db", ""))(t)
 }
 
+// The RocksDB of RocketMQ 5.5.0 wrote these tables, with blocks of 128 KiB.
+func TestRead_ZlibAndBZip2(t *testing.T) {
+	want := make(map[string]string)
+	for i := range 300 {
+		want[fmt.Sprint("key", i)] = strings.Repeat(fmt.Sprint(i, ","), 200)
+	}
+	for _, name := range []string{"zlib", "bzip2"} {
+		got, err := Read(region.OS{Root: "testdata"}, name, "")
+		assert.True(t, maps.Equal(got, want), "%s: %d keys, %v", name, len(got), err)
+	}
+	for size := range byte(4) {
+		_, err := new(block).decompress(compressionZlib, append([]byte{size}, "\x4b\x4c\x02\x00"...))
+		assert.Equal(t, err == nil, size == 2, "two bytes in a block that declares %d", size)
+	}
+}
+
 func TestWriteAndReadAroundBlockEnds(t *testing.T) {
 	tree := region.NewMemory()
 	for blocks := range 4 {
