@@ -129,7 +129,7 @@ func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, er
 	return s, nil
 }
 
-// writableQueues returns up to most queues of each master.
+// writableQueues returns up to most queues of each master, in the order in which a producer chooses one by a key.
 func writableQueues(route *Route, most int32) (queues []sendQueue) {
 	for _, q := range route.Queues {
 		b := route.Broker(q.BrokerName)
@@ -140,6 +140,7 @@ func writableQueues(route *Route, most int32) (queues []sendQueue) {
 			queues = append(queues, sendQueue{b, id})
 		}
 	}
+	slices.SortStableFunc(queues, func(a, b sendQueue) int { return cmp.Compare(a.broker.Name, b.broker.Name) })
 	return queues
 }
 
@@ -174,33 +175,6 @@ func (s *Sender) Send(ctx context.Context, m *ToSend) (Sent, error) {
 
 func (s *Sender) newID() string {
 	return string(message.AppendUniqKey(nil, netip.AddrFrom4([4]byte{127, 0, 0, 1}), idMillis(s.now.NowMillis())))
-}
-
-// Copy sends m as a copy of a stored message, under the original's ID, if any. Copies from one queue go to one queue,
-// so they keep their order. A message group or a lite topic goes where a proxy would send it.
-func (s *Sender) Copy(ctx context.Context, m *ToSend, of *Message) (Sent, error) {
-	queue, err := s.queueOfCopy(m, of)
-	if err != nil {
-		return Sent{}, err
-	}
-	return s.sendTo(ctx, queue, m, cmp.Or(of.MsgID, s.newID()))
-}
-
-func (s *Sender) queueOfCopy(m *ToSend, of *Message) (sendQueue, error) {
-	if lite := m.Properties[lightname.PropertyLite]; lite != "" {
-		return s.liteQueue(lite)
-	}
-	if group := m.Properties[message.PropertyShardingKey]; group != "" {
-		return s.shardQueue("message group", group)
-	}
-	if of.Broker == "" {
-		return s.choose(-1)
-	}
-	if i := slices.IndexFunc(s.queues, func(q sendQueue) bool { return q.broker.Name == of.Broker && q.id == of.QueueID }); i >= 0 {
-		return s.queues[i], nil
-	}
-	n := int64(len(s.queues))
-	return s.queues[(int64(shard.Of(of.Broker, int32(n)))+int64(uint32(of.QueueID)))%n], nil
 }
 
 func (s *Sender) sendTo(ctx context.Context, queue sendQueue, m *ToSend, id string) (Sent, error) {
@@ -286,7 +260,6 @@ func (s *Sender) liteQueue(lite string) (sendQueue, error) {
 func (s *Sender) shardQueue(kind, name string) (sendQueue, error) {
 	listed := &Route{Brokers: slices.Concat(s.route.Brokers, s.route.silent), Queues: s.route.Queues}
 	queues := writableQueues(listed, s.mostQueues)
-	slices.SortStableFunc(queues, func(a, b sendQueue) int { return cmp.Compare(a.broker.Name, b.broker.Name) })
 	queue := queues[shard.Of(name, int32(len(queues)))]
 	if slices.Contains(s.route.silent, queue.broker) {
 		cause := fmt.Errorf("it is the master of %s, which has the %s %s", queue.broker.Name, kind, name)

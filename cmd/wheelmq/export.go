@@ -68,6 +68,8 @@ type exporter struct {
 	early  map[string]int64  // the due times of the first pending messages, by ID
 	series map[string]bool   // the keys of the first series
 
+	sources map[string]admin.Source // by broker group
+
 	written         int64 // lines
 	pending, stored int
 	paused          int   // timers
@@ -102,6 +104,9 @@ func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 	}
 	buffered := bufio.NewWriter(cmd.OutOrStdout())
 	e := newExporter(buffered)
+	if !message.IsDerived(t.Topic) {
+		e.sources = c.Sources(ctx, t.Topic, route)
+	}
 	switch only {
 	case onlyStored:
 		err = e.exportStored(ctx, cmd, c, &t)
@@ -210,6 +215,10 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 	if p.Properties[message.PropertyTimerPaused] != "" {
 		e.paused++
 	}
+	broker, err := view.GroupOf(p.ID)
+	if err != nil {
+		return err
+	}
 	lines := messageline.OfPending(p, series)
 	if delivered {
 		// The line stands for the next run. The listed one keeps its ID, among the stored messages.
@@ -218,6 +227,7 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 		e.early[p.MsgID] = p.DueMs
 	}
 	for _, line := range lines {
+		line.Broker = broker
 		e.pending++
 		if err := e.write(line); err != nil {
 			return err
@@ -252,6 +262,7 @@ func (e *exporter) write(line messageline.Line) error {
 
 func (e *exporter) print(line messageline.Line) error {
 	e.written++
+	line.NoteSource(e.sources[line.Broker])
 	return messageline.Write(e.out, line)
 }
 

@@ -197,13 +197,13 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 			return nil
 		}
 		if senders[line.Topic] == nil {
-			if senders[line.Topic], err = c.Sender(ctx, line.Topic); err != nil {
+			if senders[line.Topic], err = senderFor(ctx, cmd, c, line); err != nil {
 				return err
 			}
 		}
 		// A send that has begun is finished, so that the count is right after a signal.
 		m := line.ToSend()
-		sent, err := senders[line.Topic].Copy(context.WithoutCancel(ctx), m, &line.Message)
+		sent, err := senders[line.Topic].CopyFrom(context.WithoutCancel(ctx), m, &line.Message, line.Source)
 		if refusal, ok := errors.AsType[*remoting.Error](err); ok && f.skipRefused && refusal.Code == remoting.MessageIllegal {
 			bar.end()
 			cmd.PrintErrf("wheelmq: warning: line %d: %s\n", number, plaintext.Line(refusal.Remark))
@@ -224,6 +224,24 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 		return r, fmt.Errorf("%s sent: %w", plural.Count(r.Sent, "message"), err)
 	}
 	return r, nil
+}
+
+// senderFor returns the sender for the first line of a topic. A topic that does not exist is made like the line's.
+func senderFor(ctx context.Context, cmd *cobra.Command, c *admin.Client, line *messageline.Line) (*admin.Sender, error) {
+	sender, err := c.Sender(ctx, line.Topic)
+	if err != nil {
+		return nil, err
+	}
+	source := admin.Source{Queues: line.Source.Queues, Type: line.TopicType()}
+	if err := sender.CreateLike(ctx, source); err != nil {
+		cmd.PrintErrln(plaintext.Line(fmt.Sprintf("wheelmq: warning: %s gets the default type and queues: %v; gRPC producers need "+
+			"wheelmq topics create %[1]s --type %[3]s", line.Topic, err, source.Type)))
+	}
+	if source.Queues > 0 && !sender.KeepsKeys(source) && source.Type != "FIFO" && source.Type != "LITE" {
+		cmd.PrintErrf("wheelmq: warning: the original of %s has %s and the copy does not, so a producer that chooses queues by key "+
+			"may overtake these messages\n", line.Topic, plural.Count(int(source.Queues), "queue"))
+	}
+	return sender, nil
 }
 
 func (r *importResult) count(sent *admin.Sent, m *admin.ToSend) {

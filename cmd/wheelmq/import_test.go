@@ -282,6 +282,7 @@ func TestImport_TakesWhatAListOverHTTPTakes(t *testing.T) {
 	}
 	for text, want := range map[string]string{
 		`[{"text":"a"},{"text":"a","at":"soon"}]`: `nothing is sent: entry 2: "soon" is not a time`,
+		`{"text":"a","dueMs":5000}`:               "is not a time",
 		`{"text":"a","at":""}`:                    "is not a time",
 		`{"text":"a","at":"+1h","delay":"1h"}`:    "both a delay and a time",
 		`{"text":"a","ttl":5}`:                    "line 1: ttl:",
@@ -289,9 +290,41 @@ func TestImport_TakesWhatAListOverHTTPTakes(t *testing.T) {
 	} {
 		l.expect(1, want, "import -t orders "+savedAs(t, text))
 	}
+	l.expect(0, "due later: 1", "import -t seconds "+savedAs(t, fmt.Sprintf(`{"text":"a","dueMs":%d}`, due)))
+	l.await("export seconds", fmt.Sprint(`"dueMs":`, due, "000"))
 	l.expect(0, "read in UTC", "import --dry-run -t orders "+savedAs(t, `{"text":"a","at":"tomorrow 9am"}`))
 	l.expect(exitRefused, `"1.5" is not a whole number`, "send orders x -p TIMER_DELAY_SEC=1.5")
 
 	l.visit(a, "GET /console/delays?topic=orders&from=&to=", http.StatusOK, "<h2>4 messages", `"change?action=cancel&amp;topic=orders"`)
 	l.visit(a, "GET /console/delays?topic=orders&span=1h", http.StatusOK, "<h2>1 message", "3 more are due after")
+}
+
+func TestImport_KeepsTheQueuesAndTheTypeAtAMove(t *testing.T) {
+	l, _ := newOrdersLab(t)
+	places := func(topic string) (list []string) {
+		for text := range strings.Lines(output(t, "export "+topic+l.at)) {
+			line := require.Value(messageline.Parse([]byte(text)))(t)
+			list = append(list, fmt.Sprint(line.Text, " ", line.Broker, "/", line.QueueID, " ", line.Source.Type))
+		}
+		return slices.Sorted(slices.Values(list))
+	}
+	of := func(source string, queue int, more string) string {
+		return fmt.Sprintf(`{"text":"%d","broker":"aws","queueId":%[1]d,"properties":{"__WMQ_EXPORT":%q}%s}`+"\n", queue, source, more)
+	}
+	const twelve = "queues=12 first=0 type=DELAY"
+	lines := of(twelve, 1, "") + of(twelve, 5, `,"delay":"1h"`) + of(twelve, 7, "") + of(twelve, 9, `,"delay":"1h"`)
+	for _, topic := range []string{"moved", "again"} {
+		l.expect(0, "sent: 4", "import -t "+topic+" "+savedAs(t, lines))
+		l.await("export "+topic, "exported 2 stored and 2 pending")
+		assert.EqualSlices(t, places(topic), []string{"1 broker-a/1 DELAY", "5 broker-a/5 DELAY", "7 broker-b/1 DELAY", "9 broker-b/3 DELAY"})
+		lines = strings.ReplaceAll(output(t, "export "+topic+l.at), "broker-", "aws-")
+	}
+	l.expect(0, "has 5 queues and the copy does not", "import -t moved "+savedAs(t, of("queues=5", 0, "")))
+	l.expect(0, "topics create mixed --type MIXED", "import -t mixed "+savedAs(t, of("queues=8 first=0 type=MIXED", 0, "")))
+
+	for kind, more := range map[string]string{"NORMAL": "", "DELAY": `,"delay":"1h"`, "FIFO": `,"messageGroup":"m"`, "LITE": `,"liteTopic":"u"`} {
+		l.expect(0, "sent: 1", "import -t "+kind+" "+savedAs(t, of("", 3, more)))
+		l.await("export "+kind, "type="+kind)
+	}
+	assert.Contains(t, places("NORMAL")[0], "/3 ", "a line that does not tell its source")
 }

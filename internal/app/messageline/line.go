@@ -18,7 +18,8 @@ import (
 // Line is the JSON form of a message.
 type Line struct {
 	admin.Message
-	At      *Time `json:"-"` // a due time that Parse leaves to its caller, who has a clock
+	At      *Time        `json:"-"` // a due time that Parse leaves to its caller, who has a clock
+	Source  admin.Source `json:"-"` // Parse takes it from the properties
 	delayMs int64
 	Text    string `json:"text,omitempty"`  // the body, when it is text
 	DueMs   int64  `json:"dueMs,omitempty"` // of a pending message, in Unix milliseconds

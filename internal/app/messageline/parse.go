@@ -22,8 +22,8 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// earliestDueMs lies in 1973. A smaller number counts seconds, or is a delay.
-const earliestDueMs = 100_000_000_000
+// A dueMs between 1973 and 2286 counts milliseconds. Any other number is read as a typed time, such as seconds.
+const earliestDueMs, latestDueMs = 1e11, 1e13
 
 const members = "text, body, binary, topic, tags, keys, properties, liteTopic, dueMs, at, delay, name, dedupKey, ttl, messageGroup and lane"
 
@@ -82,6 +82,7 @@ func parse(text []byte) (Line, error) {
 	if err := line.take(&read.Draft); err != nil {
 		return Line{}, err
 	}
+	line.takeSource()
 	return line, line.check()
 }
 
@@ -99,7 +100,8 @@ func (l *Line) take(d *Draft) error {
 		l.delayMs = time.Duration(*d.Delay).Milliseconds()
 	case d.At != nil:
 		l.At = d.At
-	case d.DueMs != nil && json.Unmarshal([]byte(*d.DueMs), &l.DueMs) != nil:
+	case d.DueMs == nil || *d.DueMs == "0":
+	case json.Unmarshal([]byte(*d.DueMs), &l.DueMs) != nil || l.DueMs < earliestDueMs || l.DueMs > latestDueMs:
 		l.At = d.DueMs
 	}
 	l.Body, l.Properties = d.Body, d.Properties
@@ -142,8 +144,6 @@ func (l *Line) check() error {
 		return errors.New(`it has no "text" and no "body": brokers refuse empty bodies`)
 	case l.Compressed != "":
 		return fmt.Errorf("its body is compressed with %.20s, and was too large or too damaged to decompress", l.Compressed)
-	case l.DueMs != 0 && l.DueMs < earliestDueMs:
-		return fmt.Errorf(`"dueMs" is %d: want milliseconds since 1970`, l.DueMs)
 	case hasSeparator(l.Tags + l.Keys + l.LiteTopic + l.MsgID):
 		return errors.New("its tags, keys and ID must not hold the bytes 1 and 2")
 	}

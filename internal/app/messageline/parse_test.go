@@ -22,7 +22,6 @@ func TestParse_NamesWhatIsWrong(t *testing.T) {
 		`{"text":"a","tag":"b"}`:                   `"tag" is unknown: want text`,
 		`{"text":"a","properties":{"n":5}}`:        `"properties" has a JSON number`,
 		`{"text":"a","keys":["b"]}`:                `"keys" has a JSON array`,
-		`{"text":"a","dueMs":1800000000}`:          "milliseconds since 1970",
 		`{"text":"a","properties":{"n":"\u0002"}}`: "bytes 1 and 2",
 		`{"text":"a","tags":"\u0001"}`:             "bytes 1 and 2",
 		`{"text":"a","keys":"\u0001"}`:             "bytes 1 and 2",

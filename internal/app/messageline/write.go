@@ -11,24 +11,32 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 )
 
-// wholeBytes is the largest content that is encoded in one piece.
-const wholeBytes = 64 << 10
+// WholeBytes is the largest content that is encoded in one piece.
+const WholeBytes = 64 << 10
 
 // Write writes a line with the content of its body, and holds only a piece of that at a time. No write splits a character.
 func Write(to io.Writer, line Line) error {
 	content := compression.ContentOf(line.Body, line.Compressed)
 	line.Compressed = content.Format
 	line.Body, line.Text = nil, ""
-	if content.Size <= wholeBytes {
-		line.Body = content.Head(wholeBytes)
+	if content.Size <= WholeBytes {
+		line.Body = content.Head(WholeBytes)
 		line.Text = Of(&line.Message).Text
 		return newEncoder(to).Encode(line)
 	}
+	line.Body = []byte{}
+	return WriteAround(to, line, content)
+}
+
+// WriteAround writes a value as a JSON line, and fills its empty member body with a content, in pieces. A text also gets the member text.
+func WriteAround(to io.Writer, value any, content compression.Content) error {
 	var frame bytes.Buffer
-	if err := newEncoder(&frame).Encode(line); err != nil {
+	if err := newEncoder(&frame).Encode(value); err != nil {
 		return err
 	}
-	before, after, _ := bytes.Cut(frame.Bytes(), []byte(`"body":null`)) // a property is never null
+	const empty = `"body":""`
+	at := bytes.LastIndex(frame.Bytes(), []byte(empty)) // the properties come earlier
+	before, after := frame.Bytes()[:at], frame.Bytes()[at+len(empty):]
 	if _, err := fmt.Fprintf(to, `%s"body":"`, before); err != nil {
 		return err
 	}

@@ -47,7 +47,7 @@ func TestOfPending_StartsTheRestOfASeries(t *testing.T) {
 	c, p := rig.Check(t), new(control.Pending)
 	c.Must(json.Unmarshal([]byte(`{"topic":"T","queueId":1,"queueOffset":2,"commitLogOffset":3,"offsetMsgId":"id","tags":"t","keys":"k",
 		"bornMs":4,"storeMs":5,"reconsumeTimes":6,"compressed":"ZLIB","body":"YQ==","dueMs":7,"properties":{"__LITE_TOPIC":"u"}}`), p))
-	c.Is(OfPending(p, new(control.NamedTimer)), "[{{T 1 2 3  id id u t k 4 5  6 map[__LITE_TOPIC:u] ZLIB [97]} <nil> 0  7}]")
+	c.Is(OfPending(p, new(control.NamedTimer)), "[{{T 1 2 3  id id u t k 4 5  6 map[__LITE_TOPIC:u] ZLIB [97]} <nil> {0 0 } 0  7}]")
 
 	p.Properties = map[string]string{"WMQ_TIMER_NAME": "n", "WMQ_TIMER_RUN": "2"}
 	timer := &control.NamedTimer{Repeat: "@every 1h", Missed: "skip", Due: time.Unix(1, 0), Until: time.Unix(86400, 0), Runs: 1, Times: 5}

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -88,7 +89,7 @@ type Gaps struct {
 }
 
 // EachPending visits all pending messages of a topic on other servers in due order. It first fetches all of them, and calls
-// fetched for each. Their IDs name no group.
+// fetched for each.
 func (v *View) EachPending(
 	ctx context.Context, topic string, fetched func(), visit func(*control.Pending) error,
 ) (gaps Gaps, err error) {
@@ -104,6 +105,7 @@ func (v *View) EachPending(
 		var cannotSort error
 		n, err := m.fetchPending(ctx, topic, func(head pendingHead, line []byte) error {
 			fetched()
+			line = binary.BigEndian.AppendUint16(line, uint16(rank))
 			cannotSort = sorter.Add(spillsort.Key{head.DueMs, int64(rank), head.CommitLogOffset}, line)
 			return cannotSort
 		})
@@ -120,10 +122,12 @@ func (v *View) EachPending(
 		return gaps, err
 	}
 	return gaps, sorter.Each(func(line []byte) error {
+		line, rank := line[:len(line)-2], binary.BigEndian.Uint16(line[len(line)-2:])
 		var p control.Pending
 		if err := cmp.Or(jsoniter.Unmarshal(line, &p), ctx.Err()); err != nil {
 			return err
 		}
+		p.ID = v.qualify(p.ID, v.members[rank])
 		return visit(&p)
 	})
 }
