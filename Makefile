@@ -145,6 +145,9 @@ test-grpc: deps build ## all eight official gRPC clients in all three arrangemen
 test-kubernetes: deps build $(OLDER_BIN) ## the chart on a real control plane: thirty rolling updates under Java producers; needs micromamba
 	$(THRIFTY) cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OLDER_BIN=$(OLDER_BIN) go test -count=1 -timeout 60m -parallel 6 -v ./kubernetes -control-plane
 
+test-generated: deps build ## Go, Python and TypeScript clients that are generated from the OpenAPI document
+	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 30m ./schema -run Generated -generated
+
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
@@ -191,4 +194,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-kubernetes crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

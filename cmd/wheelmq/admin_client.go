@@ -182,7 +182,8 @@ func (t *adminClient) open(ctx context.Context, action *operations.Action, value
 	path, query := httpapi.OperationsPrefix+action.Path(), url.Values{}
 	for name := range values {
 		if place := "{" + name + "}"; strings.Contains(path, place) {
-			path = strings.Replace(path, place, url.PathEscape(values.Get(name)), 1)
+			escaped := strings.ReplaceAll(url.PathEscape(values.Get(name)), ".", "%2E") // the name .. is no step in the path
+			path = strings.Replace(path, place, escaped, 1)
 		} else {
 			query[name] = values[name]
 		}

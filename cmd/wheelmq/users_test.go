@@ -16,10 +16,12 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 // A usersLab is a protected cluster of two groups. All passwords that a test chooses contain "hush".
@@ -111,6 +113,19 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	l.expect(exitDown, "no user", "users nobody")
 	l.visitAs("root", "hush", "/admin/users", `{"name":"later"}`, http.StatusCreated, `"password":"`, "only with ?broker=broker-b")
 	l.visitAs("root", "hush", "/console/create-user", "user=last", http.StatusOK, `id="generated"`, "did not reach broker-b")
+}
+
+func TestUsers_AnyNameThatMQAdminGivesCanBeUsed(t *testing.T) {
+	l := newUsersLab(t)
+	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(t.Context(), l.a.ready.Broker))(t)
+	defer conn.Close()
+	for _, name := range []string{"/", ".", "..", "a/acl", " root", "店 1+%"} {
+		reply := require.Value(conn.Exchange(t.Context(), remoting.AuthCreateUser, headers.Fields("username", name), []byte(`{"password":"hush"}`)))(t)
+		require.Equal(t, reply.Code, remoting.Success, reply.Remark)
+		l.visitAs("root", "hush", "/console/disable-user", "confirmed=1&user="+url.QueryEscape(name), http.StatusOK, "The user is disabled.")
+		path := "/admin/users/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
+		l.visitAs("root", "hush", path, "\ufeff"+`{"disabled":false}`, http.StatusOK, `"name":"`+name+`"`)
+	}
 }
 
 func TestUsers_WarnOfAChangeOfTheInnerUser(t *testing.T) {

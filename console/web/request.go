@@ -109,7 +109,12 @@ func (r *request) connect() {
 }
 
 // Get returns a field of the query or form.
-func (r *request) Get(name string) string { return strings.TrimSpace(r.form.Get(name)) }
+func (r *request) Get(name string) string {
+	if name == "user" && r.Name != "create-user" { // mqadmin makes users whose names differ only in their outer blanks
+		return r.form.Get(name)
+	}
+	return strings.TrimSpace(r.form.Get(name))
+}
 
 // Here links to this screen with some fields replaced.
 func (r *request) Here(pairs ...any) string {

@@ -53,7 +53,12 @@ func storedBody(m *v2.Message) ([]byte, error) {
 	if m.SystemProperties.BodyEncoding != v2.Encoding_GZIP || compression.Format(m.Body) != compression.Gzip {
 		return m.Body, nil
 	}
-	body, err := compression.Convert(m.Body, compression.Zlib)
+	return AsZlib(m.Body)
+}
+
+// AsZlib converts a compressed body, and refuses one that is corrupt or expands too far.
+func AsZlib(packed []byte) ([]byte, error) {
+	body, err := compression.Convert(packed, compression.Zlib)
 	switch {
 	case errors.Is(err, compression.ErrTooLarge):
 		return nil, Errorf(v2.Code_MESSAGE_BODY_TOO_LARGE, "%v", err)

@@ -119,7 +119,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		a.fail(w, r, err)
 		return
 	}
-	a.mux.ServeHTTP(w, r)
+	servePath(a.mux, w, r)
 }
 
 var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodDelete}
@@ -128,14 +128,12 @@ var methods = []string{http.MethodGet, http.MethodPost, http.MethodPut, http.Met
 func unrouted(w http.ResponseWriter, r *http.Request, mux *http.ServeMux, prefix, index string) error {
 	var allowed []string
 	for _, method := range methods {
-		probe := r.Clone(r.Context())
-		probe.Method = method
-		if _, pattern := mux.Handler(probe); pattern != prefix {
+		if _, pattern := match(mux, method, pathParts(r.URL)); pattern != prefix {
 			allowed = append(allowed, method)
 		}
 	}
 	if len(allowed) == 0 {
-		return details(http.StatusNotFound, "not-found", r.URL.Path+" does not exist: GET "+index+" lists what does")
+		return details(http.StatusNotFound, "not-found", r.URL.Path+" does not exist: GET "+index+" lists what does; a / in a name is %2F")
 	}
 	for _, method := range allowed {
 		w.Header().Add("Allow", method)

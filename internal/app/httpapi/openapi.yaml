@@ -493,7 +493,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: "#/components/schemas/NewUser"}
+            schema: {$ref: "#/components/schemas/UserDraft"}
             example: {name: shop, producer: [orders]}
       responses:
         "201": {$ref: "#/components/responses/Users"}
@@ -504,7 +504,7 @@ paths:
       operationId: getUser
       summary: One user
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       responses:
         "200": {$ref: "#/components/responses/Users"}
@@ -516,7 +516,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       requestBody:
         required: true
@@ -535,7 +535,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       responses:
         "200": {$ref: "#/components/responses/Users"}
@@ -548,7 +548,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       requestBody:
         required: true
@@ -568,7 +568,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       requestBody:
         required: true
@@ -588,7 +588,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       requestBody:
         required: true
@@ -607,7 +607,7 @@ paths:
       security:
         - user: []
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {$ref: "#/components/parameters/OneBroker"}
       responses:
         "200": {$ref: "#/components/responses/Users"}
@@ -618,7 +618,7 @@ paths:
       operationId: checkPermission
       summary: Whether a user has a permission, and which rule decides
       parameters:
-        - {$ref: "#/components/parameters/User"}
+        - {$ref: "#/components/parameters/UserName"}
         - {name: action, in: query, required: true, schema: {type: string}, example: Pub, description: "Pub, Sub, Create, Update, Delete, Get or List"}
         - {name: resource, in: query, required: true, schema: {type: string}, example: "Topic:orders", description: "Topic:NAME, Group:NAME or Cluster"}
         - {name: from, in: query, schema: {type: string}, description: "The client's IP address"}
@@ -1052,7 +1052,7 @@ paths:
         required: true
         content:
           application/json:
-            schema: {$ref: "#/components/schemas/NewRule"}
+            schema: {$ref: "#/components/schemas/RuleDraft"}
             examples:
               busy: {value: {code: SEND_MESSAGE_V2, topic: orders, respond: SYSTEM_BUSY, count: 2}}
               duplicate: {value: {code: 310, topic: orders, dropReply: true, count: 1}}
@@ -1180,7 +1180,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /test/snapshots/{name}:
     parameters:
-      - {$ref: "#/components/parameters/Snapshot"}
+      - {$ref: "#/components/parameters/SnapshotName"}
     get:
       tags: [life]
       operationId: snapshot
@@ -1197,7 +1197,7 @@ paths:
         default: {$ref: "#/components/responses/Error"}
   /test/snapshots/{name}/restore:
     parameters:
-      - {$ref: "#/components/parameters/Snapshot"}
+      - {$ref: "#/components/parameters/SnapshotName"}
     post:
       tags: [life]
       operationId: restore
@@ -1212,9 +1212,9 @@ components:
     user: {type: http, scheme: basic}
   parameters:
     Group: {name: group, in: path, required: true, schema: {type: string}}
-    User: {name: user, in: path, required: true, schema: {type: string, minLength: 1}, example: shop}
+    UserName: {name: user, in: path, required: true, schema: {type: string, minLength: 1}, example: shop}
     OneBroker: {name: broker, in: query, schema: {type: string, minLength: 1}, description: "Covers only this broker group"}
-    Snapshot: {name: name, in: path, required: true, schema: {type: string}}
+    SnapshotName: {name: name, in: path, required: true, schema: {type: string}}
     PendingID: {name: id, in: path, required: true, schema: {type: string}, description: "Of GET /test/pending"}
     JobID: {name: id, in: path, required: true, schema: {type: integer, format: int64}}
     ParkedID: {name: id, in: path, required: true, schema: {type: string}, description: "Of GET /test/parked"}
@@ -1410,7 +1410,7 @@ components:
         deny: {type: boolean}
         sourceIps: {type: array, items: {type: string}}
         default: {type: boolean, description: "The rule applies only where no other matches"}
-    NewUser:
+    UserDraft: &userDraft
       type: object
       additionalProperties: false
       required: [name]
@@ -1492,11 +1492,9 @@ components:
           broker: {type: string}
           reason: {type: string}
           remedy: {type: string, description: "After a change: how to repeat it for this group alone"}
+    # A value that is text or a number has no type here: a generated TypeScript client sends {} for a oneOf of the two.
     Duration:
       description: Text in Go's syntax, or milliseconds
-      oneOf:
-        - {type: string, minLength: 1}
-        - {type: integer, format: int64, minimum: 0}
       example: 2h
     Advance:
       type: object
@@ -1642,9 +1640,6 @@ components:
       properties:
         at:
           description: RFC 3339, or milliseconds since 1970
-          oneOf:
-            - {type: string, minLength: 1}
-            - {type: integer, format: int64, minimum: 1}
         in: {$ref: "#/components/schemas/Duration"}
     Rescheduled:
       type: object
@@ -1959,7 +1954,7 @@ components:
       properties:
         group: {type: string}
         consumed: {type: integer, format: int64}
-    NewRule:
+    RuleDraft: &ruleDraft
       type: object
       additionalProperties: false
       description: >
@@ -1970,18 +1965,12 @@ components:
         id: {type: string, description: "f1, f2 … by default"}
         code:
           description: A request code or its name; every request by default
-          oneOf:
-            - {type: integer, format: int32}
-            - {type: string}
         topic: {type: string, description: Of the request; every one by default}
         group: {type: string, description: Consumer or producer group of the request; every one by default}
         skip: {type: integer, minimum: 0, description: Requests that are let through first}
         count: {type: integer, minimum: 0, description: "How often it applies; 0: until it is removed"}
         respond:
           description: Answer with this response code (number or name) and do not execute
-          oneOf:
-            - {type: integer, format: int32}
-            - {type: string}
         remark: {type: string, description: Of the answer with respond}
         delayMs: {type: integer, format: int64, minimum: 0, description: "Execute, hold the answer back for so long, in real time"}
         dropReply: {type: boolean, description: "Execute, do not answer: the client times out and sends again"}
@@ -2051,3 +2040,6 @@ components:
       required: [name]
       properties:
         name: {type: string}
+    # Releases had these names. Generators must skip them, because they are also those of the Go constructors of User and Rule.
+    NewUser: {<<: *userDraft, deprecated: true, x-internal: true}
+    NewRule: {<<: *ruleDraft, deprecated: true, x-internal: true}

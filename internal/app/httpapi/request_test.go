@@ -50,7 +50,7 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 		{"POST", "clock/advance", `{"ms":5} {"ms":6}`, "want one JSON object"},
 		{"POST", "clock/advance", `{"ms":5`, "want one JSON object"},
 		{"POST", "clock/advance", `[5]`, "want one JSON object"},
-		{"POST", "clock/advance", `null`, "want a JSON object"},
+		{"POST", "clock/advance", `null`, "either duration or ms"},
 		{"POST", "clock/advance-until", "", "no condition"},
 		{"POST", "clock/advance-until", `{"until":{}}`, "no condition"},
 		{"POST", "clock/advance-until", `{"until":null}`, "until: want a JSON object"},

@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"io"
 	"maps"
 	"net/http"
@@ -136,7 +135,8 @@ func (r *routed) decode(into any) error {
 	if err := checkJSON(body, err); err != nil {
 		return err
 	}
-	switch empty := len(bytes.TrimSpace(body)) == 0; {
+	body = trimJSON(body)
+	switch empty := len(body) == 0; {
 	case empty && r.to.OrBody:
 		return nil
 	case empty:

@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"bytes"
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
@@ -16,6 +17,15 @@ func checkUnicode(body []byte) error {
 		return invalid("the body: %v", err)
 	}
 	return nil
+}
+
+// trimJSON drops a byte order mark, the outer blanks, and the null that a generated Go client sends in place of no body.
+func trimJSON(body []byte) []byte {
+	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\uFEFF")))
+	if string(body) == "null" {
+		return nil
+	}
+	return body
 }
 
 // firstInvalid returns the index of the first byte that is not UTF-8.

@@ -89,9 +89,10 @@ func NewMessages(opts MessagesOptions) *Messages {
 	m.routes = []messageRoute{
 		{"describe", http.MethodGet, MessagesPrefix + "openapi.json", nil, m.describe},
 		{"send", http.MethodPost, topic + "messages", sendParameters, m.send},
-		{"readMessage", http.MethodGet, pending, nil, m.readPending},
-		{"moveMessage", http.MethodPost, pending + "/move", []string{"delay", "at"}, m.movePending},
-		{"cancelMessage", http.MethodDelete, pending, nil, m.cancelPending},
+		{"sendList", http.MethodPost, topic + "lists", nil, m.sendList},
+		{"readMessage", http.MethodGet, pending, []string{"name"}, m.readPending},
+		{"moveMessage", http.MethodPost, pending + "/move", []string{"delay", "at", "name"}, m.movePending},
+		{"cancelMessage", http.MethodDelete, pending, []string{"name"}, m.cancelPending},
 		{"receive", http.MethodPost, group + "receive", []string{"wait", "max", "invisible", "tag", "sql"}, m.receive},
 		{"ack", http.MethodPost, group + "ack", []string{"handle"}, m.ack},
 		{"retry", http.MethodPost, group + "retry", []string{"handle", "delay"}, m.retry},
@@ -113,7 +114,7 @@ func (m *Messages) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		Refuse(w, http.StatusBadRequest, "invalid", "the path has an empty part")
 		return
 	}
-	m.mux.ServeHTTP(w, r)
+	servePath(m.mux, w, r)
 }
 
 var noSniff, noStore = []string{"nosniff"}, []string{"no-store"}
@@ -125,8 +126,8 @@ func (m *Messages) run(w http.ResponseWriter, r *http.Request, to *messageRoute)
 		c.responseHeader["X-Content-Type-Options"], c.responseHeader["Cache-Control"] = noSniff, noStore
 	}
 	err := m.serve(c, to)
-	if to != nil && c.caller != nil && c.caller.Notes(err) && (to.operation == "send" || to.operation == "receive") {
-		c.caller.Note([]byte(r.PathValue("group")), []byte(r.PathValue("topic")), to.operation == "send", err)
+	if to != nil && c.caller != nil && c.caller.Notes(err) && (strings.HasPrefix(to.operation, "send") || to.operation == "receive") {
+		c.caller.Note([]byte(r.PathValue("group")), []byte(r.PathValue("topic")), to.operation != "receive", err)
 	}
 	if err != nil {
 		m.fail(c, err)
@@ -179,6 +180,12 @@ func (m *Messages) serve(c *messageCall, to *messageRoute) (err error) {
 		if err := convert.CheckTopic(c.topic); err != nil {
 			return err
 		}
+	}
+	if id := c.PathValue("id"); id != "" && c.has("name") {
+		if id != "-" {
+			return invalid("both %.100q in the path and the parameter name: write messages/-?name=NAME", id)
+		}
+		c.SetPathValue("id", c.query.Get("name"))
 	}
 	return to.serve(c)
 }

@@ -42,12 +42,10 @@ paths:
     post:
       tags: [producing]
       operationId: send
-      summary: Send a message, or a list of them
+      summary: Send a message
       description: >
-        The request's body is the body of one message, whatever its content type, and may have the Content-Encoding gzip.
-        Only the content type application/vnd.wheelmq.list+json marks a list, which takes no parameters. A list is checked
-        as a whole and then stored in its order, up to the first failure; the problem then has the member stored.
-        It needs Pub on the topic.
+        The request's body is the body of one message, and may have the Content-Encoding gzip, deflate or zstd. It needs Pub on the
+        topic. Any content type will do, but with application/vnd.wheelmq.list+json this route does what sendList does.
       parameters:
         - {$ref: "#/components/parameters/TopicName"}
         - {$ref: "#/components/parameters/Delay"}
@@ -65,24 +63,44 @@ paths:
         required: true
         content:
           application/octet-stream:
-            schema: {type: string, format: binary, minLength: 1}
+            schema: {type: string, format: binary}
             example: hello
-          application/vnd.wheelmq.list+json:
-            schema: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/Draft"}}
+          # The list's type is not named here: a generated Python client would choose it for every body.
       responses:
         "201":
           description: It is stored, or it repeats a message that is
           content:
             application/json:
-              schema:
-                oneOf:
-                  - {$ref: "#/components/schemas/Sent"}
-                  - {$ref: "#/components/schemas/SentList"}
+              schema: {$ref: "#/components/schemas/Sent"}
           links:
             read: {operationId: readMessage, parameters: {topic: $request.path.topic, id: "$response.body#/msgId"}}
             move: {operationId: moveMessage, parameters: {topic: $request.path.topic, id: "$response.body#/msgId"}}
             cancel: {operationId: cancelMessage, parameters: {topic: $request.path.topic, id: "$response.body#/msgId"}}
             receive: {operationId: receive, parameters: {topic: $request.path.topic}}
+        4XX: {$ref: "#/components/responses/Problem"}
+        5XX: {$ref: "#/components/responses/Problem"}
+  /api/v1/topics/{topic}/lists:
+    post:
+      tags: [producing]
+      operationId: sendList
+      summary: Send a list of messages
+      description: >
+        The body is read as a list, whatever its content type. It is checked as a whole and then stored in its order, up to the
+        first failure; the problem then has the member stored. It needs Pub on the topic.
+      parameters:
+        - {$ref: "#/components/parameters/TopicName"}
+      requestBody:
+        required: true
+        content:
+          application/vnd.wheelmq.list+json:
+            schema: {type: array, minItems: 1, maxItems: 1000, items: {$ref: "#/components/schemas/Draft"}}
+            example: [{text: hello, delay: 30m}]
+      responses:
+        "201":
+          description: Each is stored, or repeats a message that is
+          content:
+            application/json:
+              schema: {$ref: "#/components/schemas/SentList"}
         4XX: {$ref: "#/components/responses/Problem"}
         5XX: {$ref: "#/components/responses/Problem"}
   /api/v1/topics/{topic}/messages/{id}:
@@ -94,6 +112,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/TopicName"}
         - {$ref: "#/components/parameters/IDOrName"}
+        - {$ref: "#/components/parameters/NameInQuery"}
       responses:
         "200":
           description: It is pending
@@ -110,6 +129,7 @@ paths:
       parameters:
         - {$ref: "#/components/parameters/TopicName"}
         - {$ref: "#/components/parameters/IDOrName"}
+        - {$ref: "#/components/parameters/NameInQuery"}
       responses:
         "204": {description: It will not be delivered}
         4XX: {$ref: "#/components/responses/Problem"}
@@ -125,6 +145,7 @@ paths:
         - {$ref: "#/components/parameters/IDOrName"}
         - {$ref: "#/components/parameters/Delay"}
         - {$ref: "#/components/parameters/At"}
+        - {$ref: "#/components/parameters/NameInQuery"}
       responses:
         "200":
           description: It is moved
@@ -254,6 +275,7 @@ components:
     TopicName: {name: topic, in: path, required: true, schema: {type: string, pattern: "^[%|a-zA-Z0-9_-]+$", maxLength: 127}, example: orders}
     GroupName: {name: group, in: path, required: true, schema: {type: string, pattern: "^[%|a-zA-Z0-9_-]+$", maxLength: 120}, example: billing}
     IDOrName: {name: id, in: path, required: true, schema: {type: string, minLength: 1}, description: "The msgId of its send, or its name"}
+    NameInQuery: {name: name, in: query, schema: {type: string, minLength: 1}, description: "With the id -: its name. Many clients drop the names . and .. from a path"}
     Delay: {name: delay, in: query, schema: {type: string, minLength: 1}, description: "It is due after this duration", example: 30m}
     At: {name: at, in: query, schema: {type: string, minLength: 1}, description: "Instead of delay: it is due at this time, or now if that has passed"}
     Handle: {name: handle, in: query, schema: {type: array, items: {type: string, minLength: 1}}}
@@ -288,17 +310,10 @@ components:
     Lane: {type: string, minLength: 1, description: "WMQ_LANE: the lane that it is for"}
     LiteTopic: {type: string, minLength: 1, description: "A lite topic below a topic of the type LITE"}
     Properties: {type: object, additionalProperties: {type: string}}
-    Time:
-      oneOf:
-        - {type: string, minLength: 1}
-        - {type: integer, format: int64, minimum: 1}
     Draft:
       type: object
       additionalProperties: false
       description: It needs text or body, and may have one of delay, at and dueMs
-      anyOf:
-        - required: [text]
-        - required: [body, binary]
       properties:
         text: {type: string, minLength: 1, description: "The body, in UTF-8"}
         body: {type: string, format: byte, description: "The body, in base64"}
@@ -307,8 +322,8 @@ components:
         keys: {type: string, description: "Separated by blanks"}
         properties: {$ref: "#/components/schemas/Properties"}
         delay: {$ref: "#/components/schemas/Duration"}
-        at: {$ref: "#/components/schemas/Time"}
-        dueMs: {$ref: "#/components/schemas/Time"}
+        at: {description: "A time, as text or as a number"}
+        dueMs: {description: "The same as at"}
         name: {$ref: "#/components/schemas/TimerName"}
         dedupKey: {$ref: "#/components/schemas/DedupKey"}
         ttl: {type: string, minLength: 1, description: "A duration with a unit"}
@@ -349,7 +364,7 @@ components:
           properties: {$ref: "#/components/schemas/Properties"}
           text: {type: string, description: "The body, if it is UTF-8"}
           body: {type: string, format: byte}
-          compressed: {type: string, description: "The format of a body that is given as it is stored, because it is corrupt or too large"}
+          compressed: {type: string, description: "The format of a body that is given as it is stored, because it is corrupt or expands beyond 64 MiB"}
     Received:
       type: object
       additionalProperties: false

@@ -3,19 +3,16 @@ package httpapi
 import (
 	"maps"
 	"strings"
-	"unicode/utf8"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy/convert"
 )
-
-// clientBodyLimit is the largest body that RocketMQ's producers send, in bytes before compression.
-const clientBodyLimit = 4 << 20
 
 // content is what a producer has put into a message.
 type content struct {
@@ -26,22 +23,18 @@ type content struct {
 	Properties   map[string]string `json:"properties,omitempty"`
 	Compressed   string            `json:"compressed,omitempty"` // the format of a Body that is not decompressed
 	Text         string            `json:"text,omitempty"`       // the body, when it is text
-	Body         []byte            `json:"body,omitempty"`
+	Body         []byte            `json:"body,omitzero"`
 }
 
 // contentOfReceived takes over the properties of m.
-func contentOfReceived(m *v2.Message, maxMessageSize int64) content {
+func contentOfReceived(m *v2.Message) content {
 	sys := m.SystemProperties
 	c := content{
 		Tags: sys.GetTag(), Keys: strings.Join(sys.Keys, " "), MessageGroup: sys.GetMessageGroup(), LiteTopic: sys.GetLiteTopic(),
 		Properties: m.UserProperties, Body: m.Body,
 	}
 	if sys.BodyEncoding == v2.Encoding_GZIP {
-		if plain, err := compression.Decompress(m.Body, max(maxMessageSize, clientBodyLimit)); err == nil {
-			c.Body = plain
-		} else {
-			c.Compressed = compression.Format(m.Body)
-		}
+		c.Compressed = compression.Format(m.Body)
 	}
 	return c.tidy()
 }
@@ -55,11 +48,21 @@ func contentOfPending(m *control.Message) content {
 	return c.tidy()
 }
 
-// tidy leaves only the user's properties, and adds the text.
+// tidy leaves only the user's properties.
 func (c content) tidy() content {
 	maps.DeleteFunc(c.Properties, func(name, _ string) bool { return convert.Reserved(name) || name == message.PropertyShardingKey })
-	if c.Compressed == "" && utf8.Valid(c.Body) {
-		c.Text = string(c.Body)
-	}
 	return c
+}
+
+// encodeMessage writes a message with its body decompressed, and as text too if it is that. of is the message's content.
+func (c *messageCall) encodeMessage(m any, of *content) error {
+	body := compression.ContentOf(of.Body, of.Compressed)
+	if body.Size > messageline.WholeBytes || of.Compressed != "" {
+		of.Body, of.Compressed = []byte{}, body.Format
+		return messageline.WriteAround(c.w, m, body)
+	}
+	if body.Text {
+		of.Text = string(of.Body)
+	}
+	return c.encode(m)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/wheelmq/wheelmq/auth"
@@ -65,7 +66,11 @@ func (m *Messages) findPending(c *messageCall, id string) (found foundPending, e
 	case page.InTransit > 0:
 		return found, fmt.Errorf("%w: the message is on its way to another broker group; try again", control.ErrBusy)
 	}
-	return found, found.view.Doubt(fmt.Errorf("a pending message of %s with the ID or name %.300q: %w", c.topic, id, control.ErrNotFound))
+	err = fmt.Errorf("a pending message of %s with the ID or name %.300q: %w", c.topic, id, control.ErrNotFound)
+	if strings.Contains(id, "+") {
+		err = fmt.Errorf("%w; in the query of a send, + is a blank and %%2B is a plus", err)
+	}
+	return found, found.view.Doubt(err)
 }
 
 // pageWithID returns the page and the index of the first match that has the filter's key as its ID, or else the index -1.
@@ -133,7 +138,8 @@ func (m *Messages) readPending(c *messageCall) error {
 	if whole && !c.hidesRetry(p.Properties) {
 		answer.content = contentOfPending(&p.Message)
 	}
-	return c.respond(http.StatusOK, &answer)
+	c.begin(http.StatusOK, jsonTypes)
+	return c.encodeMessage(&answer, &answer.content)
 }
 
 // hidesRetry reports whether a pending message is a retry from a topic that the user is denied.

@@ -68,7 +68,7 @@ func (c *messageCall) poll() (p proxy.Poll, err error) {
 		return p, err
 	}
 	// The port notices a client that hangs up only once the body is read.
-	body, err := c.jsonBody()
+	body, err := c.jsonBody(c.Body)
 	if err != nil {
 		return p, err
 	}
@@ -158,7 +158,10 @@ func (c *messageCall) writeBatch(batch *proxy.Batch) error {
 	write(`{"messages":[`, nil)
 	separator := ""
 	for _, m := range batch.Messages {
-		write(separator, c.receivedOf(m))
+		write(separator, nil)
+		if one := c.receivedOf(m); err == nil {
+			err = c.encodeMessage(one, &one.content)
+		}
 		separator = ","
 	}
 	write("]", nil)
@@ -189,6 +192,6 @@ func (c *messageCall) receivedOf(m *v2.Message) *received {
 	return &received{
 		Handle: handle, MsgID: sys.MessageId, Topic: c.topic, ReconsumeTimes: earlier,
 		BornMs: convert.Millis(sys.BornTimestamp), StoreMs: convert.Millis(sys.StoreTimestamp), DueMs: convert.Millis(sys.DeliveryTimestamp),
-		content: contentOfReceived(m, c.direct.Config().MaxMessageSize),
+		content: contentOfReceived(m),
 	}
 }

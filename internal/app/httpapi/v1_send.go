@@ -1,7 +1,6 @@
 package httpapi
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -20,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/proxy"
 	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/proxy/convert"
 )
 
 const (
@@ -41,11 +41,11 @@ type sent struct {
 }
 
 func (m *Messages) send(c *messageCall) error {
-	if err := c.requireOnTopic(auth.Pub); err != nil {
-		return err
-	}
 	if media, _, _ := strings.Cut(c.Header.Get("Content-Type"), ";"); strings.EqualFold(strings.TrimSpace(media), listType) {
 		return m.sendList(c)
+	}
+	if err := c.requireOnTopic(auth.Pub); err != nil {
+		return err
 	}
 	d, err := c.draftOfQuery()
 	if err != nil {
@@ -59,7 +59,7 @@ func (m *Messages) send(c *messageCall) error {
 	if err != nil {
 		return err
 	}
-	if out.Message.SystemProperties.BodyEncoding, err = c.bodyEncoding(d.Body); err != nil {
+	if err := c.takeEncoding(out.Message); err != nil {
 		return err
 	}
 	answer, err := m.store(c, out)
@@ -112,17 +112,24 @@ func (c *messageCall) messageBody(buffer []byte) ([]byte, error) {
 	return body, nil
 }
 
-// bodyEncoding reads Content-Encoding. Consumers get a compressed body decompressed.
-func (c *messageCall) bodyEncoding(body []byte) (v2.Encoding, error) {
-	switch encoding := strings.ToLower(c.Header.Get("Content-Encoding")); {
+// formats are those of compressed bodies, by their Content-Encoding.
+var formats = map[string]string{"gzip": compression.Gzip, "x-gzip": compression.Gzip, "deflate": compression.Zlib, "zstd": compression.Zstd}
+
+// takeEncoding reads Content-Encoding. It gives a compressed body the format that every consumer decompresses.
+func (c *messageCall) takeEncoding(m *v2.Message) (err error) {
+	switch encoding := strings.ToLower(strings.Join(c.Header["Content-Encoding"], ", ")); {
 	case encoding == "" || encoding == "identity":
-		return v2.Encoding_IDENTITY, nil
-	case encoding != "gzip":
-		return 0, details(http.StatusUnsupportedMediaType, "invalid", fmt.Sprintf("Content-Encoding %.40q: want gzip or none", encoding))
-	case compression.Format(body) != compression.Gzip:
-		return 0, invalid("Content-Encoding is gzip, but the body is not")
+		return nil
+	case formats[encoding] == "":
+		return details(http.StatusUnsupportedMediaType, "invalid", fmt.Sprintf("Content-Encoding %.40q: want gzip, deflate, zstd or none", encoding))
+	case compression.Format(m.Body) != formats[encoding]:
+		return invalid("Content-Encoding is %s, but the body is not", encoding)
 	}
-	return v2.Encoding_GZIP, nil
+	m.SystemProperties.BodyEncoding = v2.Encoding_GZIP
+	if compression.Format(m.Body) != compression.Gzip { // the send converts that, as for a gRPC client
+		m.Body, err = convert.AsZlib(m.Body)
+	}
+	return err
 }
 
 // store sends one message. The answer has an ID if the message is stored, even beside an error.
@@ -163,6 +170,9 @@ func (m *Messages) findDue(c *messageCall, out proxy.Outgoing, stored proxy.Stor
 
 // sendList checks all messages first. It then stores them in their order, up to the first that fails.
 func (m *Messages) sendList(c *messageCall) error {
+	if err := c.requireOnTopic(auth.Pub); err != nil {
+		return err
+	}
 	list, err := c.readList()
 	if err != nil {
 		return err
@@ -198,7 +208,7 @@ func (c *messageCall) readList() ([]proxy.Outgoing, error) {
 	for name := range c.query {
 		return nil, invalid("the parameter %s beside a list: make it a member of each message", name)
 	}
-	body, err := c.jsonBody()
+	body, err := c.jsonBody(c.Body)
 	if err != nil {
 		return nil, err
 	}
@@ -238,18 +248,18 @@ func tooMany(n int, what string) error {
 }
 
 // jsonBody reads a body that may be empty, without a byte order mark.
-func (c *messageCall) jsonBody() ([]byte, error) {
+func (c *messageCall) jsonBody(from io.ReadCloser) ([]byte, error) {
 	if encoding := c.Header.Get("Content-Encoding"); encoding != "" && !strings.EqualFold(encoding, "identity") {
 		return nil, details(http.StatusUnsupportedMediaType, "invalid", "only the body of a single message may have a Content-Encoding")
 	}
-	body, err := io.ReadAll(http.MaxBytesReader(c.w, c.Body, bodyLimit))
+	body, err := io.ReadAll(http.MaxBytesReader(c.w, from, bodyLimit))
 	if _, tooLarge := errors.AsType[*http.MaxBytesError](err); err != nil && !tooLarge {
 		return nil, unreadBody(err)
 	}
 	if err := checkJSON(body, err); err != nil {
 		return nil, err
 	}
-	return bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\uFEFF"))), nil
+	return trimJSON(body), nil
 }
 
 // unreadBody returns the error for a body that has not arrived whole.

@@ -1,9 +1,12 @@
 package httpapi
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -44,9 +47,46 @@ type handlesBody struct {
 	LeftOut json.RawMessage `json:"leftOut"`
 }
 
+// longString exceeds any handle, bytes.
+const longString = 4 << 10
+
+// A stringCutter empties the long strings in JSON, so that the answer to a receive fits into a request whatever its bodies are.
+type stringCutter struct {
+	io.ReadCloser
+	ready   bytes.Buffer
+	open    []byte // the start of the current string, with its quote
+	escaped bool
+}
+
+func (s *stringCutter) Read(p []byte) (int, error) {
+	n, err := s.ReadCloser.Read(p)
+	for _, b := range p[:n] {
+		switch {
+		case len(s.open) == 0 && b != '"':
+			s.ready.WriteByte(b)
+		case len(s.open) > 0 && b == '"' && !s.escaped:
+			if len(s.open) == longString {
+				s.open = s.open[:1]
+			}
+			s.ready.Write(append(s.open, b))
+			s.open = s.open[:0]
+		case len(s.open) < longString:
+			s.open = append(s.open, b)
+		}
+		s.escaped = b == '\\' && !s.escaped
+	}
+	if s.ready.Len() > 0 && (err == nil || errors.Is(err, io.EOF)) {
+		return s.ready.Read(p)
+	}
+	return 0, err
+}
+
 // handles returns those of the query and of the body, each once.
 func (c *messageCall) handles() ([]string, error) {
-	text, err := c.jsonBody()
+	text, err := c.jsonBody(&stringCutter{ReadCloser: c.Body})
+	if p, ok := errors.AsType[*problemDetails](err); ok && p.Status == http.StatusTooManyRequests {
+		p.Detail += "; the handles alone need less room than the whole answer to a receive"
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
@@ -111,9 +112,40 @@ func TestContent_IsNoTextWhileItIsCompressed(t *testing.T) {
 	want := content{Compressed: "ZLIB", Body: []byte("corrupt")}
 	assert.DeepEqual(t, contentOfPending(&control.Message{Compressed: "ZLIB", Body: want.Body}), want)
 	m := v2.Message{Body: want.Body, SystemProperties: &v2.SystemProperties{BodyEncoding: v2.Encoding_GZIP}}
-	assert.DeepEqual(t, contentOfReceived(&m, 1), want)
-	m.Body = []byte("\x78\x9c\x4b\x4c\x02\x00\x01\x26\x00\xc4")
-	assert.Equal(t, contentOfReceived(&m, 1).Text, "ab", "maxMessageSize bounds only the compressed body")
+	assert.DeepEqual(t, contentOfReceived(&m), want)
+	for body, want := range map[string]string{
+		"corrupt": `{"compressed":"ZLIB","body":"Y29ycnVwdA=="}`, "\x78\x9c\x4b\x4c\x02\x00\x01\x26\x00\xc4": `{"body":"YWI=","text":"ab"}`,
+	} {
+		w, c := httptest.NewRecorder(), &content{Compressed: "ZLIB", Body: []byte(body)}
+		require.NoError(t, (&messageCall{w: w}).encodeMessage(c, c))
+		assert.Equal(t, w.Body.String(), want+"\n")
+	}
+}
+
+func TestStringCutter_EmptiesOnlyLongStrings(t *testing.T) {
+	const before, after = `{"a\\":"\"","":["`, `",1],"handle":"h"}`
+	text := before + strings.Repeat(`订\"\\`, longString) + after
+	for _, wrap := range []func(io.Reader) io.Reader{iotest.OneByteReader, iotest.DataErrReader} {
+		got := require.Value(io.ReadAll(wrap(&stringCutter{ReadCloser: io.NopCloser(wrap(strings.NewReader(text)))})))(t)
+		assert.Equal(t, string(got), before+after)
+	}
+}
+
+// make test-generated runs the generators themselves.
+func TestDescription_AvoidsWhatBreaksGeneratedClients(t *testing.T) {
+	text := require.Value(describe(Operations(Options{}, new(operations.Cluster))))(t)
+	assert.Equal(t, string(regexp.MustCompile(`"(oneOf|anyOf)"`).Find(text)), "", "TypeScript's client sends {} for it")
+	var document object
+	require.NoError(t, json.Unmarshal(text, &document))
+	schemas := child(document, "components", "schemas")
+	for name := range schemas {
+		assert.True(t, name != "Time" && schemas["New"+name] == nil, "Go's client declares a name twice for %s", name)
+		assert.True(t, child(document, "components", "parameters", name) == nil, "oapi-codegen refuses a parameter and a schema %s", name)
+	}
+	assert.True(t, !strings.Contains(string(text), `"binary","minLength"`), "Go's client cannot measure a file")
+	for path := range child(document, "paths") {
+		assert.AtMost(t, len(child(document, "paths", path, "post", "requestBody", "content")), 1, "Python's client mixes the types of %s", path)
+	}
 }
 
 func FuzzParseHandle(f *testing.F) {
@@ -147,4 +179,8 @@ func FuzzCheckUnicode(f *testing.F) {
 		replaced := strings.Contains(decoded, "\uFFFD")
 		assert.Equal(t, replaced, err != nil, "%q is decoded as %q, and the check says %v", text, decoded, err)
 	})
+}
+
+func TestPathParts_KeepAnEscapedSlashBesideRawSigns(t *testing.T) {
+	assert.EqualSlices(t, pathParts(httptest.NewRequest("GET", "/a|b/订%2F7", nil).URL), []string{"", "a|b", "订/7"})
 }
