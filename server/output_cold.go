@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
 
@@ -16,6 +17,8 @@ const (
 	maxChecked = 1 << 20
 	// maxFetchWait ends the wait for pages that do not come. The write then reports why.
 	maxFetchWait = 10 * time.Second
+	// blindFetchWait replaces it if the kernel does not tell when the pages have come.
+	blindFetchWait = 10 * time.Millisecond
 )
 
 // stampBacklog notes when the new frames of the backlog began to wait. The caller holds mu.
@@ -42,7 +45,8 @@ func (o *output) inMemory(vector [][]byte, postponed time.Time) [][]byte {
 	if missing != 0 || o.fetched.IsZero() {
 		o.fetched = time.Now()
 	}
-	if missing < 0 || time.Since(o.fetched) > maxFetchWait {
+	waited := time.Since(o.fetched)
+	if missing < 0 || waited > maxFetchWait || (waited > blindFetchWait && kernel.Mincore.Refused()) {
 		o.fetched = time.Time{}
 		return vector[:n]
 	}

@@ -5,6 +5,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 )
 
 // unacknowledgedMs is how long the other machine may leave bytes unacknowledged. The kernel doubles its pause after each
@@ -16,7 +18,7 @@ func limitUnacknowledged(_, _ string, socket syscall.RawConn) (err error) {
 	failed := socket.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, unacknowledgedMs)
 	})
-	if err == unix.ENOPROTOOPT { // some sandboxes lack the option
+	if kernel.UserTimeout.Note(err) {
 		return nil
 	}
 	return cmp.Or(failed, err)

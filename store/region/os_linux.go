@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 )
 
 // holesAreExact reports whether SEEK_DATA finds everything that was written through a mapping.
@@ -32,22 +34,22 @@ const populateStep = 256 << 10
 func populate(b []byte) {
 	for step := range slices.Chunk(b, populateStep) {
 		// Kernels before 5.14 lack this advice and fault the pages one by one.
-		_ = unix.Madvise(step, unix.MADV_POPULATE_WRITE)
+		kernel.Madvise.Note(unix.Madvise(step, unix.MADV_POPULATE_WRITE))
 	}
 }
 
 // dropPageEntries drops the page table entries of a shared mapping. Its content stays in the page cache, dirty or not.
-func dropPageEntries(b []byte) { _ = unix.Madvise(b, unix.MADV_DONTNEED) }
+func dropPageEntries(b []byte) { kernel.Madvise.Note(unix.Madvise(b, unix.MADV_DONTNEED)) }
 
 func onTmpfs(f *os.File) bool {
 	var disk unix.Statfs_t
 	return unix.Fstatfs(int(f.Fd()), &disk) == nil && disk.Type == unix.TMPFS_MAGIC
 }
 
-// populateForReading reads and maps pages. It returns false on kernels before 5.14, which cannot.
+// populateForReading reads and maps pages. It returns false if the kernel refuses, or is older than 5.14.
 func populateForReading(b []byte) bool {
 	for step := range slices.Chunk(b, populateStep) {
-		if unix.Madvise(step, unix.MADV_POPULATE_READ) == unix.EINVAL {
+		if err := unix.Madvise(step, unix.MADV_POPULATE_READ); err == unix.EINVAL || kernel.Madvise.Note(err) {
 			return false
 		}
 	}
@@ -59,6 +61,6 @@ func dropCached(path string, from, to int) {
 	if err != nil {
 		return
 	}
-	_ = unix.Fadvise(fd, int64(from), int64(to-from), unix.FADV_DONTNEED)
+	kernel.Fadvise.Note(unix.Fadvise(fd, int64(from), int64(to-from), unix.FADV_DONTNEED))
 	_ = unix.Close(fd) // nothing was written
 }

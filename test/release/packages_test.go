@@ -71,6 +71,7 @@ func (k packageKind) lifecycle(root shell, from, to release) {
 		grep "^Uid:.$(id -u wheelmq)" status; grep '^Seccomp:.2' status; grep ' / ro,' mountinfo
 		test -z "$(systemd-analyze verify --man=no wheelmq.service 2>&1)"
 		systemd-analyze security --threshold=20 wheelmq
+		test -z "$(journalctl _PID=${PWD##*/} | grep 'kernel refuses')"
 		test -s /usr/share/man/man1/wheelmq.1.gz`)
 
 	root.run("systemctl", "kill", "--signal=KILL", "--kill-whom=main", "wheelmq")

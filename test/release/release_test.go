@@ -1,5 +1,5 @@
-// Package release_test installs and runs what a release contains. Only TestImage runs by default; the other tests
-// need the output of "make release" in $WHEELMQ_DIST, and those that start systemd or Docker need root.
+// Package release_test installs and runs what a release contains. Apart from TestImage and those of filters, the
+// tests need the output of "make release" in $WHEELMQ_DIST, and those that start systemd or Docker need root.
 package release_test
 
 import (

@@ -15,12 +15,16 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/disk/pages"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
 )
 
 func (n *node) startBroker() error {
+	if n.memory == nil {
+		pages.Resident([]byte{0}) // shows a refusal before the first consumer meets it
+	}
 	var err error
 	if n.advertised, err = parseAdvertise(n.cfg.Advertise); err != nil {
 		return err

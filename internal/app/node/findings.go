@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
@@ -37,6 +38,10 @@ func withFindings(report health.Report, others []finding.Finding) health.Report 
 		if f.Severity.IsFault() {
 			report.Add(string(f.Kind), health.Result{State: health.State(f.Severity), Reason: f.Quoting("").Text()})
 		}
+	}
+	for _, refusal := range kernel.Refusals() {
+		list = append(list, finding.Sandbox.Found("a sandbox hinders this server",
+			"allow the call in the unit's SystemCallFilter or the container's profile, then restart the server").Quoting(refusal))
 	}
 	report.Findings = finding.Arrange(list)
 	return report

@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
@@ -63,6 +64,7 @@ type Instance struct {
 	ports           ports
 	stalls          stalls
 	closeExporter   func(context.Context) error // nil without metricsExporterType
+	stopKernelLog   func()
 
 	rewound   atomic.Pointer[staleoffsets.Table] // clients' offsets from before a reset or restore
 	restartMu sync.Mutex                         // serializes restarts, snapshots and Close
@@ -116,6 +118,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	i.control = control.New(control.Options{Server: controlled{i}, Differences: differences, Faults: i.faults, Exchanges: i.exchanges})
 	i.assembleOperations()
 	i.assembleAPIs()
+	i.stopKernelLog = kernel.LogTo(i.log)
 	if err := i.start(); err != nil {
 		return nil, errors.Join(err, i.Close(context.WithoutCancel(ctx)))
 	}
@@ -226,6 +229,7 @@ func (i *Instance) Control() *control.Control { return i.control }
 
 // Close stops the instance. Acknowledged messages are on disk when it returns.
 func (i *Instance) Close(ctx context.Context) error {
+	defer i.stopKernelLog()
 	i.mu.RLock()
 	running := i.node
 	i.mu.RUnlock()

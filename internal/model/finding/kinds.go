@@ -37,6 +37,7 @@ var (
 	FallsBehind         = define("falls-behind", Warning, "consumers-behind")
 	TransactionOpen     = define("transaction-open", Warning, "message-missing")
 	DeadLetters         = define("dead-letters", Warning, "consumers-behind")
+	Sandbox             = define("sandbox", Warning, "server-down")
 	NoEffect            = define("no-effect", Warning, "message-missing")
 	Unchecked           = define("unchecked", Warning, "server-down")
 
