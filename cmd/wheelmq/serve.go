@@ -214,6 +214,9 @@ func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Ins
 		"nameServer": i.NameServerAddr(), "broker": i.BrokerAddr(), "http": i.HTTPAddr(), "grpc": i.GRPCAddr(), "store": store,
 	}).Info(line)
 	notifySystemd(log, "READY=1\nSTATUS="+line)
+	if runsAsScript() {
+		printStartLines(cmd.OutOrStdout(), notice, cfg)
+	}
 	if f.quiet {
 		fmt.Fprintln(cmd.OutOrStdout(), line)
 	}

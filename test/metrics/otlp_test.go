@@ -32,6 +32,7 @@ func (c *collector) Export(ctx context.Context, request pmetricotlp.ExportReques
 	defer c.mu.Unlock()
 	token := metadata.ValueFromIncomingContext(ctx, "authorization")
 	for _, resource := range request.Metrics().ResourceMetrics().All() {
+		c.lines[fmt.Sprint(resource.Resource().Attributes().AsRaw())] = true
 		for _, scope := range resource.ScopeMetrics().All() {
 			for _, m := range scope.Metrics().All() {
 				for _, point := range pointsOf(m) {
@@ -95,5 +96,8 @@ func TestOTLP_ACollectorGetsRocketMQsNames(t *testing.T) {
 		{"rocketmq_storage_size(bytes)", "node_type:broker"},
 	} {
 		await.Until(t, fmt.Sprint("a data point with ", want), func() bool { return c.has(want...) })
+	}
+	if peer.TargetKind() == peer.Ours {
+		require.True(t, c.has("service.name:wheelmq", "service.instance.id:", "@"+target.BrokerAddr), "the resource names the server")
 	}
 }

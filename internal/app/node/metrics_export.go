@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
@@ -11,17 +12,18 @@ import (
 	"github.com/wheelmq/wheelmq/console"
 	"github.com/wheelmq/wheelmq/internal/app/otlp"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/buildinfo"
 )
 
 // exportMetrics starts the exporter that metricsExporterType names. A server runs without it, so a failure is only logged.
 func (i *Instance) exportMetrics() {
-	if i.cfg.WithoutBroker && i.ports.grpc == 0 {
-		return // a name server may share its file with a broker
-	}
+	onlyNameServer := i.cfg.WithoutBroker && i.ports.grpc == 0 && !i.cfg.runsController()
 	labels, _ := i.cfg.MetricsLabels() // the configuration warns of the invalid ones
 	source := scrape.Source(i.gather).With(labels)
 	var err error
 	switch exporter := i.cfg.Exporter(); {
+	case exporter == config.ExportPrometheus && onlyNameServer: // a broker with the same file needs the port
+		i.log.Warn("metricsExporterType=PROM has no effect on a name server: scrape /metrics on httpPort")
 	case exporter == config.ExportPrometheus:
 		err = i.listenForPrometheus(source)
 	case exporter == config.ExportOTLP && i.cfg.MetricsGrpcExporterTarget != "":
@@ -49,6 +51,7 @@ func (i *Instance) pushToCollector(source scrape.Source) error {
 	headers, _ := i.cfg.MetricsHeaders() // the configuration warns of the invalid ones
 	p, err := otlp.Start(otlp.Options{
 		Target: i.cfg.MetricsGrpcExporterTarget, Headers: headers, Metrics: source, WireClock: clock.Real{}, Log: i.log.WithField("part", "otlp"),
+		Resource: i.resource(),
 		Interval: time.Duration(i.cfg.MetricGrpcExporterIntervalInMills) * time.Millisecond,
 		Timeout:  time.Duration(i.cfg.MetricGrpcExporterTimeOutInMills) * time.Millisecond,
 	})
@@ -57,4 +60,16 @@ func (i *Instance) pushToCollector(source scrape.Source) error {
 	}
 	i.closeExporter = func(context.Context) error { return p.Close() }
 	return nil
+}
+
+// resource tells this server from others with the same settings. Servers may share a host's name or an address, but hardly both.
+func (i *Instance) resource() map[string]string {
+	host, _ := os.Hostname() // the address remains
+	addr := cmp.Or(i.NameServerAddr(), i.ControllerAddr(), i.GRPCAddr())
+	if n := i.current(); n != nil && n.storeHost.IsValid() {
+		addr = n.storeHost.String()
+	}
+	return map[string]string{
+		"service.name": "wheelmq", "service.version": buildinfo.Read().Version, "service.instance.id": host + "@" + addr, "host.name": host,
+	}
 }

@@ -1,12 +1,15 @@
 package otlp
 
 import (
+	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	dto "github.com/prometheus/client_model/go"
 	common "go.opentelemetry.io/proto/otlp/common/v1"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
+	resource "go.opentelemetry.io/proto/otlp/resource/v1"
 
 	"github.com/wheelmq/wheelmq/internal/base/collect"
 )
@@ -59,9 +62,21 @@ func (p period) convert(family *dto.MetricFamily, series []*dto.Metric) *metrics
 	return &metrics.ScopeMetrics{Scope: scope, Metrics: []*metrics.Metric{m}}
 }
 
+func stringValue(text string) *common.AnyValue {
+	return &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: text}}
+}
+
+func resourceOf(values map[string]string) *resource.Resource {
+	r := new(resource.Resource)
+	for _, key := range slices.Sorted(maps.Keys(values)) {
+		r.Attributes = append(r.Attributes, &common.KeyValue{Key: key, Value: stringValue(values[key])})
+	}
+	return r
+}
+
 func attributes(m *dto.Metric) (list []*common.KeyValue) {
 	for _, label := range m.Label {
-		value := &common.AnyValue{Value: &common.AnyValue_StringValue{StringValue: label.GetValue()}}
+		value := stringValue(label.GetValue())
 		if strings.HasPrefix(label.GetName(), "is_") && (label.GetValue() == "true" || label.GetValue() == "false") {
 			value.Value = &common.AnyValue_BoolValue{BoolValue: label.GetValue() == "true"} // as in RocketMQ
 		}

@@ -19,14 +19,17 @@ import (
 	"github.com/sirupsen/logrus"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
 const (
@@ -40,6 +43,7 @@ const (
 type Options struct {
 	Target            string // host:port or https://host:port with TLS, http://host:port without
 	Headers           map[string]string
+	Resource          map[string]string // the attributes that identify the server
 	Interval, Timeout time.Duration
 	Metrics           prometheus.Gatherer
 	WireClock         clock.Clock
@@ -51,7 +55,7 @@ type Pusher struct {
 	opts    Options
 	conn    *grpc.ClientConn
 	startMs int64
-	failing bool // belongs to step
+	warning string // about the last push; belongs to step
 	tasks   *tasks.Group
 }
 
@@ -100,20 +104,29 @@ func (p *Pusher) step(ctx context.Context) (pauseMs int64) {
 	return p.opts.Interval.Milliseconds()
 }
 
-// report logs the first failure and the recovery.
+// report logs the first failure of each kind, and the recovery.
 func (p *Pusher) report(err error) {
 	if err != nil && strings.Contains(err.Error(), "does not look like a TLS handshake") {
 		err = fmt.Errorf("%w; a target without TLS begins with http://", err)
 	}
-	failed := p.failing
-	p.failing = err != nil
-	switch {
-	case err != nil && !failed:
-		p.opts.Log.WithError(err).Warn("cannot push the metrics to the collector; trying again at each interval")
-	case err == nil && failed:
-		p.opts.Log.Info("the collector takes the metrics again")
+	var warning string
+	if errors.Is(err, errRejected) {
+		warning = "the collector does not take all metrics"
+	} else if err != nil {
+		warning = "cannot push the metrics to the collector; trying again at each interval"
 	}
+	switch warning {
+	case p.warning:
+	case "":
+		p.opts.Log.Info("the collector takes the metrics again")
+	default:
+		p.opts.Log.WithError(err).Warn(warning)
+	}
+	p.warning = warning
 }
+
+// errRejected concerns the content of one request, so the push goes on.
+var errRejected = errors.New("the collector has rejected")
 
 func (p *Pusher) push(ctx context.Context) error {
 	families, err := p.opts.Metrics.Gather()
@@ -123,10 +136,13 @@ func (p *Pusher) push(ctx context.Context) error {
 	covered := period{start: uint64(p.startMs * 1e6), now: uint64(clock.WallMillis(p.opts.WireClock) * 1e6)}
 	var scopes []*metrics.ScopeMetrics
 	var size int
+	var rejection error
 	for _, family := range families {
 		for series := range slices.Chunk(family.Metric, seriesAtOnce) {
 			if size >= requestBytes {
-				if err := p.export(ctx, scopes); err != nil {
+				if err := p.export(ctx, scopes); errors.Is(err, errRejected) {
+					rejection = err
+				} else if err != nil {
 					return err
 				}
 				scopes, size = nil, 0
@@ -136,24 +152,29 @@ func (p *Pusher) push(ctx context.Context) error {
 			size += proto.Size(scope)
 		}
 	}
-	return p.export(ctx, scopes)
+	return cmp.Or(p.export(ctx, scopes), rejection)
 }
+
+// rejections are the codes with which a collector refuses data for good.
+var rejections = []codes.Code{codes.InvalidArgument, codes.Internal}
 
 // export sends one request. The collector's own messages would link an HTTP gateway, so it uses some of the same layout.
 func (p *Pusher) export(ctx context.Context, scopes []*metrics.ScopeMetrics) error {
 	ctx, cancel := context.WithTimeout(ctx, p.opts.Timeout)
 	defer cancel()
-	request := &metrics.MetricsData{ResourceMetrics: []*metrics.ResourceMetrics{{ScopeMetrics: scopes}}}
+	request := &metrics.MetricsData{ResourceMetrics: []*metrics.ResourceMetrics{{Resource: resourceOf(p.opts.Resource), ScopeMetrics: scopes}}}
 	var partialSuccess wrapperspb.BytesValue
-	if err := p.conn.Invoke(ctx, exportMethod, request, &partialSuccess); err != nil {
+	if err := p.conn.Invoke(ctx, exportMethod, request, &partialSuccess); slices.Contains(rejections, status.Code(err)) {
+		return fmt.Errorf("%w a request: %w", errRejected, err)
+	} else if err != nil {
 		return err
 	}
-	var rejected wrapperspb.Int64Value
-	if err := proto.Unmarshal(partialSuccess.Value, &rejected); err != nil {
+	rejected := status.New(codes.OK, "").Proto() // has the same layout: a number and a reason
+	if err := proto.Unmarshal(partialSuccess.Value, rejected); err != nil {
 		return fmt.Errorf("read the collector's answer: %w", err)
 	}
-	if rejected.Value > 0 {
-		return fmt.Errorf("the collector has rejected %d data points; its log says why", rejected.Value)
+	if rejected.Code > 0 {
+		return fmt.Errorf("%w %s of a request: %.300s", errRejected, plural.Count(rejected.Code, "data point"), cmp.Or(rejected.Message, "see its log"))
 	}
 	return nil
 }

@@ -14,7 +14,9 @@ import (
 	logtest "github.com/sirupsen/logrus/hooks/test"
 	metrics "go.opentelemetry.io/proto/otlp/metrics/v1"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
+	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/encoding/prototext"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -30,7 +32,7 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	const series = 6000 // 6 MB, where a server takes 4 MiB
 	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var points atomic.Int64
-	var rejects atomic.Bool
+	var rejects, refuses atomic.Bool
 	collector := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
 		var request metrics.MetricsData
 		if err := stream.RecvMsg(&request); err != nil {
@@ -39,12 +41,16 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 		assert.EqualSlices(t, metadata.ValueFromIncomingContext(stream.Context(), "tenant"), []string{"shop"})
 		_, limited := stream.Context().Deadline()
 		assert.True(t, limited, "a push has a timeout")
-		if rejects.Swap(false) {
-			return stream.SendMsg(wrapperspb.Bytes([]byte("\x08\x01\x12\x02no")))
-		}
+		assert.Contains(t, request.ResourceMetrics[0].Resource.String(), "host-1")
 		for _, scope := range request.ResourceMetrics[0].ScopeMetrics {
 			points.Add(int64(len(scope.Metrics[0].GetGauge().DataPoints)))
 			assert.AtLeast(t, scope.Metrics[0].GetGauge().DataPoints[0].StartTimeUnixNano, 1e18)
+		}
+		if rejects.Swap(false) {
+			return stream.SendMsg(wrapperspb.Bytes([]byte("\x08\x01\x12\x02no")))
+		}
+		if refuses.Swap(false) {
+			return status.Error(codes.InvalidArgument, "bad")
 		}
 		return stream.SendMsg(wrapperspb.Bytes(nil))
 	}))
@@ -59,7 +65,7 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 		log, lines := logtest.NewNullLogger()
 		p, err := Start(Options{
 			Target: scheme + listener.Addr().String(), Interval: time.Hour, Timeout: await.Patience, Metrics: registry, WireClock: clock.Real{}, Log: log,
-			Headers: map[string]string{"tenant": "shop"},
+			Headers: map[string]string{"tenant": "shop"}, Resource: map[string]string{"service.instance.id": "host-1"},
 		})
 		require.NoError(t, err)
 		defer p.Close()
@@ -68,7 +74,10 @@ func TestPusher_SplitsLargePushesAndReportsFailures(t *testing.T) {
 	pushUntil("http://", "all series", func(string) bool { return points.Load() == series })
 	pushUntil("", "the hint", func(logged string) bool { return strings.Contains(logged, "begins with http://") })
 	rejects.Store(true)
-	pushUntil("HTTP://", "the rejection", func(logged string) bool { return strings.Contains(logged, "rejected 1 data point") })
+	pushUntil("HTTP://", "the rejection", func(logged string) bool { return strings.Contains(logged, "rejected 1 data point of a request: no") })
+	refuses.Store(true)
+	pushUntil("http://", "the refusal", func(logged string) bool { return strings.Contains(logged, "rejected a request") })
+	assert.Equal(t, points.Load(), 3*series, "a push goes on after a rejection")
 }
 
 func TestPusher_LogsEachOutageAndRecoveryOnce(t *testing.T) {
@@ -84,6 +93,16 @@ func TestPusher_LogsEachOutageAndRecoveryOnce(t *testing.T) {
 		c.Is(p.step(t.Context()), 1000)
 		p.step(t.Context())
 	}
+}
+
+func TestPusher_LogsAnOutageAmidRejections(t *testing.T) {
+	c := rig.Check(t)
+	p := Pusher{opts: Options{Log: c.Log}}
+	for _, err := range []error{errRejected, errRejected, rig.ErrFailed} {
+		p.report(err)
+	}
+	c.Is(c.Logged("does not take all"), 1)
+	c.Is(c.Logged("cannot push"), 1)
 }
 
 func TestParseTarget(t *testing.T) {

@@ -1,0 +1,48 @@
+package main
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestEachRole_PrintsRocketMQsLineAndFollowsTheExporterType(t *testing.T) {
+	t.Parallel()
+	ns := startServer(t, onLoopback("namesrv")...).ready.NameServer
+	const (
+		nameServer = `The Name Server boot success. serializeType=JSON, address 127.0.0.1:\d+\n`
+		controller = `The Controller Server boot success. serializeType=JSON\n`
+		broker     = `The broker\[broker-a, 127.0.0.1:\d+\] boot success. serializeType=JSON and name server is 127.0.0.1:\d+\n`
+		proxy      = `.* rocketmq-proxy startup successfully\n`
+	)
+	peers := " controllerDLegerPeers=n0-127.0.0.1:" + freePort(t)
+	for _, c := range []struct{ line, want string }{
+		{"mqnamesrv", nameServer},
+		{"mqnamesrv enableControllerInNamesrv=true" + peers, nameServer + controller},
+		{"mqcontroller" + peers, controller},
+		{"mqbroker -n " + ns, broker},
+		{"mqbroker --enable-proxy --grpc-port=-1 -n " + ns, broker + proxy},
+		{"mqproxy --grpc-port=-1 -n " + ns, proxy},
+		{"wheelmq broker -n " + ns, ""},
+	} {
+		var out strings.Builder
+		cmd, port := commandLine(t), freePort(t)
+		cmd.Args = onLoopback(strings.Fields(c.line + " --store=store metricsExporterType=PROM metricsPromExporterPort=" + port)...)
+		cmd.Stdout = &out
+		s := startCommand(t, cmd)
+		if c.line == "mqnamesrv" {
+			assert.Contains(t, fmt.Sprint(s.log), "PROM has no effect on a name server")
+		} else {
+			reply := require.Value(http.Get("http://127.0.0.1:" + port + "/metrics"))(t)
+			assert.Equal(t, reply.StatusCode, http.StatusOK, c.line)
+			require.NoError(t, reply.Body.Close())
+		}
+		s.stop(t)
+		assert.True(t, regexp.MustCompile("^"+c.want+"$").MatchString(out.String()), "%s prints %q", c.line, &out)
+	}
+}
