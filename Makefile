@@ -163,6 +163,13 @@ crash: build ## 200 random kills, kills amid 300,000 due timers, a million poppe
 chaos: ## 300 rounds of faults in clusters under traffic, with limits on the waits of default clients
 	cd test && go test -count=1 -timeout 120m -parallel 2 -v ./chaos -rounds 300 -seed 0 -plant -clients -lanes
 
+test-monitoring: build bin/otelcol/otelcol ## dashboards and alerts over a group of three, scraped and pushed; needs prometheus on the PATH
+	cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OTELCOL=$(CURDIR)/bin/otelcol/otelcol go test -count=1 -v -run Monitoring ./metrics
+
+bin/otelcol/otelcol: test/metrics/testdata/collector-build.yaml | build
+	go run go.opentelemetry.io/collector/cmd/builder@v0.165.0 --config $<
+	rm $(@D)/*.go # lint would read them
+
 abuse: build ## twenty minutes of stalled readers, unfinished and oversized requests and floods under 512 MiB, beside an honest client
 	cd test && WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m -v ./abuse -length 20m
 
@@ -194,4 +201,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes test-monitoring crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release

@@ -1,5 +1,23 @@
 # Alerts for WheelMQ. deploy/prometheus/alerts_test.yml tests each rule (promtool test rules).
 groups:
+  # Only a master exports rocketmq_topic_number and most of these figures. The rules give each broker group one series, which keeps
+  # its last value while only slaves answer. So an alert neither ends without a master nor begins anew after a failover.
+  - name: wheelmq-broker-groups
+    rules:
+      - record: node_id:rocketmq_consumer_lag_messages:last
+        expr: 'max by (cluster, node_id, topic, consumer_group) (rocketmq_consumer_lag_messages) or (node_id:rocketmq_consumer_lag_messages:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:rocketmq_consumer_lag_latency_milliseconds:last
+        expr: 'max by (cluster, node_id, topic, consumer_group) (rocketmq_consumer_lag_latency_milliseconds) or (node_id:rocketmq_consumer_lag_latency_milliseconds:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:rocketmq_delay_queue_lag:last
+        expr: 'max by (cluster, node_id, queue) (rocketmq_delay_queue_lag) or (node_id:rocketmq_delay_queue_lag:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:rocketmq_half_messages:last
+        expr: 'max by (cluster, node_id, topic) (rocketmq_half_messages) or (node_id:rocketmq_half_messages:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:wheelmq_group_paused:last
+        expr: 'max by (cluster, node_id, consumer_group) (wheelmq_group_paused) or (node_id:wheelmq_group_paused:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:wheelmq_lane_absent_seconds:last
+        expr: 'max by (cluster, node_id, base, lane, consumer_group) (wheelmq_lane_absent_seconds) or (node_id:wheelmq_lane_absent_seconds:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
+      - record: node_id:wheelmq_lane_closing:last
+        expr: 'max by (cluster, node_id, base, lane, consumer_group) (wheelmq_lane_closing) or (node_id:wheelmq_lane_closing:last and on (cluster, node_id) wheelmq_replica_role unless on (cluster, node_id) rocketmq_topic_number)'
   # These rules fire for the findings that wheelmq doctor lists. The other groups watch single figures and their trends.
   - name: wheelmq-findings
     rules:
@@ -50,7 +68,7 @@ groups:
           description: 'Pending messages wait until the service resumes. GET /health gives the cause.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/message-missing.md
       - alert: RocketMQ_DelayQueueLagHigh
-        expr: 'rocketmq_delay_queue_lag > 100'
+        expr: 'node_id:rocketmq_delay_queue_lag:last > 100'
         for: 5m
         labels:
           severity: warning
@@ -227,7 +245,7 @@ groups:
           description: 'The worker queue of this class is full.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/sends-fail.md
       - alert: WheelMQ_HalfMessagesPile
-        expr: 'rocketmq_half_messages > 1000'
+        expr: 'node_id:rocketmq_half_messages:last > 1000'
         for: 10m
         labels:
           severity: warning
@@ -246,7 +264,7 @@ groups:
   - name: wheelmq-consumers
     rules:
       - alert: WheelMQ_ConsumersBehind
-        expr: 'max by (cluster, node_id, topic, consumer_group) (rocketmq_consumer_lag_latency_milliseconds) > 600000 unless on (cluster, node_id, consumer_group) wheelmq_group_paused == 1'
+        expr: 'node_id:rocketmq_consumer_lag_latency_milliseconds:last > 600000 unless on (cluster, node_id, consumer_group) node_id:wheelmq_group_paused:last == 1'
         for: 5m
         labels:
           severity: warning
@@ -255,7 +273,7 @@ groups:
           description: 'mqadmin consumerProgress -g {{ $labels.consumer_group }} shows the lag of each queue, and wheelmq lag whether max.receive.tps holds the group back.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/consumers-behind.md
       - alert: WheelMQ_ConsumersStuck
-        expr: 'rocketmq_consumer_lag_messages > 0 and on (cluster, node_id, topic, consumer_group) (increase(rocketmq_messages_out_total[10m]) == 0) unless on (cluster, node_id, consumer_group) wheelmq_group_paused == 1'
+        expr: 'node_id:rocketmq_consumer_lag_messages:last > 0 and on (cluster, node_id, topic, consumer_group) (sum by (cluster, node_id, topic, consumer_group) (increase(rocketmq_messages_out_total[10m])) == 0) unless on (cluster, node_id, consumer_group) node_id:wheelmq_group_paused:last == 1'
         for: 10m
         labels:
           severity: warning
@@ -264,7 +282,7 @@ groups:
           description: 'Is it online (mqadmin consumerConnection), and do its listeners return?'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/consumers-behind.md
       - alert: WheelMQ_ConsumersPaused
-        expr: 'wheelmq_group_paused == 1'
+        expr: 'node_id:wheelmq_group_paused:last == 1'
         for: 6h
         labels:
           severity: warning
@@ -273,7 +291,7 @@ groups:
           description: 'Retention deletes messages also if they are not consumed: wheelmq groups resume {{ $labels.consumer_group }}.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/consumers-behind.md
       - alert: WheelMQ_LaneWithoutMember
-        expr: 'wheelmq_lane_absent_seconds > 3600'
+        expr: 'node_id:wheelmq_lane_absent_seconds:last > 3600'
         for: 5m
         labels:
           severity: warning
@@ -282,7 +300,7 @@ groups:
           description: 'Its messages wait. Start a consumer of {{ $labels.consumer_group }}, or close it with wheelmq lanes close.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/consumers-behind.md
       - alert: WheelMQ_LaneHandOverSlow
-        expr: 'wheelmq_lane_closing == 1'
+        expr: 'node_id:wheelmq_lane_closing:last == 1'
         for: 3h
         labels:
           severity: warning

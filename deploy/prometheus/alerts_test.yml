@@ -735,6 +735,26 @@ tests:
       - expr: 'count(ALERTS{alertname="WheelMQ_SubscriptionsDiffer",alertstate="firing"})'
         eval_time: 9m
         exp_samples: []
+  - name: An alert lasts without a master, until the next master no longer has its series
+    interval: 1m
+    input_series:
+      - series: 'rocketmq_consumer_lag_latency_milliseconds{cluster="c",node_id="b",instance="1",topic="t",consumer_group="g"}'
+        values: '700000x2 stale'
+      - series: 'rocketmq_topic_number{cluster="c",node_id="b",instance="1"}'
+        values: '9x2 stale'
+      - series: 'rocketmq_topic_number{cluster="c",node_id="b",instance="2"}'
+        values: '_x15 9x5'
+      - series: 'wheelmq_replica_role{cluster="c",node_id="b",instance="2"}'
+        values: '1x20'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_ConsumersBehind",alertstate="firing"})'
+        eval_time: 14m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+      - expr: 'count(ALERTS{alertname="WheelMQ_ConsumersBehind"})'
+        eval_time: 18m
+        exp_samples: []
   - name: WheelMQ_NoMaster fires
     interval: 15s
     input_series:

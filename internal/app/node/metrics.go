@@ -13,10 +13,37 @@ import (
 	"github.com/wheelmq/wheelmq/server"
 )
 
+// groupMetrics describe a broker group and not a server. Only the master exports them, so that a sum counts each message once.
+var groupMetrics = []string{
+	"rocketmq_consumer_lag_messages", "wheelmq_unread_deleted_messages_total", "wheelmq_expired_messages_total",
+	"wheelmq_offset_commits_total", "wheelmq_offset_resets_pending", "wheelmq_light_offsets", "wheelmq_lite_batches", "wheelmq_lite_subscriptions",
+	"wheelmq_lite_expired_total", "wheelmq_lite_expired_unread_messages_total", "wheelmq_queue_locks",
+
+	"rocketmq_delay_pending", "rocketmq_delay_topic_pending", "rocketmq_delay_queue_lag", "rocketmq_delay_overdue_messages",
+	"rocketmq_timing_messages", "rocketmq_timer_message_snapshot", "rocketmq_timer_enqueue_total",
+	"rocketmq_timer_enqueue_lag", "rocketmq_timer_enqueue_latency_milliseconds",
+	"rocketmq_timer_dequeue_lag", "rocketmq_timer_dequeue_latency_milliseconds",
+	"wheelmq_timer_names", "wheelmq_timer_near_entries", "wheelmq_timer_far_entries", "wheelmq_timer_waiting",
+	"rocketmq_parked_messages", "rocketmq_half_messages", "wheelmq_transaction_open",
+
+	"rocketmq_topic_number", "rocketmq_consumer_group_number", "wheelmq_topic_reserve_seconds", "wheelmq_lane_open",
+
+	// Clients send their heartbeats to slaves too.
+	"rocketmq_consumer_connections", "rocketmq_producer_connections", "wheelmq_subscription_conflicts_total",
+	"wheelmq_consumers", "wheelmq_consumer_groups", "wheelmq_producers",
+}
+
 // gather returns the metrics of the node and of its broker.
 func (n *node) gather() (snapshot scrape.Snapshot, err error) {
 	idle := scrape.Idle{NowMs: clock.Real{}.NowMillis(), AfterMs: n.cfg.MetricsIdleSeconds * 1000}
-	if n.slot.use(func(run *brokerRun) { snapshot, err = scrape.Take(idle, n.metrics, run.metrics) }) {
+	take := func(run *brokerRun) {
+		var omitted []string
+		if run.broker.Standby() {
+			omitted = groupMetrics
+		}
+		snapshot, err = scrape.TakeWithout(omitted, idle, n.metrics, run.metrics)
+	}
+	if n.slot.use(take) {
 		return snapshot, err
 	}
 	return scrape.Take(idle, n.metrics)

@@ -88,7 +88,12 @@ type shownRows struct {
 }
 
 // Take reads the metrics of some registries.
-func Take(idle Idle, registries ...*Registry) (s Snapshot, err error) {
+func Take(idle Idle, registries ...*Registry) (Snapshot, error) {
+	return TakeWithout(nil, idle, registries...)
+}
+
+// TakeWithout is Take without the named families. The name of a table's first column stands for the table, which is not read.
+func TakeWithout(names []string, idle Idle, registries ...*Registry) (s Snapshot, err error) {
 	var others prometheus.Gatherers
 	for _, r := range registries {
 		others = append(others, r.others)
@@ -96,11 +101,15 @@ func Take(idle Idle, registries ...*Registry) (s Snapshot, err error) {
 		tables := slices.Clone(r.tables)
 		r.mu.Unlock()
 		for _, t := range tables {
+			if slices.Contains(names, t.Columns[0].Name) {
+				continue
+			}
 			rows := t.read()
 			s.tables = append(s.tables, shownRows{rows, t.changes.active(rows, idle), t.added})
 		}
 	}
 	s.families, err = others.Gather()
+	s.families = slices.DeleteFunc(s.families, func(f *dto.MetricFamily) bool { return slices.Contains(names, f.GetName()) })
 	return s, err
 }
 
