@@ -23,10 +23,14 @@ type Faulty struct {
 
 	mu    sync.Mutex // guards freed
 	freed int64      // bytes freed while full and not reused
+
+	refusedAt *sync.Map // by file name, the offset from which a file was refused its space
 }
 
 // NewFaulty wraps an FS.
-func NewFaulty(over FS, faults Faults) *Faulty { return &Faulty{FS: over, faults: faults} }
+func NewFaulty(over FS, faults Faults) *Faulty {
+	return &Faulty{FS: over, faults: faults, refusedAt: new(sync.Map)}
+}
 
 // Open implements FS.
 func (f *Faulty) Open(name string, size int) (Region, error) {
@@ -39,12 +43,16 @@ func (f *Faulty) Open(name string, size int) (Region, error) {
 
 // Remove implements FS.
 func (f *Faulty) Remove(name string) error {
+	end, wasRefused := f.refusedAt.LoadAndDelete(name)
 	if f.faults.NoSpace() == nil {
 		return f.FS.Remove(name)
 	}
 	size, err := f.size(name)
 	if err != nil {
 		return err
+	}
+	if wasRefused { // the rest of the file is a hole
+		size = min(size, end.(int64))
 	}
 	if err := f.FS.Remove(name); err != nil {
 		return err
@@ -138,8 +146,10 @@ type faultyRegion struct {
 func (r faultyRegion) Reserve(from, to int) error {
 	if there, ok := r.Region.(spaceReporter); !ok || !there.hasSpace(from, to) {
 		if err := r.tree.take(r.name, int64(max(0, to-from)), true); err != nil {
+			r.tree.refusedAt.Store(r.name, int64(from))
 			return err
 		}
+		r.tree.refusedAt.Delete(r.name)
 	}
 	return r.Region.Reserve(from, to)
 }

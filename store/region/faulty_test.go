@@ -49,6 +49,8 @@ func fillUp(t *testing.T, under region.FS) {
 	assert.NoError(t, errors.Join(tree.Remove("d/kept"), more.Reserve(0, 4096), tree.WriteFile("small", make([]byte, 4096)), more.Reserve(4096, 8192)))
 	assert.NoError(t, more.Reserve(100, 8000), "what is reserved needs no space")
 	assert.ErrorIs(t, piece("third").Reserve(0, 1), region.ErrNoSpace, "more went in than there")
+	require.NoError(t, tree.Remove("third"))
+	assert.ErrorIs(t, piece("third").Reserve(0, 1), region.ErrNoSpace, "a file that got no space gave some")
 	why.space = nil
 	assert.NoError(t, errors.Join(more.Reserve(0, 8192), tree.WriteFile("small", make([]byte, 10))))
 	s, err := tree.Space()
