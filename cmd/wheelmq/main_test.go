@@ -211,7 +211,7 @@ func TestBrokerAndNamesrv_Alone(t *testing.T) {
 	ns := startServer(t, "namesrv", "--bind", "127.0.0.1", "--namesrv-port", port, "--http-port", "0", "--store", t.TempDir())
 	assert.Equal(t, ns.ready.Broker, "", ns.ready)
 	assert.Equal(t, ns.ready.NameServer, "127.0.0.1:"+port, ns.ready)
-	_, said := exits(t, exitNotFound, "topics", "delete", "orders", "--yes", "--namesrv", "127.0.0.1:"+port, "--timeout", await.Patience.String())
+	_, said := exits(t, exitNotFound, "groups", "delete", "billing", "--yes", "--namesrv", "127.0.0.1:"+port, "--timeout", await.Patience.String())
 	assert.Contains(t, said, "no broker is registered")
 	b := startServer(t, "broker", "--bind", "127.0.0.1", "--listen-port", "0", "--http-port", "0", "--store", t.TempDir(), "--set", "namesrvAddr=127.0.0.1:"+port)
 	if b.ready.NameServer != "" || b.ready.Broker == "" || !strings.HasSuffix(b.ready.Msg, "127.0.0.1:"+port) {

@@ -273,11 +273,11 @@ func TestEachPending_SortsAndTellsItsGaps(t *testing.T) {
 	groups[0]["pending-moves"] = `{"End":7} then {"Moved":true}`
 	l, order := newLab(t, groups...), ""
 	visit := func(p *control.Pending) error {
-		order += p.ID
+		order += p.ID + " "
 		return nil
 	}
 	l.Is(shown(l.EachPending(l.ctx, "T", func() {}, visit)), "{Unread:6,Moved:true}")
-	l.Is(order, "cab")
+	l.Is(order, "c@c a@a b@b ")
 	l.Is(l.input("a pending-moves"), "{Topic:T,Since:7}")
 	l.Is(l.LeftOut, "[{d down }]")
 	l.Is(shown(l.EachPending(l.ctx, "T", func() {}, visit)), "a: down")
