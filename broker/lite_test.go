@@ -218,6 +218,20 @@ func TestLite_AnEvictionIsRemembered(t *testing.T) {
 	old.wantPop("a.0")
 }
 
+// The saved sets may lack the last takeover, of which the former holder has heard.
+func TestLite_ARestoredHolderYieldsUnlessItHasConfirmed(t *testing.T) {
+	l := parallelLiteLab(t, exclusive)
+	l.liteClient("G", "old").add("a", "b", "c")
+	l.restart()
+	old, next := l.liteClient("G", "old").add("b"), l.liteClient("G", "next")
+	old.tryChange(remoting.LiteSubscription{Action: remoting.LiteCompleteAdd, LiteTopicSet: []string{"c"}, Repeated: true})
+	next.complete("a", "b", "c")
+	l.same(next.lost(), "b c")
+	l.sendLite("a.0")
+	old.wantPop("")
+	next.wantPop("a.0")
+}
+
 func TestLite_WildcardIsTrueOrFalse(t *testing.T) {
 	l := parallelLiteLab(t)
 	for value, valid := range map[string]bool{"no": false, "0": false, "off": false, "yes": false, "TRUE": true, " False": true, "": true} {

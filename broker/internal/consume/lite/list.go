@@ -8,6 +8,7 @@ type entry struct {
 	prev, next             *entry // in the ready list
 	round                  uint32 // the Client.round of the last complete set with this lite topic
 	listed                 bool
+	restored               bool // from the saved sets, and the client has not named the lite topic since
 }
 
 // readyList holds ready pairs in the order in which pops get them.

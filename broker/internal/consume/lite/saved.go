@@ -83,7 +83,9 @@ func (s *Service) restoreSets() {
 			return // the clients send their sets again
 		}
 		for _, lite := range saved.LiteTopics {
-			s.review(s.subscribe(c, lite).pair)
+			e := s.subscribe(c, lite)
+			e.restored = true
+			s.review(e.pair)
 			s.yield()
 		}
 		for _, lite := range saved.Evicted {

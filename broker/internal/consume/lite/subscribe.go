@@ -177,6 +177,7 @@ func (s *Service) addSome(c *Client, ch *change) error {
 			continue
 		}
 		e := s.subscribe(c, lite)
+		e.restored = false
 		if ch.attributes.Exclusive && s.evictOthers(e, ch) && ch.attributes.ResetOnTakeover {
 			s.move(e.pair, 0)
 		}
@@ -206,10 +207,13 @@ func (s *Service) replaceSet(c *Client, ch *change) error {
 				return err
 			}
 			e = s.subscribe(c, lite)
-			if ch.attributes.Exclusive && e.nextOfPair != nil {
-				e.unlink() // only an addition takes a lite topic from its holder
-				ch.notify(c, lite)
-				break
+			if holder := e.nextOfPair; ch.attributes.Exclusive && holder != nil {
+				if !holder.restored {
+					e.unlink() // only an addition takes a lite topic from its holder
+					ch.notify(c, lite)
+					break
+				}
+				s.evictOthers(e, ch) // the saved sets lack that addition
 			}
 			s.review(e.pair)
 		case e.round == c.round:
@@ -218,7 +222,7 @@ func (s *Service) replaceSet(c *Client, ch *change) error {
 			s.opts.Differences.Use(difference.LiteEvictionsRemembered)
 			ch.notify(c, lite)
 		}
-		e.round = c.round
+		e.round, e.restored = c.round, false
 		kept++
 	}
 	c.complete = !ch.attributes.Wildcard
