@@ -44,6 +44,9 @@ func (s *Send) putApart(ex *remoting.Exchange, st *sendState) error {
 			return remoting.Errorf(refused.Code, "%s (message %d of the batch)", refused.Remark, i+1)
 		}
 	}
+	for _, field := range [...]string{"e", "queueId"} {
+		ex.Req.Ext.ReplaceInt(field, int64(st.queueID)) // if the client names no queue, each part would choose its own
+	}
 	ex.Reply.Ext.Reset()
 	return s.opts.Apart(ex, st.config.TopicName, st.found.alone)
 }

@@ -50,6 +50,14 @@ func TestAutoBatch_KeepsTheOrderOfItsQueueAndPaysOnce(t *testing.T) {
 	g.want(remoting.FlowControl, "", remoting.SendMessageV2, sendFields("T"), "x")
 }
 
+func TestAutoBatch_ThatNamesNoQueueEntersOne(t *testing.T) {
+	g := startLimited(t)
+	fields := strings.NewReplacer("d=1", "d=8", "e=0", "e=-1").Replace(sendFields("wide"))
+	g.want(0, "", remoting.SendBatchMessage, fields, strings.Repeat(autoBatch("plain", "now;WMQ_TIMER_KEY=k"), 8))
+	queues := lists.Map(require.Value(g.Control().Messages("wide"))(t), func(m control.Message) int32 { return m.QueueID })
+	assert.Len(t, slices.Compact(queues), 1)
+}
+
 func TestAutoBatch_ThatIsRefusedStoresNothing(t *testing.T) {
 	g := startLimited(t, protection...)
 	g.addUser("nobody")
