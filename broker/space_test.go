@@ -102,7 +102,12 @@ func TestSpace_CountsWhatAGroupWouldStillHaveGot(t *testing.T) {
 			l.sendLite("a.0", "a.1", "b.0")
 			l.commit("G", lightname.OfLite("T", "a"), 1)
 		}, []string{"1 message of T"}},
-		"a light queue": {func(l *lab) { l.publish("a", "%LMQ%q"); l.commit("G", "%LMQ%q", 0) }, []string{"1 message of %LMQ%q"}},
+		"a light queue": {func(l *lab) { l.publish("a", "%LMQ%q"); l.commit("G", "%LMQ%q", 0) }, []string{"1 message of %LMQ% that consumer group G"}},
+		"devices": {func(l *lab) {
+			l.publish("a", "%LMQ%p", "%LMQ%q")
+			l.commit("%LMQ%one", "%LMQ%p", 0)
+			l.commit("%LMQ%other", "%LMQ%q", 0)
+		}, []string{"2 messages of %LMQ% that consumer group %LMQ% had"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newSpaceLab(t)
@@ -159,6 +164,7 @@ func TestSpace_ANewMasterDoesNotCountAgain(t *testing.T) {
 	r.expire(r.lab)
 	r.pair.sync()
 	r.pair.slave.wantFound(finding.UnreadDeleted)
+	assert.Equal(t, r.pair.slave.broker.AcceptLoss("G"), 0)
 	r.lab = r.pair.failover()
 	r.expire(r.lab)
 	r.wantFound(finding.UnreadDeleted, "2 messages")

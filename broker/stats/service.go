@@ -104,7 +104,7 @@ func (s *Service) TopicCounters(topic []byte) *Topic {
 // GroupCounters returns a group's counters in a topic. It does not allocate for a known
 // pair.
 func (s *Service) GroupCounters(group, topic []byte) *Group {
-	group, topic = sharedName(group), sharedName(topic)
+	group, topic = lightname.Shared(group), lightname.Shared(topic)
 	var stack [288]byte
 	key := append(stack[:0], topic...)
 	key = append(key, '@')
@@ -134,18 +134,6 @@ func (s *Service) GroupCounters(group, topic []byte) *Group {
 func (s *Service) mayLabel(topic []byte) bool {
 	name := string(topic)
 	return s.opts.Topics == nil || name == unknownTopic || name == lightname.Prefix || s.opts.Topics.Has(name)
-}
-
-// sharedName returns the name under which a topic or group is counted. Light queues and their groups are too many for
-// counters of their own: a lite topic counts for its parent, and all others as %LMQ%.
-func sharedName(name []byte) []byte {
-	if !lightname.Is(name) {
-		return name
-	}
-	if parent, lite := lightname.Parent(name); lite {
-		return parent
-	}
-	return name[:len(lightname.Prefix)]
 }
 
 // Missed counts a pull that found nothing.

@@ -6,6 +6,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
 var readHealth = operations.Define("health", func(_ context.Context, t operations.Target, _ operations.None) (health.Report, error) {
@@ -37,6 +38,8 @@ func loadFindings(r *request) (shown []shownFinding) {
 		screen, known := findingScreens[f.Kind]
 		switch {
 		case known:
+		case f.Group == lightname.Prefix: // a sum, which has no page
+			screen = "disk"
 		case f.Group != "":
 			screen = "group"
 		case f.Topic != "":

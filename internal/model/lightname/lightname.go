@@ -64,6 +64,18 @@ func Parent(name []byte) (parent []byte, ok bool) {
 	return parent, true
 }
 
+// Shared returns the name under which a topic or group is counted. Light queues and their groups are too many for
+// counters of their own: a lite topic counts for its parent, and all others as %LMQ%.
+func Shared(name []byte) []byte {
+	if !Is(name) {
+		return name
+	}
+	if parent, lite := Parent(name); lite {
+		return parent
+	}
+	return name[:len(Prefix)]
+}
+
 // PrefixOf returns what the queues of all lite topics of a parent begin with.
 func PrefixOf(parent string) string { return LitePrefix + parent + liteSeparator }
 

@@ -23,7 +23,7 @@ type Unread struct {
 }
 
 // Unread counts the messages between two log offsets that groups would still receive, in the topics that count for their
-// lag. A parent stands for its lite topics. Unread may wait for the disk. After an error, lite groups may be missing.
+// lag. The names are those of lightname.Shared. Unread may wait for the disk. After an error, lite groups may be missing.
 func (l *Left) Unread(from map[Reading]int64, below func(topic string) int64, nowMs int64) (map[Reading]Unread, error) {
 	c := unreadCount{Left: l, from: from, below: below, nowMs: nowMs, found: make(map[Reading]Unread)}
 	readings := make(map[Reading]bool)
@@ -40,15 +40,17 @@ func (l *Left) Unread(from map[Reading]int64, below func(topic string) int64, no
 		})
 	}
 	for of := range readings {
-		if below(of.Topic) > 0 && !l.Groups.System(of.Group) && l.Meter.Lite.Parent(of.Group) == "" {
+		if !l.Groups.System(of.Group) && l.Meter.Lite.Parent(of.Group) == "" && below(sharedName(of.Topic)) > 0 {
 			for _, q := range l.Store.Queues(of.Topic) {
-				c.inQueue(of, q)
+				c.inQueue(of.Group, q)
 			}
 		}
 	}
 	affected := func(parent string) bool { return below(parent) > 0 }
-	return c.found, l.Meter.Lite.EachUnread(affected, func(group, parent string, q *store.ConsumeQueue) { c.inQueue(Reading{group, parent}, q) })
+	return c.found, l.Meter.Lite.EachUnread(affected, c.inQueue)
 }
+
+func sharedName(name string) string { return string(lightname.Shared([]byte(name))) }
 
 // unreadCount is one call of Unread.
 type unreadCount struct {
@@ -59,8 +61,9 @@ type unreadCount struct {
 	found         map[Reading]Unread
 }
 
-func (c *unreadCount) inQueue(of Reading, q *store.ConsumeQueue) {
-	r, online := c.readerOf(of.Group, q), c.Clients.Group([]byte(of.Group))
+func (c *unreadCount) inQueue(group string, q *store.ConsumeQueue) {
+	of := Reading{sharedName(group), sharedName(q.Topic())}
+	r, online := c.readerOf(group, q), c.Clients.Group([]byte(group))
 	if (r.from == q.Max() && r.Popped.InFlight == 0) || (online != nil && online.Broadcast()) {
 		return
 	}
@@ -68,7 +71,7 @@ func (c *unreadCount) inQueue(of Reading, q *store.ConsumeQueue) {
 		r.from = max(r.from, r.Pulled)
 	}
 	first, end := q.Search(c.from[of]), q.Search(c.below(of.Topic))
-	messages, oldest := c.Pops.FlightsBetween(pop.Key{Group: of.Group, Topic: q.Topic(), QueueID: q.QueueID()}, first, min(end, r.from))
+	messages, oldest := c.Pops.FlightsBetween(pop.Key{Group: group, Topic: q.Topic(), QueueID: q.QueueID()}, first, min(end, r.from))
 	first = max(first, r.from)
 	stride := 1 + (end-first-1)/manyProbes
 	if c.probes > probesInAll {

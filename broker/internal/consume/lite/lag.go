@@ -145,7 +145,7 @@ func (s *Service) measure(version lagVersion) {
 }
 
 // EachUnread visits the lite topics of the wanted parents in which a group is behind. It may wait for the disk.
-func (s *Service) EachUnread(wanted func(parent string) bool, visit func(group, parent string, q *store.ConsumeQueue)) error {
+func (s *Service) EachUnread(wanted func(parent string) bool, visit func(group string, q *store.ConsumeQueue)) error {
 	groups := s.liteGroups()
 	maps.DeleteFunc(groups, func(_ string, config *subscription.Config) bool { return !wanted(subscription.LiteParent(config)) })
 	_, err := s.eachFollowed(groups, func(group string, at place) {
@@ -153,7 +153,7 @@ func (s *Service) EachUnread(wanted func(parent string) bool, visit func(group, 
 			return
 		}
 		if q := s.opts.Store.Queue([]byte(at.name), 0); q != nil {
-			visit(group, subscription.LiteParent(groups[group]), q)
+			visit(group, q)
 		}
 	})
 	return err

@@ -183,8 +183,11 @@ func (s *Service) unread(from map[lag.Reading]int64, below func(topic string) in
 	return found
 }
 
-// Accept ends the report of a group's losses, and returns the number of their messages.
+// Accept ends the report of a group's losses, and returns the number of their messages. A slave keeps its master's counts.
 func (s *Service) Accept(group string) (messages int64) {
+	if s.opts.Standby() {
+		return 0
+	}
 	s.edit(func() {
 		for of, r := range s.rows {
 			if of.Group == group && r.reported(clock.WallMillis(s.opts.Clock)) {
