@@ -180,6 +180,12 @@ func TestSkip_RepeatedMakesNoSecondDeadLetter(t *testing.T) {
 	l.commit("G", "T", 0) // as if only the letters had survived
 	require.NoError(t, l.skip(0))
 	l.want("%DLQ%G", "a", "a")
+
+	_, letter := l.lastOf("%DLQ%G")
+	id := message.AppendOffsetID(nil, l.recordAt(letter).StoreHost, letter)
+	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "", "")))
+	require.NoError(t, l.skip(1))
+	l.want("%DLQ%G", "a", "a", "a") // a letter that was resent keeps nothing
 }
 
 func TestFindings_OfAnOrderedGroupThatOnlyPolls(t *testing.T) {

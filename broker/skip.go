@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -88,8 +90,8 @@ func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
 	if b.topics.CreateRetry(rec.Topic, 1, topic.PermRead|topic.PermWrite) == nil {
 		return fmt.Errorf("cannot create the topic %s", rec.Topic)
 	}
-	if b.hasSkipped(&rec, v) {
-		return b.store.Flush()
+	if found, err := b.hasSkipped(k.Group, &rec, v); found || err != nil {
+		return errors.Join(err, b.store.Flush())
 	}
 	done := make(store.Results, 1)
 	_, pending, err := b.appender.Put(&rec, appender.FromBroker, done)
@@ -103,21 +105,20 @@ func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
 	return b.store.Flush()
 }
 
-// hasSkipped reports whether an interrupted skip of v has left its letter among the newest dead letters.
-func (b *Broker) hasSkipped(letter *message.Record, v *message.View) (found bool) {
+// hasSkipped reports whether an interrupted skip of v has left its letter among the newest dead letters that were not resent.
+func (b *Broker) hasSkipped(group string, letter *message.Record, v *message.View) (found bool, err error) {
 	const newest = 1000
-	origin := message.PropertyText(letter.Properties, message.PropertyOriginMessageID)
-	for _, q := range b.store.Queues(letter.Topic) {
-		for at := max(q.Min(), q.Max()-newest); at < q.Max() && !found; at++ {
-			_ = b.visitAt(q, at, func(old *message.View) error { // an unreadable letter is made again
-				// A resent message has the origin of its earlier letter.
-				found = old.CommitLogOffset > v.CommitLogOffset && slices.Equal(old.Body, v.Body) &&
-					message.PropertyText(old.Properties, message.PropertyOriginMessageID) == origin
-				return nil
-			})
-		}
+	from := bulk.Position{CommitLogOffset: v.CommitLogOffset + 1} // a resent message has the origin of its earlier letter
+	if q := b.store.Queue([]byte(letter.Topic), 0); q != nil {
+		u, _ := q.Unit(max(q.Min(), q.Max()-newest)) // without a unit, all later letters are read
+		from.CommitLogOffset = max(from.CommitLogOffset, u.CommitLogOffset)
 	}
-	return found
+	origin := message.PropertyText(letter.Properties, message.PropertyOriginMessageID)
+	_, err = b.jobs.EachDeadLetter(context.Background(), group, bulk.Selection{}, from, func(old *message.View) error {
+		found = found || (slices.Equal(old.Body, v.Body) && message.PropertyText(old.Properties, message.PropertyOriginMessageID) == origin)
+		return nil
+	})
+	return found, err
 }
 
 func (b *Broker) pass(k pop.Key, at int64) error {
