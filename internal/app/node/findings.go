@@ -35,7 +35,7 @@ func withFindings(report health.Report, others []finding.Finding) health.Report 
 			continue
 		}
 		list = append(list, f)
-		if f.Severity.IsFault() {
+		if _, told := report.Parts[string(f.Kind)]; f.Severity.IsFault() && !told { // the first is the worst
 			report.Add(string(f.Kind), health.Result{State: health.State(f.Severity), Reason: f.Quoting("").Text()})
 		}
 	}
@@ -83,9 +83,9 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 const (
 	// searchPatience is how long a report waits for the broker's findings, which may need a disk that hangs.
 	searchPatience = 2 * time.Second
-	// The findings of a broker with more than manyGroups consumer groups are used for reuseMs.
-	manyGroups = 200
-	reuseMs    = 10_000
+	// The findings of a broker with more than manyNames consumer groups and topics are used for reuseMs.
+	manyNames = 200
+	reuseMs   = 10_000
 )
 
 // A finder asks the broker for its findings. Callers that come meanwhile share the answer.
@@ -126,7 +126,7 @@ func (f *finder) search(slot *brokerSlot) {
 	var untilMs int64
 	slot.use(func(run *brokerRun) {
 		found = run.broker.Findings()
-		if len(run.broker.Groups()) > manyGroups {
+		if len(run.broker.Groups())+len(run.broker.Store().QueueTopics()) > manyNames {
 			untilMs = clock.Real{}.NowMillis() + reuseMs
 		}
 	})

@@ -86,9 +86,13 @@ func Arrange(list []Finding) (arranged []Finding) {
 	for _, f := range list {
 		explained[f.Group] = append(explained[f.Group], symptoms[f.Kind]...)
 	}
-	places := make(map[[4]string]int)
+	places := make(map[[5]string]int)
 	for _, f := range list {
-		key := [...]string{string(f.Severity), f.Evidence, f.Quote, f.Cure}
+		var where string
+		if f.Kind == UnreadDeleted || f.Kind == UnreadAtRisk { // the count in their evidence is that of one broker
+			where = strings.Join(f.Brokers, " ")
+		}
+		key := [...]string{string(f.Severity), f.Evidence, f.Quote, f.Cure, where}
 		switch i, known := places[key]; {
 		case slices.Contains(explained[f.Group], f.Kind):
 		case known:

@@ -20,11 +20,12 @@ func TestArrange(t *testing.T) {
 	for _, f := range Shorten(Arrange([]Finding{
 		on("a", NoConsumer, "small", 1), on("a", NoConsumer, "tiny", 0), on("a", NoConsumer, "large", 2), on("b", NoConsumer, "large", 3),
 		on("a", StandsStill, "stuck", 9), on("b", QueueBlocked, "stuck", 0), Damage.Found("damaged", ""), late,
+		on("a", UnreadDeleted, "poor", 0), on("b", UnreadDeleted, "poor", 0),
 	}), 2) {
 		got = append(got, f.Text())
 	}
-	assert.EqualSlices(t, got, []string{"late: a key", "damaged", "b: stuck queue-blocked", "a, b: large no-consumer (5 messages)",
-		"a: small no-consumer (1 message)", "and 1 more of the kind no-consumer"})
+	assert.EqualSlices(t, got, []string{"late: a key", "damaged", "a: poor unread-deleted", "b: poor unread-deleted",
+		"b: stuck queue-blocked", "a, b: large no-consumer (5 messages)", "a: small no-consumer (1 message)", "and 1 more of the kind no-consumer"})
 }
 
 func TestKinds_AreInTheManual(t *testing.T) {

@@ -1,0 +1,16 @@
+package node
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+)
+
+func TestWithFindings_ThePartNamesTheLargestLoss(t *testing.T) {
+	t.Parallel()
+	losses := []finding.Finding{finding.UnreadDeleted.Found("many", ""), finding.UnreadDeleted.Found("one", "")}
+	report := withFindings(health.Report{State: health.Up, Parts: make(map[string]health.Result)}, losses)
+	assert.Equal(t, report.Parts["unread-deleted"].Reason, "many")
+}
