@@ -55,6 +55,8 @@ func TestNew_ServesAnotherProgramsControl(t *testing.T) {
 		{ownControl{}, "PUT topics/T", "not-found"},
 		{ownControl{}, "POST attributes?topic=T", "not-found"},
 		{ownControl{}, "POST messages/1/resend?topic=T", "cannot choose by topic"},
+		{ownControl{}, "GET disk", control.ErrDown.Error()},
+		{ownControl{}, "POST disk/accept-loss?group=G", control.ErrDown.Error()},
 		{wrapper{}, "POST jobs", `"id":18`},
 		{wrapper{}, "POST jobs/18/undo", `"id":19`},
 	} {

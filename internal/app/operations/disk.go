@@ -22,7 +22,7 @@ type Disks struct {
 	Disks []diskuse.Usage `json:"disks"`
 }
 
-var readDisk = Define("disk", func(_ context.Context, t Target, _ None) (diskuse.Usage, error) { return t.Broker.DiskUsage() })
+var readDisk = Define("disk", onBroker(func(t Target, _ None) (diskuse.Usage, error) { return t.Broker.DiskUsage() }))
 
 func (v *View) disks(ctx context.Context, in None) (all Disks, err error) {
 	v.NameOutsiders("")
@@ -43,13 +43,13 @@ type AcceptedLoss struct {
 	Messages int64 `json:"messages"`
 }
 
-var acceptLoss = defineChange("acceptLoss", func(_ context.Context, t Target, in lossInput) (int64, error) {
+var acceptLoss = defineChange("acceptLoss", onBroker(func(t Target, in lossInput) (int64, error) {
 	messages := t.Broker.AcceptLoss(in.Group)
 	if messages == 0 && !slices.Contains(t.Broker.Groups(), in.Group) {
 		return 0, fmt.Errorf("consumer group %q: %w", in.Group, control.ErrNotFound)
 	}
 	return messages, nil
-})
+}))
 
 func (v *View) acceptLoss(ctx context.Context, in lossInput) (sum AcceptedLoss, err error) {
 	v.NameOutsiders("")

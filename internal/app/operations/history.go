@@ -41,13 +41,11 @@ func (v *View) history(ctx context.Context, in historyInput) (any, error) {
 	return v.History(ctx, q)
 }
 
-var readHistory = Define("history", historyOf)
+var readHistory = Define("history", onBroker(historyOf))
 
-func historyOf(_ context.Context, t Target, q history.Query) (h history.History, err error) {
+func historyOf(t Target, q history.Query) (h history.History, err error) {
 	b := t.Broker
 	switch {
-	case b == nil:
-		return h, control.ErrDown
 	case q.Kind == history.Topic && b.TopicConfig(q.Name) == nil:
 		return h, fmt.Errorf("topic %q: %w", q.Name, control.ErrNotFound)
 	case q.Kind == history.Group && !b.KnowsGroup(q.Name):

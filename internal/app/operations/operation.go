@@ -109,6 +109,16 @@ func onControl[Methods, In, Out any](method func(Methods, context.Context, In) (
 	}
 }
 
+// onBroker returns the work of an operation that needs Target.Broker.
+func onBroker[In, Out any](run func(Target, In) (Out, error)) func(context.Context, Target, In) (Out, error) {
+	return func(_ context.Context, t Target, in In) (out Out, err error) {
+		if t.Broker == nil {
+			return out, control.ErrDown
+		}
+		return run(t, in)
+	}
+}
+
 // None is the input or output of an operation that has none.
 type None struct{}
 

@@ -33,10 +33,7 @@ type Skipped struct {
 	Group string `json:"group"`
 }
 
-var skip = defineChange("skip", func(_ context.Context, t Target, in SkipInput) (string, error) {
-	if t.Broker == nil {
-		return "", control.ErrDown
-	}
+var skip = defineChange("skip", onBroker(func(t Target, in SkipInput) (string, error) {
 	id, err := t.Broker.Skip(pop.Key{Group: in.Group, Topic: in.Topic, QueueID: in.Queue}, in.Offset, cmp.Or(t.author(in.User), "an operator"))
 	switch {
 	case errors.Is(err, broker.ErrNotRead):
@@ -47,7 +44,7 @@ var skip = defineChange("skip", func(_ context.Context, t Target, in SkipInput) 
 		err = &worded{err.Error(), control.ErrRefused}
 	}
 	return id, err
-})
+}))
 
 func (v *View) skip(ctx context.Context, in SkipInput) (Skipped, error) {
 	m := v.find(in.Broker)
