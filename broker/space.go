@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/space"
 	"github.com/wheelmq/wheelmq/broker/slavesync"
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/message"
@@ -16,6 +17,10 @@ func (b *Broker) assembleSpace() error {
 	opts := space.Options{
 		Store: b.store, Left: b.newLeft(), Config: b.tables(), Standby: b.Standby, Clock: o.Clock, WireClock: o.WireClock,
 		Log: o.Log.WithField("part", "space"),
+		Lite: func(name string) bool {
+			t := b.topics.GetString(name)
+			return t != nil && topic.IsLite(t)
+		},
 	}
 	if o.Memory == nil {
 		opts.Dir = o.Config.StorePathRootDir

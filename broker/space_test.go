@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/console/locale"
+	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -190,6 +191,35 @@ func TestSpace_WarnsByAgeUntilTheCure(t *testing.T) {
 	l.advance(10 * time.Hour)
 	l.mustConfigure(cureOf(l.wantFound(finding.UnreadAtRisk, "because of fileReservedTime")))
 	l.wantFound(finding.UnreadAtRisk)
+}
+
+func TestSpace_TheCureSuitsALiteTopic(t *testing.T) {
+	l := newSpaceLab(t)
+	l.leaveTwoUnread()
+	l.makeParent(",+reserve.time=48h")
+	l.advance(30 * time.Hour)
+	for word := range strings.FieldsSeq(l.wantFound(finding.UnreadAtRisk, "because of reserve.time")[0].Cure) {
+		if strings.HasPrefix(word, "fileReservedTime=") {
+			l.mustConfigure(word)
+		} else if strings.HasPrefix(word, "reserve.time=") {
+			l.setAttributes("+" + word)
+		}
+	}
+	l.wantFound(finding.UnreadAtRisk)
+}
+
+func TestSpace_SaysWhenACancelledTimerUnpins(t *testing.T) {
+	l := newSpaceLab(t)
+	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "3600", "WMQ_TIMER_KEY", "k")
+	l.sendTimer("T", "m", "WMQ_TIMER_KEY", "k", "WMQ_TIMER_CANCEL", "true")
+	l.fillLog()
+	endMs := l.clock.NowMillis() + 2*time.Hour.Milliseconds()
+	l.advance(time.Minute)
+	remedies := rig.Made(l.broker.DiskUsage()).Remedies
+	i := slices.IndexFunc(remedies, func(r diskuse.Item) bool { return strings.Contains(r.Name, "cancelled") })
+	require.True(t, i >= 0, "%v", remedies)
+	assert.Equal(t, remedies[i].AtMs, endMs)
+	assert.Contains(t, locale.Locale{Language: locale.Chinese, Zone: time.UTC}.Server(remedies[i].Name), "已取消")
 }
 
 func TestSpace_WarnsOfGrowthButNotOfABurst(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/notice"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 func (b *Broker) assembleTimers() (err error) {
@@ -26,7 +27,7 @@ func (b *Broker) assembleTimers() (err error) {
 		name: "timers", start: b.timer.Start, close: b.timer.Close, save: b.timer.Save, promote: b.timer.Promote,
 		holds: held{stagePending: func(s *remoting.DrainStatus) { s.Pending += b.timer.Held() }},
 		hears: message.TopicTimer, arrived: b.timer.Arrived, settle: b.timer.Settle,
-		pin:    pinOf(b.timer.Pinned, "a timer message that is due within two hours, or a due one that its topic refuses"),
+		pin:    b.oldestOfTimers,
 		delays: b.timer, recheck: b.timer.Recheck, follow: b.followTimers,
 		parts: []slavesync.Part{{
 			Name: "timers", Progress: true, Code: remoting.GetTimerCheckPoint,
@@ -40,6 +41,12 @@ func (b *Broker) assembleTimers() (err error) {
 	b.finder = timer.NewFinder(b.timer)
 	b.add(service{name: "finder", start: b.finder.Start, close: b.finder.Close})
 	return nil
+}
+
+func (b *Broker) oldestOfTimers() (store.Pin, bool) {
+	const what = "a timer message until its due time within two hours, even if it is cancelled, or a due one that its topic refuses"
+	at, pinned := b.timer.Pinned()
+	return store.Pin{CommitLogOffset: at, What: what, LastsMs: 2 * 3_600_000}, pinned
 }
 
 func (b *Broker) followTimers(_, c *config.Config) {

@@ -70,6 +70,7 @@ func (s *Store) beforeExpiry(setting string, below map[string]int64, others int6
 type Pin struct {
 	CommitLogOffset int64
 	What            string // for operators, such as "delay level 18, due …"
+	LastsMs         int64  // how long after its append a record of this kind normally pins at most; 0 if unknown
 }
 
 // Pinner returns the current Pin, if any.

@@ -191,7 +191,7 @@ func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
 		if behind && unread.StoredMs > 0 {
 			list = append(list, finding.UnreadAtRisk.Found(
 				fmt.Sprintf("at this rate, unread messages of consumer group %s in %s go in %s because of %s: %d at risk",
-					of.Group, of.Topic, roughly(left), setting, unread.Messages), o.cure(of, setting, rule)).About(of.Group, of.Topic))
+					of.Group, of.Topic, roughly(left), setting, unread.Messages), o.cure(of, setting, rule, s.opts.Lite(of.Topic))).About(of.Group, of.Topic))
 		}
 	}
 	slices.SortFunc(list, func(a, b finding.Finding) int { return cmp.Compare(a.Evidence, b.Evidence) })
@@ -199,10 +199,14 @@ func (s *Service) atRisk(o *outlook) (list []finding.Finding) {
 }
 
 // cure advises a time that puts the messages beyond the forecast.
-func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule) string {
+func (o *outlook) cure(of lag.Reading, setting string, rule store.TopicRule, lite bool) string {
 	switch setting {
 	case store.ByTopicTime:
 		hours := (rule.ReserveMs+min(2*rule.ReserveMs, 2*ageAheadMs))/hourMs + 1
+		if lite && hours*hourMs > o.ReservedMs { // a lite topic cannot outlive the log
+			return fmt.Sprintf("let the consumers catch up, or run wheelmq config set fileReservedTime=%d and then wheelmq topics set %s --set reserve.time=%dh",
+				hours, plaintext.ShellWord(of.Topic), hours)
+		}
 		return fmt.Sprintf("let the consumers catch up, or keep the messages longer with wheelmq topics set %s --set reserve.time=%dh",
 			plaintext.ShellWord(of.Topic), hours)
 	case store.ByLogTime:

@@ -41,6 +41,7 @@ type Options struct {
 	Left             *lag.Left
 	Config           persist.Dir
 	Standby          func() bool
+	Lite             func(topic string) bool
 	Clock, WireClock clock.Clock
 	Log              logrus.FieldLogger
 }

@@ -50,9 +50,13 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 	limit, reached := o.store.LogEnd()/size*size, first
 	if pin, ok := oldestPin(); ok && pin.CommitLogOffset < limit {
 		pinned := max(first, pin.CommitLogOffset/size*size)
-		list = append(list, diskuse.Item{
+		item := diskuse.Item{
 			Name: "unpin log files, so that they can expire: " + pin.What, Bytes: limit - pinned, Messages: s.cost(limit, o.ReservedMs),
-		})
+		}
+		if age, ok := o.store.FileAge(limit - 1); ok && max(0, age) < pin.LastsMs { // an older pin has no known end
+			item.AtMs = o.nowMs - age + pin.LastsMs
+		}
+		list = append(list, item)
 		limit = pinned
 	}
 	offer := func(name string, reservedMs, inMs int64) {
