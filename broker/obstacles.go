@@ -31,20 +31,30 @@ type hold struct{ committed, ms int64 }
 
 // A holder is the member that has received the first unfinished message of a queue.
 type holder struct {
-	clientID string // "" for an HTTP consumer
+	clientID string // "" if unknown, as for an HTTP consumer
 	from     int64  // the message is the first from here on that the group wants
 	end      int64  // and lies before this offset
-	skipped  bool   // as in finding.Blocked
+	skipped  bool   // the member still works on a skipped message
+	doubtful bool   // the member may do so, unless it was restarted after the skip
+	http     bool
 }
 
 // holderOf reports false if no member keeps the group from the rest of a queue.
 func (b *Broker) holderOf(k pop.Key, q *lag.Queue) (h holder, held bool) {
 	group, topic := []byte(k.Group), []byte(k.Topic)
 	online := cmp.Or(b.clients.Group(group), new(client.ConsumerGroup))
+	afterSkip := b.offsets.JustSkipped(k.Group, k.Topic, k.QueueID)
 	if head, ok := b.pops.Head(k, abandonedMs); ok {
-		return holder{cmp.Or(head.ClientID, online.ClientID(head.ConnID)), head.Offset, head.Offset + 1, head.Skipped}, true
+		return holder{
+			clientID: cmp.Or(head.ClientID, online.ClientID(head.ConnID)), from: head.Offset, end: head.Offset + 1,
+			skipped: head.Skipped, doubtful: afterSkip && !head.HTTP, http: head.HTTP,
+		}, true
 	}
-	h = holder{online.ClientID(b.offsets.Puller(group, topic, k.QueueID)), q.Committed, q.Pulled, b.offsets.SkipPending(k.Group, k.Topic, k.QueueID)}
+	h = holder{
+		clientID: online.ClientID(b.offsets.Puller(group, topic, k.QueueID)), from: q.Committed, end: q.Pulled,
+		skipped:  b.offsets.SkipPending(k.Group, k.Topic, k.QueueID),
+		doubtful: afterSkip && online.ConsumeType == client.ConsumeActively, // a redirect makes a push consumer drop the queue
+	}
 	// A client with a full buffer does not pull, so after a restart only its lock tells of it.
 	if h.clientID == "" && len(online.Members) > 0 {
 		h.clientID = b.locks.Holder(k.Group, lock.Queue{Topic: k.Topic, BrokerName: b.opts.Config.BrokerName, QueueID: k.QueueID})
@@ -80,6 +90,10 @@ func (s *sampler) sampleHold(r *historyRound, group string, q *lag.Queue) {
 
 func (b *Broker) blockedBy(h holder, k pop.Key, q *lag.Queue, ms int64) finding.Blocked {
 	id, owner := "?", plaintext.Line(fmt.Sprintf("%.255s", cmp.Or(h.clientID, "a consumer")))
+	if h.http {
+		owner = "an HTTP consumer"
+	}
+	group, topic, broker := plaintext.ShellWord(k.Group), plaintext.ShellWord(k.Topic), plaintext.ShellWord(b.opts.Config.BrokerName)
 	_ = b.visitAt(q.Stored, h.from, func(v *message.View) error { // the store reports a record that it cannot read
 		id = idOf(v)
 		return nil
@@ -88,13 +102,18 @@ func (b *Broker) blockedBy(h holder, k pop.Key, q *lag.Queue, ms int64) finding.
 		fmt.Sprintf("consumer group %s is blocked in queue %d of %s: %s has not finished message %s at offset %d for %d minutes",
 			k.Group, k.QueueID, k.Topic, owner, id, h.from, ms/60_000),
 		fmt.Sprintf("mend the consumer, or make that message a dead letter: wheelmq groups skip %s %s %d %d --broker %s",
-			plaintext.ShellWord(k.Group), plaintext.ShellWord(k.Topic), k.QueueID, h.from, plaintext.ShellWord(b.opts.Config.BrokerName)))
+			group, topic, k.QueueID, h.from, broker))
 	if h.skipped {
 		f = finding.QueueBlocked.Found(
 			fmt.Sprintf("consumer group %s is blocked in queue %d of %s: %s still works on a skipped message", k.Group, k.QueueID, k.Topic, owner),
 			"restart that consumer")
+	} else if h.doubtful {
+		f = finding.QueueBlocked.Found(
+			fmt.Sprintf("consumer group %s is blocked in queue %d of %s: %s may still work on a skipped message", k.Group, k.QueueID, k.Topic, owner),
+			fmt.Sprintf("restart that consumer; only if the queue stays blocked, run wheelmq groups skip %s %s %d %d --broker %s",
+				group, topic, k.QueueID, h.from, broker))
 	}
-	return finding.Blocked{Finding: f.About(k.Group, k.Topic), QueueID: k.QueueID, Offset: h.from, Skipped: h.skipped}
+	return finding.Blocked{Finding: f.About(k.Group, k.Topic), QueueID: k.QueueID, Offset: h.from, Skipped: h.skipped || h.doubtful}
 }
 
 // idOf returns an ID that wheelmq why takes.

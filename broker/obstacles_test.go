@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -89,6 +90,73 @@ func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
 	}
 }
 
+func TestBlocked_AfterASkipAdvisesARestartFirst(t *testing.T) {
+	t.Parallel()
+	const doubt = "may still work on a skipped message; restart that consumer; only if the queue stays blocked, run wheelmq groups skip G T 0 1 "
+	pops := func(l *lab, _ *member) { l.popForAYear("G", true) }
+	pulls := func(l *lab, m *member) {
+		l.pullFrom("G", "T", 1) // takes a redirect
+		m.pull("T", 0, 1, 0)
+	}
+	for name, c := range map[string]struct {
+		consumeType   string
+		before, after func(*lab, *member)
+		want          string
+	}{
+		"the same pop":  {client.ConsumePassively, pops, pops, "still works on a skipped message; restart that consumer"},
+		"the next pop":  {client.ConsumePassively, func(l *lab, _ *member) { l.receive("G", 1, true) }, pops, doubt},
+		"pull consumer": {client.ConsumeActively, pulls, pulls, doubt},
+		"push consumer": {client.ConsumePassively, pulls, pulls, "has not finished message"}, // it has dropped the queue
+	} {
+		for _, failover := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, " ", failover), func(t *testing.T) {
+				l, slave := newHistoryLab(t), newHistoryLab(t)
+				l.grouped, slave.grouped = true, true
+				p := pairOf(t, l, slave)
+				l.sendAll("T", "a", "b")
+				m := l.join("G", c.consumeType, client.Clustering, "*", "T")
+				l.commit("G", "T", 0)
+				c.before(l, m)
+				p.sync()
+				require.NoError(t, l.skip(0))
+				m.leave()
+				if failover {
+					p.ship()
+					l = p.failover()
+				} else {
+					l.kill()
+				}
+				m = l.join("G", c.consumeType, client.Clustering, "*", "T")
+				defer m.leave()
+				c.after(l, m)
+				l.passMinutes(4)
+				assert.Contains(t, l.blockedSays(), c.want)
+			})
+		}
+	}
+}
+
+// An httpConn is what the proxy of the same process makes of an HTTP request.
+type httpConn struct{ *member }
+
+func (httpConn) GRPCClientID() string { return "" }
+
+func TestBlocked_NamesAnHTTPConsumer(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	l.sendAll("T", "a")
+	m := l.join("other", client.ConsumePassively, client.Clustering, "*", "T")
+	defer m.leave()
+	answer := make(chan *remoting.Command, 1)
+	m.waiting[0] = answer
+	l.serve(httpConn{m}, m.language, remoting.PopMessage, 0, headers.Of(&remoting.PopMessageRequest{
+		ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 1, InvisibleTime: day.Milliseconds(), Order: true,
+	}), nil)
+	<-answer
+	l.passMinutes(4)
+	assert.Contains(t, l.blockedSays(), "an HTTP consumer has not finished")
+}
+
 func TestBlocked_NotByAMessageThatExpiredUndelivered(t *testing.T) {
 	t.Parallel()
 	l := openHistoryLab(t, false)
@@ -119,6 +187,38 @@ func TestSkip_PassesOnePoppedMessageForGood(t *testing.T) {
 		l.advance(2 * time.Minute)
 		l.wantReceived("G", order, "b")
 	}
+}
+
+func TestSkip_FollowsThePopRetriesOfAMessage(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	l.sendAll("T", "a", "b", "c")
+	for range 2 {
+		l.wantReceived("G", false, "a", "b", "c")
+		l.advance(time.Minute)
+	}
+	assert.Contains(t, fmt.Sprint(l.skip(1)), "its retry is at offset 4 in queue 0 of %RETRY%G_T")
+	require.NoError(t, l.skip(0)) // waits
+	l.wantReceived("G", false, "b", "c")
+	require.NoError(t, l.skip(2)) // is in flight
+	assert.ErrorIs(t, l.skip(2), broker.ErrPassed)
+	l.want("%DLQ%G", "a", "c")
+	l.advance(time.Minute)
+	l.wantReceived("G", false, "b")
+}
+
+func TestSkip_InALightQueueOfAnOfflineGroup(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	k := pop.Key{Group: "G", Topic: "%LMQ%q"}
+	l.publish("a", k.Topic)
+	l.publish("b", k.Topic)
+	l.mustEditGroup("G")
+	assert.ErrorIs(t, rig.Err(l.broker.Skip(k, 0, "ann")), broker.ErrNotRead)
+	l.commit("G", k.Topic, 0)
+	require.NoError(t, rig.Err(l.broker.Skip(k, 0, "ann")))
+	l.want("%DLQ%G", "a")
+	assert.ErrorIs(t, rig.Err(l.broker.Skip(k, 0, "ann")), broker.ErrPassed)
 }
 
 func TestSkip_OutlivesStaleCommitsAKillAndAFailover(t *testing.T) {
@@ -177,6 +277,7 @@ func TestSkip_RepeatedMakesNoSecondDeadLetter(t *testing.T) {
 	l.wantReceived("G", true, "a", "a")
 	require.NoError(t, l.skip(0))
 	require.NoError(t, l.skip(1))
+	l.commit("G", "T", 3) // ends the skip's guard against lower commits
 	l.commit("G", "T", 0) // as if only the letters had survived
 	require.NoError(t, l.skip(0))
 	l.want("%DLQ%G", "a", "a")

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/model/change"
@@ -29,10 +30,18 @@ var (
 )
 
 // Skip makes a dead letter of a popped message, or of a group's next message in a queue, and returns the message's ID.
+// A pop's newest retry stands for its message.
 func (b *Broker) Skip(k pop.Key, at int64, by string) (id string, err error) {
 	b.skipping.Lock()
 	defer b.skipping.Unlock()
 	q, err := b.skippable(k, at)
+	if errors.Is(err, ErrPassed) { // a pop may have passed the message only to retry it
+		k, at = b.pops.LastRetry(k, at)
+		if q, err = b.skippable(k, at); err != nil && !errors.Is(err, ErrPassed) {
+			err = fmt.Errorf("its retry is at offset %d in queue %d of %s; repeat the command while a consumer has the retry: %w",
+				at, k.QueueID, k.Topic, err)
+		}
+	}
 	if err == nil {
 		err = b.changes.Confirmable()
 	}
@@ -52,7 +61,9 @@ func (b *Broker) Skip(k pop.Key, at int64, by string) (id string, err error) {
 }
 
 func (b *Broker) skippable(k pop.Key, at int64) (*lag.Queue, error) {
-	queues := b.lagMeter().Queues(k.Group, k.Topic)
+	meter := b.lagMeter()
+	meter.Configs = b.readable() // includes light queues
+	queues := meter.Queues(k.Group, k.Topic)
 	switch online := b.clients.Group([]byte(k.Group)); {
 	case b.Standby():
 		return nil, errors.New("this broker is a slave")
@@ -80,7 +91,8 @@ func (b *Broker) skippable(k pop.Key, at int64) (*lag.Queue, error) {
 
 // reads reports whether a group reads a topic, or has begun to before its members left.
 func (b *Broker) reads(k pop.Key) bool {
-	return slices.Contains(b.LagTopics(k.Group), k.Topic) || slices.Contains(b.offsets.Begun()[k.Group], k.Topic)
+	return slices.Contains(b.LagTopics(k.Group), k.Topic) || slices.Contains(b.offsets.Begun()[k.Group], k.Topic) ||
+		b.committed(k) != offset.None // neither list has a light queue
 }
 
 // putSkipped returns when the dead letter is on the disk and the replicas, so that no saved offset is ahead of it.

@@ -26,6 +26,7 @@ type block struct {
 	notified bool   // held pops were woken for its expiry
 	connID   uint64 // for Head, like the fields below; the journal keeps none of them
 	clientID string
+	http     bool
 	skipped  bool
 }
 
@@ -154,7 +155,9 @@ func (w *Window) Counts(attemptID string, offset int64) int {
 
 func (w *Window) handedInOrder(p *Pop) (end int64, err error) {
 	due := p.due()
-	b := &block{popTime: p.PopTime, attempt: p.AttemptID, connID: p.ConnID, clientID: p.ClientID, msgs: make([]orderedMessage, len(p.Offsets))}
+	b := &block{
+		popTime: p.PopTime, attempt: p.AttemptID, connID: p.ConnID, clientID: p.ClientID, http: p.HTTP, msgs: make([]orderedMessage, len(p.Offsets)),
+	}
 	w.mu.Lock()
 	for i, offset := range p.Offsets {
 		b.msgs[i] = orderedMessage{offset: offset, due: due, count: w.block.count(p.AttemptID, offset)}

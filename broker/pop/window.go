@@ -26,6 +26,7 @@ type Pop struct {
 	AttemptID   string // of an ordered pop, or ""
 	ConnID      uint64 // the consumer's connection
 	ClientID    string // if "", that of the connection's heartbeats
+	HTTP        bool   // the consumer is known to use the HTTP API
 	// WallOffsetMs is how far PopTime, which is wall time, is ahead of the message clock.
 	WallOffsetMs int64
 }

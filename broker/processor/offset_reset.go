@@ -218,6 +218,9 @@ func (o *OffsetReset) pushReset(
 	if err != nil {
 		return err
 	}
+	for _, t := range targets { // also for an offline group, whose offsets mqadmin commits next
+		o.Offsets.EndSkip(req.Group, req.Topic, t.queueID, t.offset)
+	}
 	online := o.Clients.Group([]byte(req.Group))
 	if online == nil {
 		return remoting.Errorf(remoting.ConsumerNotOnline,

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -107,6 +108,11 @@ func TestPushedReset(t *testing.T) {
 		}
 	}
 	l.wantOffset("g", "T", "0", "2")
+
+	l.offsets.Apply(offset.Move{Group: "g", Topic: "T", Offsets: map[int32]int64{0: 3}, Skips: true})
+	wantReply(t, l.reset(ext{"timestamp": "0"}), remoting.Success, "")
+	l.commit("g", "T", "0")
+	l.wantOffset("g", "T", "0", "0")
 }
 
 func TestCloneOffsets(t *testing.T) {

@@ -101,6 +101,7 @@ type poll struct {
 	conn     remoting.Conn
 	connID   uint64
 	clientID string // if "", the gate takes the ID from the connection's heartbeats
+	http     bool   // the proxy in this process polls for no gRPC client
 	waitKey  string // if not "", replaces the topic under which the poll waits forMessage
 
 	ex      *remoting.Exchange // until detach
@@ -133,6 +134,7 @@ func (p *poll) begin(d *driver, ex *remoting.Exchange, r reader) {
 	// The proxy in this process gives each poll a new connection, so no heartbeat names the client.
 	if local, ok := ex.Conn.(interface{ GRPCClientID() string }); ok {
 		p.clientID = local.GRPCClientID()
+		p.http = p.clientID == ""
 	}
 }
 

@@ -277,7 +277,7 @@ func (r *popPoll) deliver(w *pop.Window, cursor int64) {
 	}
 	found := pop.Pop{
 		Offsets: r.batch.offsets, Next: next, PopTime: r.popTime, InvisibleMs: r.invisibleMs,
-		Order: r.order, AttemptID: r.attemptID, ConnID: r.connID, ClientID: r.clientID, WallOffsetMs: r.popTime - r.now,
+		Order: r.order, AttemptID: r.attemptID, ConnID: r.connID, ClientID: r.clientID, HTTP: r.http, WallOffsetMs: r.popTime - r.now,
 	}
 	if r.order {
 		r.counts = r.counts[:0]

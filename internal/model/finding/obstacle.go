@@ -11,7 +11,7 @@ type Blocked struct {
 	Finding
 	QueueID int32 `json:"queueId"`
 	Offset  int64 `json:"offset"`
-	// Skipped says that the member still works on an earlier, skipped message. The message at Offset is not to blame.
+	// Skipped says that the member may still work on an earlier, skipped message. The message at Offset is then not to blame.
 	Skipped bool `json:"skipped,omitempty"`
 }
 
