@@ -77,7 +77,7 @@ func (f *importFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 		defer file.Close()
 		input = file
 	}
-	total, err := f.check(ctx, input)
+	total, err := f.check(ctx, cmd, input)
 	if err != nil {
 		return fmt.Errorf("nothing is sent: %w", err)
 	}
@@ -92,13 +92,13 @@ func (f *importFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Clie
 }
 
 // check reads an input that can be read twice, and returns the number of its messages. For a pipe that is 0.
-func (f *importFlags) check(ctx context.Context, input io.Reader) (total int, err error) {
-	count := func(int, *messageline.Line) error {
+func (f *importFlags) check(ctx context.Context, cmd *cobra.Command, input io.Reader) (total int, err error) {
+	count := func(*messageline.Line) error {
 		total++
 		return nil
 	}
 	if f.dryRun {
-		err = f.each(ctx, input, count)
+		err = f.each(ctx, input, count, func(number int, reason string) { warnOfLine(cmd, number, reason) })
 		return total, err
 	}
 	file, ok := input.(*os.File)
@@ -113,8 +113,34 @@ func (f *importFlags) check(ctx context.Context, input io.Reader) (total int, er
 	if err != nil {
 		return 0, err
 	}
-	err = f.each(ctx, io.NewSectionReader(file, start, info.Size()-start), count)
+	err = f.each(ctx, io.NewSectionReader(file, start, info.Size()-start), count, func(int, string) {})
 	return total, err
+}
+
+func warnOfLine(cmd *cobra.Command, number int, reason string) {
+	cmd.PrintErrf("wheelmq: warning: line %d: %s\n", number, plaintext.Line(reason))
+}
+
+// An unsendableError is about a stored message that no send can repeat, such as one whose compressed body expands to nothing.
+type unsendableError struct{ error }
+
+// Error implements error.
+func (e unsendableError) Error() string {
+	return e.error.Error() + "; --skip-refused leaves such a line out"
+}
+
+// Unwrap returns the cause.
+func (e unsendableError) Unwrap() error { return e.error }
+
+// refusalIn returns the reason of an error that --skip-refused passes.
+func refusalIn(err error) (reason string, ok bool) {
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok {
+		return refusal.Remark, refusal.Code == remoting.MessageIllegal
+	}
+	if unsendable, ok := errors.AsType[unsendableError](err); ok {
+		return unsendable.error.Error(), true
+	}
+	return "", false
 }
 
 // A lineError is the failure of one line.
@@ -130,15 +156,19 @@ func (e *lineError) Error() string { return fmt.Sprintf("%s %d: %v", e.unit, e.n
 // Unwrap returns the cause.
 func (e *lineError) Unwrap() error { return e.err }
 
-// each gives visit every message, with the topic that it goes to.
-func (f *importFlags) each(ctx context.Context, input io.Reader, visit func(number int, line *messageline.Line) error) error {
+// each gives visit every message, with the topic that it goes to, and gives skip the lines that --skip-refused passes.
+func (f *importFlags) each(ctx context.Context, input io.Reader, visit func(*messageline.Line) error, skip func(number int, reason string)) error {
 	return messageline.Each(input, func(unit string, number int, text []byte) error {
 		if number < f.fromLine {
 			return nil
 		}
 		line, err := f.parse(text)
 		if err = cmp.Or(ctx.Err(), err); err == nil {
-			err = visit(number, &line)
+			err = visit(&line)
+		}
+		if reason, ok := refusalIn(err); ok && f.skipRefused {
+			skip(number, reason)
+			return nil
 		}
 		if err != nil {
 			return &lineError{unit, number, err}
@@ -150,6 +180,8 @@ func (f *importFlags) each(ctx context.Context, input io.Reader, visit func(numb
 func (f *importFlags) parse(text []byte) (messageline.Line, error) {
 	line, err := messageline.Parse(text)
 	switch {
+	case err != nil && line.StoreMs != 0:
+		return line, unsendableError{err}
 	case err != nil:
 		return line, err
 	case f.topic != "":
@@ -191,7 +223,12 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
 	senders := make(map[string]*admin.Sender)
-	err = f.each(ctx, input, func(number int, line *messageline.Line) (err error) {
+	skip := func(number int, reason string) {
+		bar.end()
+		warnOfLine(cmd, number, reason)
+		r.Refused++
+	}
+	err = f.each(ctx, input, func(line *messageline.Line) (err error) {
 		if line.DueMs != 0 && line.Properties[message.PropertyTimerPaused] != "" {
 			r.Paused++
 			return nil
@@ -204,19 +241,13 @@ func (f *importFlags) send(ctx context.Context, cmd *cobra.Command, c *admin.Cli
 		// A send that has begun is finished, so that the count is right after a signal.
 		m := line.ToSend()
 		sent, err := senders[line.Topic].CopyFrom(context.WithoutCancel(ctx), m, &line.Message, line.Source)
-		if refusal, ok := errors.AsType[*remoting.Error](err); ok && f.skipRefused && refusal.Code == remoting.MessageIllegal {
-			bar.end()
-			cmd.PrintErrf("wheelmq: warning: line %d: %s\n", number, plaintext.Line(refusal.Remark))
-			r.Refused++
-			return nil
-		}
 		if err != nil {
 			return err
 		}
 		r.count(&sent, m)
 		bar.show(int64(min(r.Sent+r.Duplicates+r.Paused, total)), int64(total))
 		return nil
-	})
+	}, skip)
 	if failed, ok := errors.AsType[*lineError](err); ok {
 		return r, fmt.Errorf("%s sent, then %w; --from-line %d continues there", plural.Count(r.Sent, "message"), err, failed.number)
 	}

@@ -237,6 +237,18 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 	assert.Equal(t, len(ids), 8)
 }
 
+// A producer may store a compressed body that expands to nothing, or does not expand.
+func TestImport_SkipsStoredLinesThatNoSendRepeats(t *testing.T) {
+	_, at := serveInParallel(t, "--memory")
+	file := savedAs(t, `{"storeMs":1,"body":""}`+"\n"+`{"storeMs":1,"body":"eA==","compressed":"GZIP"}`+"\n"+`{"text":"a"}`)
+	for _, want := range []string{"sent: 1 message", "warning: line 1: it has no", "warning: line 2: its body", "2 lines refused"} {
+		expect(t, exitDegraded, want, "import -t e --skip-refused "+file+at)
+	}
+	expect(t, 0, "warning: line 2", "import -t e --skip-refused --dry-run "+file+at)
+	expect(t, 1, "--skip-refused leaves", "import -t e "+file+at)
+	expect(t, 1, "nothing is sent", "import -t e --skip-refused "+savedAs(t, `{"txt":"a"}`)+at)
+}
+
 func TestSend_NamesTheKeyOfALimit(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
 	expect(t, exitRefused, "at most 72h0m0s ahead; the broker key timerMaxDelaySec", "send orders x --in 7d"+at)
