@@ -209,7 +209,7 @@ func (t *table) groupLags(seen, before *lagSample) {
 			in, out = rates(&g, old, seen.AtMs-before.AtMs)
 		}
 		t.row(last.after(g.Pace.String(), g.Group, number(g.Lag), number(g.InFlight), waitingText(g.Delayed),
-			behind(g.Queues, cmp.Or(g.NowMs, seen.AtMs)), in, out)...)
+			behind(&g, cmp.Or(g.NowMs, seen.AtMs)), in, out)...)
 	}
 }
 
@@ -239,19 +239,23 @@ func rates(now, before *admin.GroupLag, ms int64) (in, out string) {
 	return rate(end - oldEnd), rate(committed - oldCommitted)
 }
 
-// behind estimates the lag in time: the greatest age of the last consumed message among the lagging queues.
-func behind(queues []admin.QueueLag, nowMs int64) string {
-	oldest := int64(0)
-	for _, q := range queues {
-		lags := q.Lag > 0 && q.End-q.Expired > q.Committed
+// behind estimates the lag in time: the greatest age of the last consumed message among the lagging queues. A queue
+// without such a message counts from when the group fell behind.
+func behind(g *admin.GroupLag, nowMs int64) string {
+	oldest, bound := int64(0), ""
+	for _, q := range g.Queues {
+		lags, sign := q.Lag > 0 && q.End-q.Expired > q.Committed, "< "
+		if q.ConsumedMs <= 0 && g.Standing != nil {
+			q.ConsumedMs, sign = g.Standing.SinceMs, ""
+		}
 		if lags && q.ConsumedMs > 0 && (oldest == 0 || q.ConsumedMs < oldest) {
-			oldest = q.ConsumedMs
+			oldest, bound = q.ConsumedMs, sign
 		}
 	}
 	if oldest == 0 {
 		return "-"
 	}
-	return "< " + (time.Duration(max(1000, nowMs-oldest)) * time.Millisecond).Round(time.Second).String()
+	return bound + (time.Duration(max(1000, nowMs-oldest)) * time.Millisecond).Round(time.Second).String()
 }
 
 func (t *table) queueLags(g *admin.GroupLag) {

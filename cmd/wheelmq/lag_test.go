@@ -70,10 +70,22 @@ func TestStandingText(t *testing.T) {
 	}
 }
 
+func TestLag_IsBehindWithoutHavingConsumed(t *testing.T) {
+	fresh, consuming := admin.QueueLag{End: 1, Lag: 1}, admin.QueueLag{End: 1, Lag: 1, ConsumedMs: 80_000}
+	for _, queues := range [][]admin.QueueLag{{fresh}, {consuming, fresh}} {
+		seen := &lagSample{AtMs: 86_000, Groups: []admin.GroupLag{{Lag: 1, Queues: queues, Standing: &history.Standing{SinceMs: 1000}}}}
+		var out strings.Builder
+		cmd := lagCommand()
+		cmd.SetOut(&out)
+		require.NoError(t, new(lagFlags).show(cmd, seen, nil, false))
+		assert.Contains(t, out.String(), "1m25s")
+	}
+}
+
 // A lane's offset stays before the end of a queue whose other messages belong to its base.
 func TestBehind_LeavesOutQueuesWithoutLag(t *testing.T) {
 	for lag, want := range []string{"-", "< 1m0s"} {
 		queues := []admin.QueueLag{{Committed: 3, End: 9, Lag: int64(lag), ConsumedMs: 1000}}
-		assert.Equal(t, behind(queues, 61_000), want)
+		assert.Equal(t, behind(&admin.GroupLag{Queues: queues}, 61_000), want)
 	}
 }
