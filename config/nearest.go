@@ -10,15 +10,16 @@ func Nearest(word string, names []string) string {
 		if len(word) >= len(name)+at || len(name) >= len(word)+at {
 			continue
 		}
-		if d := distance(strings.ToLower(word), strings.ToLower(name)); d < at {
+		if d := Distance(word, name); d < at {
 			best, at = name, d
 		}
 	}
 	return best
 }
 
-// distance returns the Levenshtein distance in bytes.
-func distance(a, b string) int {
+// Distance returns the Levenshtein distance in bytes, ignoring case.
+func Distance(a, b string) int {
+	a, b = strings.ToLower(a), strings.ToLower(b)
 	row := make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j

@@ -37,7 +37,10 @@ func (p *put) check(ctx context.Context, exists bool) error {
 	if !exists {
 		names, _ = p.list(ctx) // a user who may not list them does without the hint
 		names = slices.DeleteFunc(names, func(name string) bool { return name == p.name || len(name) < 3 })
-		p.similar = config.Nearest(p.name, names)
+		// Two slips turn any short name into another, so a name gets one slip for each three letters.
+		if near := config.Nearest(p.name, names); config.Distance(p.name, near) <= min(len(p.name), len(near))/3 {
+			p.similar = near
+		}
 	}
 	switch {
 	case p.cmd.Name() == "create":

@@ -1,12 +1,26 @@
 package main
 
 import (
+	"context"
 	"net/http"
 	"testing"
+
+	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
+
+func TestCreate_AllowsShortNamesFewerSlips(t *testing.T) {
+	list := func(context.Context) ([]string, error) {
+		return []string{"blk", "load", "chat", "billing", "orders"}, nil
+	}
+	for name, want := range map[string]string{"dly": "", "odd": "", "fat": "", "Chats": "chat", "biling": "billing", "ordres": "orders"} {
+		p := put{cmd: &cobra.Command{Use: "create"}, name: name, list: list}
+		assert.NoError(t, p.check(t.Context(), false))
+		assert.Equal(t, p.similar, want, name)
+	}
+}
 
 func TestSet_ChangesOnlyWhatExists(t *testing.T) {
 	l, a, _ := newLabOfTwo(t)
