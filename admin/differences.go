@@ -8,12 +8,15 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // A Difference is an item that the broker groups of a cluster do not have alike.
 type Difference struct {
 	Item
 	Says string `json:"says"` // never shows a password
+	// Passing marks a missing consumer group with default settings, which the brokers create for its first consumer.
+	Passing bool `json:"-"`
 }
 
 // String returns a sentence.
@@ -54,17 +57,20 @@ func compare(inventories []*inventory) (list []Difference) {
 	}
 	for item, held := range holdings {
 		var lacking []string
+		passing := item.Kind == itemGroup && maps.Equal(held[0].properties, propertiesOf(remoting.DefaultSubscriptionGroupConfig(item.Name)))
 		for _, v := range inventories {
 			if !slices.ContainsFunc(held, func(h holding) bool { return h.broker == v.Name }) {
 				lacking = append(lacking, v.Name)
+				passing = passing && v.settings["autoCreateSubscriptionGroup"] == "true"
 			}
 		}
 		says := disagreements(held)
+		passing = passing && len(says) == 0
 		if len(lacking) > 0 && item.Kind != itemSetting { // RocketMQ lacks some keys
 			says = append(says, "is missing on "+strings.Join(lacking, ", "))
 		}
 		if len(says) > 0 {
-			list = append(list, Difference{item, strings.Join(says, "; ")})
+			list = append(list, Difference{item, strings.Join(says, "; "), passing})
 		}
 	}
 	slices.SortFunc(list, func(a, b Difference) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })

@@ -42,7 +42,7 @@ func (g *Growth) planTopics(ctx context.Context, model *inventory, opts GrowOpti
 			return err
 		}
 		if why := whySkipped(model, topic, readers[name], opts); why != "" && (!exists || closed) {
-			g.Skipped = append(g.Skipped, Difference{Item{itemTopic, name}, why})
+			g.Skipped = append(g.Skipped, Difference{Item: Item{itemTopic, name}, Says: why})
 			continue
 		}
 		if model.static[name] != nil {

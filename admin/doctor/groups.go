@@ -27,9 +27,15 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 		e.report.warn(fmt.Sprintf("cannot compare the broker groups: %v", err))
 		return
 	}
-	shown, hidden := make(map[string]int), 0
+	shown, hidden, passing := make(map[string]int), 0, 0
 	for _, d := range differences {
 		if e.Topic != "" && d.Kind == "topic" && d.Name != e.Topic {
+			continue
+		}
+		if d.Passing {
+			if passing++; passing <= shownDifferences {
+				e.report.ok(d.String() + ", until a consumer asks there")
+			}
 			continue
 		}
 		shown[d.Kind]++

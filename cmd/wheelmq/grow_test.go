@@ -69,6 +69,15 @@ func TestGrow(t *testing.T) {
 	l.expect(0, "the broker groups agree", "doctor")
 }
 
+func TestDoctor_AcceptsAGroupThatItsConsumersCreate(t *testing.T) {
+	l, a := newOrdersLab(t)
+	l.expect(0, "", "send orders x --count 2")
+	l.visit(a, "POST /api/v1/topics/orders/groups/fresh/receive", http.StatusOK)
+	l.expect(0, "ok group fresh is missing on", "doctor")
+	l.expect(0, "", "config set autoCreateSubscriptionGroup=false")
+	l.expect(0, "warning group fresh is missing on", "doctor")
+}
+
 func TestGrow_SendsTopicsInLists(t *testing.T) {
 	fixture.Large(t)
 	const topics = 2100
