@@ -114,20 +114,20 @@ func (t *Table) Commit(group, topic []byte, queueID int32, offset int64) CommitR
 	if t.light(group, topic) {
 		return t.commitLight(group, topic, queueID, offset)
 	}
-	return t.commit(group, topic, queueID, offset)
+	return t.commit(group, topic, queueID, offset, t.standby.Load())
 }
 
 // CommitPopped sets the cursor of a pop. In a light queue too it gets a row, which is saved and copied together with the
 // messages in flight.
 func (t *Table) CommitPopped(group, topic []byte, queueID int32, offset int64) {
 	if !t.Owned(string(group)) {
-		t.commit(group, topic, queueID, offset)
+		t.commit(group, topic, queueID, offset, false)
 	}
 }
 
 // CommitOwn sets an offset of the broker's own group.
 func (t *Table) CommitOwn(topic []byte, queueID int32, offset int64) CommitResult {
-	return t.commit([]byte(t.opts.Own), topic, queueID, offset)
+	return t.commit([]byte(t.opts.Own), topic, queueID, offset, false)
 }
 
 // RelyOn notes that the next offsets of the broker's own group hold only while the log reaches logEnd.
@@ -136,7 +136,8 @@ func (t *Table) RelyOn(logEnd int64) { t.ownLogEnd.Store(logEnd) }
 // Owned reports whether a group is the broker's own, whose offsets clients cannot set.
 func (t *Table) Owned(group string) bool { return t.opts.Own != "" && group == t.opts.Own }
 
-func (t *Table) commit(group, topic []byte, queueID int32, offset int64) CommitResult {
+// commit sets an offset. A local one comes from a replica's client, and the replica returns that offset to the master.
+func (t *Table) commit(group, topic []byte, queueID int32, offset int64, local bool) CommitResult {
 	if offset < 0 && t.QueryStart(group, topic, queueID) != None {
 		return Stored // the Go client commits -1 until it has consumed; 0 would replay the whole queue
 	}
@@ -154,7 +155,7 @@ func (t *Table) commit(group, topic []byte, queueID int32, offset int64) CommitR
 	}
 	changed := p.committed != offset
 	p.committed, p.start = offset, None
-	if changed && t.standby.Load() && !t.Owned(r.group) {
+	if changed && local {
 		p.local = true
 		t.anyLocal.Store(true)
 	}

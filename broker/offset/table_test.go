@@ -302,3 +302,13 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 3), offset.Stored)
 	assert.False(t, table.Resetting())
 }
+
+// A replica repeats old skips from the log. Its master must not take their cursors for a topic that was made anew.
+func TestUnreturned_ListsOnlyTheCommitsOfClients(t *testing.T) {
+	t.Parallel()
+	table := open(t, t.TempDir(), clock.NewVirtual(0))
+	table.SetStandby(true)
+	table.CommitPopped(b("g"), b("T"), 0, 1)
+	table.Commit(b("g"), b("T"), 1, 2)
+	assert.EqualSlices(t, table.Unreturned(), []offset.Returned{{Group: "g", Topic: "T", QueueID: 1, Offset: 2, Master: offset.None}})
+}
