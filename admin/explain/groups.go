@@ -64,7 +64,7 @@ func (x *explainer) addGroups(ctx context.Context, readers []string) error {
 // checkUnread finds out whether a message that no group reads belongs to a topic that was deleted since.
 func (x *explainer) checkUnread(ctx context.Context) error {
 	v := x.h.visible
-	if (len(x.e.Groups) > 0 && x.e.State != Filtered && x.e.State != OtherLane) || v == nil || inLite(v) != nil {
+	if (len(x.e.Groups) > 0 && x.e.State != Filtered && x.e.State != OtherLane) || v == nil {
 		return nil
 	}
 	f, _, _, err := x.c.Flight(ctx, x.brokers[v.Broker], "", v)

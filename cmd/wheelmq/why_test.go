@@ -170,6 +170,16 @@ func TestWhy_KnowsTheEndOfATimerInADeletedTopic(t *testing.T) {
 	l.expect(0, "it will be parked", "why "+pending)
 }
 
+func TestWhy_KnowsThatAnUnreadLiteTopicWasDeleted(t *testing.T) {
+	l, _ := newCopyLab(t)
+	l.expect(0, "", "topics create chat --type LITE")
+	id := printed[admin.Sent](l, "send chat x --lite a").MsgID
+	l.expect(0, "is in the lite topic a", "why "+id)
+	l.expect(0, "", "topics delete chat --yes")
+	l.expect(0, "", "topics create chat --type LITE")
+	l.expect(0, "its topic was deleted", "why "+id)
+}
+
 func TestWhy_SeesTheOffsetOfAGroupWhoseMembersReadAnotherTopic(t *testing.T) {
 	l, a := newCopyLab(t)
 	id := printed[admin.Sent](l, "send orig x").MsgID
