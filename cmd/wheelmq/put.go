@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/internal/text/typo"
 )
 
 // asSet turns a command create into the command set, which has the same flags and refuses an unknown name.
@@ -38,7 +39,7 @@ func (p *put) check(ctx context.Context, exists bool) error {
 		names, _ = p.list(ctx) // a user who may not list them does without the hint
 		names = slices.DeleteFunc(names, func(name string) bool { return name == p.name || len(name) < 3 })
 		// Two slips turn any short name into another, so a name gets one slip for each three letters.
-		if near := config.Nearest(p.name, names); config.Distance(p.name, near) <= min(len(p.name), len(near))/3 {
+		if near := config.Nearest(p.name, names); typo.Distance(p.name, near) <= min(len(p.name), len(near))/3 {
 			p.similar = near
 		}
 	}
