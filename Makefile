@@ -34,6 +34,7 @@ RACE = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
+QEMU := qemu-aarch64-static
 # The tests go back to this release, and upgrade from it.
 LAST_RELEASE := 024f170a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
@@ -148,6 +149,12 @@ test-kubernetes: deps build $(OLDER_BIN) ## the chart on a real control plane: t
 test-generated: deps build ## Go, Python and TypeScript clients that are generated from the OpenAPI document
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 30m ./schema -run Generated -generated
 
+test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user-static
+	GOARCH=arm64 go build $(COMPILE) -o $(BIN)-arm64 ./cmd/wheelmq
+	printf '#!/bin/sh\nexec $(QEMU) $(BIN)-arm64 "$$@"\n' >$(BIN)-qemu && chmod +x $(BIN)-qemu
+	GOARCH=arm64 go test -exec $(QEMU) -short -count=1 -timeout 30m ./store/...
+	cd test && WHEELMQ_BIN=$(BIN)-qemu go test -short -count=1 -timeout 30m ./cases
+
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
@@ -201,4 +208,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes test-monitoring crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-suites meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64 crash chaos abuse pace simulate bench bench-more soak-timer fuzz docs clean release test-release
