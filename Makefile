@@ -35,6 +35,8 @@ SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slo
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
 QEMU := qemu-aarch64-static
+# QEMU gives SIGBUS no address, and cannot map terabytes.
+NOT_EMULATED := TestStore_CutFile_|TestOS_NoSpace_
 # The tests go back to this release, and upgrade from it.
 LAST_RELEASE := 024f170a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
@@ -152,7 +154,7 @@ test-generated: deps build ## Go, Python and TypeScript clients that are generat
 test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user-static
 	GOARCH=arm64 go build $(COMPILE) -o $(BIN)-arm64 ./cmd/wheelmq
 	printf '#!/bin/sh\nexec $(QEMU) $(BIN)-arm64 "$$@"\n' >$(BIN)-qemu && chmod +x $(BIN)-qemu
-	GOARCH=arm64 go test -exec $(QEMU) -short -count=1 -timeout 30m ./store/...
+	GOARCH=arm64 go test -exec $(QEMU) -short -count=1 -timeout 30m -skip '$(NOT_EMULATED)' ./store/...
 	cd test && WHEELMQ_BIN=$(BIN)-qemu go test -short -count=1 -timeout 30m ./cases
 
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
