@@ -36,7 +36,7 @@ BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
 QEMU := qemu-aarch64-static
 # QEMU gives SIGBUS no address, and cannot map terabytes.
-NOT_EMULATED := TestStore_CutFile_|TestOS_NoSpace_
+NOT_EMULATED := TestStore_CutFile_|TestCutLogFile_|TestBrokenStore_|TestOS_NoSpace_
 # The tests go back to this release, and upgrade from it.
 LAST_RELEASE := 024f170a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
@@ -155,7 +155,7 @@ test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user
 	GOARCH=arm64 go build $(COMPILE) -o $(BIN)-arm64 ./cmd/wheelmq
 	printf '#!/bin/sh\nexec $(QEMU) $(BIN)-arm64 "$$@"\n' >$(BIN)-qemu && chmod +x $(BIN)-qemu
 	GOARCH=arm64 go test -exec $(QEMU) -short -count=1 -timeout 30m -skip '$(NOT_EMULATED)' ./store/...
-	cd test && WHEELMQ_BIN=$(BIN)-qemu go test -short -count=1 -timeout 30m ./cases
+	cd test && WHEELMQ_BIN=$(BIN)-qemu go test -short -count=1 -timeout 30m -parallel 6 -skip '$(NOT_EMULATED)' ./cases
 
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh

@@ -34,11 +34,11 @@ var server *peer.Target
 
 // Main starts the common server, runs the tests of the package and exits.
 func Main(m *testing.M, conf map[string]string) {
-	flag.Parse()
 	if err := flag.Set("test.parallel", parallel()); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(2)
 	}
+	flag.Parse() // afterwards, so that -parallel counts
 	os.Exit(run(m, conf))
 }
 
