@@ -33,7 +33,8 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 			continue
 		}
 		if d.Passing {
-			if passing++; passing <= shownDifferences {
+			passing++
+			if passing <= shownDifferences {
 				e.report.ok(d.String() + ", until a consumer asks there")
 			}
 			continue

@@ -78,7 +78,8 @@ func (s *Service) LastRetry(k Key, offset int64) (Key, int64) {
 			// An unreadable retry ends the chain.
 			_, _ = s.opts.Store.Walk(s.opts.Store.Queue([]byte(name), id), source, s.opts.Store.Published(), func(v *message.View) error {
 				if from, _, ok := s.sourceOf(v); ok && from == source {
-					k.Topic, k.QueueID, offset, source = name, id, v.QueueOffset, v.CommitLogOffset
+					k.Topic, k.QueueID = name, id
+					offset, source = v.QueueOffset, v.CommitLogOffset
 				}
 				return nil
 			})
