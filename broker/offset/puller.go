@@ -20,15 +20,7 @@ func (t *Table) Puller(group, topic []byte, queueID int32) uint64 {
 
 // SetFilter records, in memory only, the filter with which a group has last read a queue. It creates no row.
 func (t *Table) SetFilter(group, topic []byte, queueID int32, f *filter.Filter) {
-	r := find(t, group, topic)
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if p := r.queues[queueID]; p != nil {
-		p.filter = f
-	}
+	edit(t, group, topic, queueID, func(p *progress) { p.filter = f })
 }
 
 // Filter returns the filter of the last SetFilter, or nil.

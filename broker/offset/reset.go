@@ -79,35 +79,23 @@ func (t *Table) JustSkipped(group, topic string, queueID int32) bool {
 
 // NoteSkip records, as Move.Skips does, that a skip has moved a pop's cursor to an offset.
 func (t *Table) NoteSkip(group, topic string, queueID int32, to int64) {
-	t.edit(group, topic, queueID, func(p *progress) {
+	edit(t, group, topic, queueID, func(p *progress) {
 		if p.committed == to && p.reset == notReset {
 			p.skippedTo = to
+			t.changed()
 		}
 	})
 }
 
 // EndSkip admits commits again, if a reset on the clients goes back behind a skip.
 func (t *Table) EndSkip(group, topic string, queueID int32, to int64) {
-	t.edit(group, topic, queueID, func(p *progress) {
+	edit(t, group, topic, queueID, func(p *progress) {
 		if p.skipped() && to < p.skippedTo {
 			p.skippedTo = 0
 			t.forgetReset(p)
+			t.changed()
 		}
 	})
-}
-
-// edit changes a queue's progress, if there is one.
-func (t *Table) edit(group, topic string, queueID int32, change func(*progress)) {
-	r := find(t, group, topic)
-	if r == nil {
-		return
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if p := r.queues[queueID]; p != nil {
-		change(p)
-		t.changed()
-	}
 }
 
 func (p *progress) skipped() bool { return p.skippedTo > 0 && p.skippedTo == p.committed }

@@ -324,6 +324,19 @@ func find[S []byte | string](t *Table, group, topic S) *row {
 	return r
 }
 
+// edit calls change under the row's lock, if the queue has a progress.
+func edit[S []byte | string](t *Table, group, topic S, queueID int32, change func(*progress)) {
+	r := find(t, group, topic)
+	if r == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if p := r.queues[queueID]; p != nil {
+		change(p)
+	}
+}
+
 func (t *Table) progress(group, topic []byte, queueID int32) progress {
 	if r := find(t, group, topic); r != nil {
 		r.mu.Lock()
