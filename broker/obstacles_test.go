@@ -1,6 +1,7 @@
 package broker_test
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"testing"
@@ -205,6 +206,18 @@ func TestSkip_FollowsThePopRetriesOfAMessage(t *testing.T) {
 	l.want("%DLQ%G", "a", "c")
 	l.advance(time.Minute)
 	l.wantReceived("G", false, "b")
+}
+
+func TestSkip_DoubtsAPassedMessageBesideADamagedRetry(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t, false)
+	l.sendAll("T", "damaged")
+	l.wantReceived("G", false, "damaged")
+	l.advance(time.Minute)
+	l.wantReceived("G", false, "damaged")
+	log := rig.Made(l.disk.Open("commitlog/00000000000000000000", 0)).Bytes()
+	log[bytes.LastIndex(log, []byte("damaged"))] ^= 1
+	assert.Contains(t, fmt.Sprint(l.skip(0)), "its retry may be among 1 that the broker cannot read")
 }
 
 func TestSkip_InALightQueueOfAnOfflineGroup(t *testing.T) {

@@ -36,8 +36,13 @@ func (b *Broker) Skip(k pop.Key, at int64, by string) (id string, err error) {
 	defer b.skipping.Unlock()
 	q, err := b.skippable(k, at)
 	if errors.Is(err, ErrPassed) { // a pop may have passed the message only to retry it
-		k, at = b.pops.LastRetry(k, at)
-		if q, err = b.skippable(k, at); err != nil && !errors.Is(err, ErrPassed) {
+		var unread int64
+		k, at, unread = b.pops.LastRetry(k, at)
+		q, err = b.skippable(k, at)
+		switch passed := errors.Is(err, ErrPassed); {
+		case passed && unread > 0:
+			err = fmt.Errorf("%w, but its retry may be among %d that the broker cannot read", err, unread)
+		case err != nil && !passed:
 			err = fmt.Errorf("its retry is at offset %d in queue %d of %s; repeat the command while a consumer has the retry: %w",
 				at, k.QueueID, k.Topic, err)
 		}
@@ -118,7 +123,7 @@ func (b *Broker) putSkipped(k pop.Key, v *message.View, by string) error {
 }
 
 // hasSkipped reports whether an interrupted skip of v has left its letter among the newest dead letters that were not resent.
-func (b *Broker) hasSkipped(group string, letter *message.Record, v *message.View) (found bool, err error) {
+func (b *Broker) hasSkipped(group string, letter *message.Record, v *message.View) (bool, error) {
 	const newest = 1000
 	from := bulk.Position{CommitLogOffset: v.CommitLogOffset + 1} // a resent message has the origin of its earlier letter
 	if q := b.store.Queue([]byte(letter.Topic), 0); q != nil {
@@ -126,11 +131,17 @@ func (b *Broker) hasSkipped(group string, letter *message.Record, v *message.Vie
 		from.CommitLogOffset = max(from.CommitLogOffset, u.CommitLogOffset)
 	}
 	origin := message.PropertyText(letter.Properties, message.PropertyOriginMessageID)
-	_, err = b.jobs.EachDeadLetter(context.Background(), group, bulk.Selection{}, from, func(old *message.View) error {
-		found = found || (slices.Equal(old.Body, v.Body) && message.PropertyText(old.Properties, message.PropertyOriginMessageID) == origin)
+	errFound := errors.New("found")
+	_, err := b.jobs.EachDeadLetter(context.Background(), group, bulk.Selection{}, from, func(old *message.View) error {
+		if slices.Equal(old.Body, v.Body) && message.PropertyText(old.Properties, message.PropertyOriginMessageID) == origin {
+			return errFound
+		}
 		return nil
 	})
-	return found, err
+	if errors.Is(err, errFound) {
+		return true, nil
+	}
+	return false, err
 }
 
 func (b *Broker) pass(k pop.Key, at int64) error {

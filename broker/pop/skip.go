@@ -61,31 +61,31 @@ func (s *Service) noteSkip(k Key, offset, cursor int64) {
 }
 
 // LastRetry returns the place of a message's newest retry, or that of the message if it has none. It reads all later
-// retries of the group.
-func (s *Service) LastRetry(k Key, offset int64) (Key, int64) {
+// retries of the group, and unread counts the damaged ones.
+func (s *Service) LastRetry(k Key, offset int64) (_ Key, _, unread int64) {
 	source, names := int64(-1), []string{k.Topic}
 	if q := s.opts.Store.Queue([]byte(k.Topic), k.QueueID); q != nil {
 		s.with(q, offset, func(v *message.View) { source = v.CommitLogOffset })
 	}
 	if source < 0 {
-		return k, offset
+		return k, offset, 0
 	}
 	if !topicname.IsRetry(k.Topic) {
 		names = []string{RetryTopic(k.Group, k.Topic, false), RetryTopic(k.Group, k.Topic, true)}
 	}
 	for _, id := range slices.Compact([]int32{k.QueueID, 0}) {
 		for _, name := range names {
-			// An unreadable retry ends the chain.
-			_, _ = s.opts.Store.Walk(s.opts.Store.Queue([]byte(name), id), source, s.opts.Store.Published(), func(v *message.View) error {
+			n, _ := s.opts.Store.Walk(s.opts.Store.Queue([]byte(name), id), source, s.opts.Store.Published(), func(v *message.View) error {
 				if from, _, ok := s.sourceOf(v); ok && from == source {
 					k.Topic, k.QueueID = name, id
 					offset, source = v.QueueOffset, v.CommitLogOffset
 				}
 				return nil
-			})
+			}) // the visit returns no error
+			unread += n
 		}
 	}
-	return k, offset
+	return k, offset, unread
 }
 
 // Skipped tells a replica of a skip. It has the whole window, because the replica may not know of the pop yet.
