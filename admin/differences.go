@@ -15,8 +15,8 @@ import (
 type Difference struct {
 	Item
 	Says string `json:"says"` // never shows a password
-	// Passing marks a missing consumer group with default settings, which the brokers create for its first consumer.
-	Passing bool `json:"-"`
+	// Harmless marks a missing consumer group with default settings, which the brokers create for its first consumer.
+	Harmless bool `json:"-"`
 }
 
 // String returns a sentence.
@@ -57,20 +57,20 @@ func compare(inventories []*inventory) (list []Difference) {
 	}
 	for item, held := range holdings {
 		var lacking []string
-		passing := item.Kind == itemGroup && maps.Equal(held[0].properties, propertiesOf(remoting.DefaultSubscriptionGroupConfig(item.Name)))
+		harmless := item.Kind == itemGroup && maps.Equal(held[0].properties, propertiesOf(remoting.DefaultSubscriptionGroupConfig(item.Name)))
 		for _, v := range inventories {
 			if !slices.ContainsFunc(held, func(h holding) bool { return h.broker == v.Name }) {
 				lacking = append(lacking, v.Name)
-				passing = passing && v.settings["autoCreateSubscriptionGroup"] == "true"
+				harmless = harmless && v.settings["autoCreateSubscriptionGroup"] == "true"
 			}
 		}
 		says := disagreements(held)
-		passing = passing && len(says) == 0
+		harmless = harmless && len(says) == 0
 		if len(lacking) > 0 && item.Kind != itemSetting { // RocketMQ lacks some keys
 			says = append(says, "is missing on "+strings.Join(lacking, ", "))
 		}
 		if len(says) > 0 {
-			list = append(list, Difference{item, strings.Join(says, "; "), passing})
+			list = append(list, Difference{item, strings.Join(says, "; "), harmless})
 		}
 	}
 	slices.SortFunc(list, func(a, b Difference) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })

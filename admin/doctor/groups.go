@@ -27,14 +27,14 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 		e.report.warn(fmt.Sprintf("cannot compare the broker groups: %v", err))
 		return
 	}
-	shown, hidden, passing := make(map[string]int), 0, 0
+	shown, hidden, harmless := make(map[string]int), 0, 0
 	for _, d := range differences {
 		if e.Topic != "" && d.Kind == "topic" && d.Name != e.Topic {
 			continue
 		}
-		if d.Passing {
-			passing++
-			if passing <= shownDifferences {
+		if d.Harmless {
+			harmless++
+			if harmless <= shownDifferences {
 				e.report.ok(d.String() + ", until a consumer asks there")
 			}
 			continue
@@ -48,6 +48,9 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 	}
 	if hidden > 0 {
 		e.report.warn(fmt.Sprintf("and %d more of these", hidden))
+	}
+	if harmless > shownDifferences {
+		e.report.ok(fmt.Sprintf("%d more consumer groups are missing somewhere until a consumer asks there", harmless-shownDifferences))
 	}
 	if len(shown) == 0 {
 		e.report.ok("the broker groups agree on topics, consumer groups, users, ACLs and the settings that clients notice")

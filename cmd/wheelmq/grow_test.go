@@ -74,6 +74,10 @@ func TestDoctor_AcceptsAGroupThatItsConsumersCreate(t *testing.T) {
 	l.expect(0, "", "send orders x --count 2")
 	l.visit(a, "POST /api/v1/topics/orders/groups/fresh/receive", http.StatusOK)
 	l.expect(0, "ok group fresh is missing on", "doctor")
+	for i := range 21 {
+		l.request(a.ready.Broker, remoting.UpdateAndCreateSubscriptionGroup, fmt.Sprintf(`{"groupName":"later%d"}`, i))
+	}
+	l.expect(0, "ok 2 more consumer groups are missing", "doctor")
 	l.expect(0, "", "config set autoCreateSubscriptionGroup=false")
 	l.expect(0, "warning group fresh is missing on", "doctor")
 }
