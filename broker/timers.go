@@ -2,7 +2,9 @@ package broker
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/broker/timer"
@@ -11,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
+	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 
 func (b *Broker) assembleTimers() (err error) {
@@ -44,9 +47,10 @@ func (b *Broker) assembleTimers() (err error) {
 }
 
 func (b *Broker) oldestOfTimers() (store.Pin, bool) {
-	const what = "a timer message until its due time within two hours, even if it is cancelled, or a due one that its topic refuses"
+	what := fmt.Sprintf("a timer message until its due time within %d hours, even if it is cancelled, or a due one that its topic refuses",
+		wheel.NearHours)
 	at, pinned := b.timer.Pinned()
-	return store.Pin{CommitLogOffset: at, What: what, LastsMs: 2 * 3_600_000}, pinned
+	return store.Pin{CommitLogOffset: at, What: what, LastsMs: wheel.NearHours * time.Hour.Milliseconds()}, pinned
 }
 
 func (b *Broker) followTimers(_, c *config.Config) {

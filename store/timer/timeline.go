@@ -190,10 +190,13 @@ func (t *Timeline) NextFrom(from int64) (second int64, ok bool) {
 // Count returns the number of entries of a second. It is exact for near entries.
 func (t *Timeline) Count(second int64) int64 { return t.near.count(second) + t.far.count(second) }
 
+// NearHours is the most hours for which an entry is near, and so needs the commit log.
+const NearHours = 2
+
 // Prepare advances NearEnd to one to two hours after now (ms) or the low watermark, whichever is later, and returns
 // the jobs to run.
 func (t *Timeline) Prepare(now int64) []Job {
-	hour := max(now/1000, t.lowWatermark)/secondsPerHour + 2
+	hour := max(now/1000, t.lowWatermark)/secondsPerHour + NearHours
 	t.nearEnd = max(t.nearEnd, hour*secondsPerHour)
 	return t.far.prepare(t.nearEnd)
 }
