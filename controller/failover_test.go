@@ -43,6 +43,22 @@ func TestLeaderAndMasterDieTogether(t *testing.T) {
 	l.awaitState(brokers[1].Client, masterIs(2))
 }
 
+// With the third controller down, the successor needs the vote of the one that stops.
+func TestClose_PassesOnTheLeadership(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 3)
+	l.join(1)
+	down := (l.leader() + 1) % 3
+	l.stops[down]()
+	await.Until(t, "a successor", func() bool { // a loaded machine may miss the time limit of one hand-over
+		leader := l.leader()
+		successor := l.running[3-leader-down]
+		l.stops[leader]()
+		defer l.start(leader)
+		return successor.node.Leader().ID == successor.peers.Self.ID
+	})
+}
+
 func TestSilentMasterIsReplaced(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, 1)

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/wheelmq/wheelmq/ha"
@@ -24,6 +25,30 @@ func TestSupersedes_KeepsOneMaster(t *testing.T) {
 		}
 	}
 	assert.False(t, supersedes(&Status{Role: Slave, Epoch: 9, LogID: "y"}, &Status{Role: Master, LogID: "x"}), "a slave with another group's store")
+}
+
+// lateRoutes is a built-in name server that lists a master until an instant.
+type lateRoutes struct {
+	Host
+	until time.Time
+}
+
+func (r lateRoutes) NameServers() ([]string, map[int64]string) {
+	if time.Now().Before(r.until) {
+		return nil, map[int64]string{0: "old", 2: "new"}
+	}
+	return nil, map[int64]string{0: "new"}
+}
+
+func TestAwaitReplacedInRoutes_EndsWithTheRouteOrItsLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for listed, waits := range map[time.Duration]time.Duration{0: 0, 3 * linkPoll: 3 * linkPoll, time.Hour: routesTimeout} {
+			start := time.Now()
+			m := &Member{opts: Options{Address: "old", Host: lateRoutes{until: start.Add(listed)}}}
+			m.awaitReplacedInRoutes(t.Context())
+			assert.Equal(t, time.Since(start), waits, "listed for", listed)
+		}
+	})
 }
 
 func treeWith(t *testing.T, name, text string) region.FS {
