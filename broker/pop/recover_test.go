@@ -164,7 +164,7 @@ func TestHandBack_GroupsBeginAtTheFirstMessageInFlight(t *testing.T) {
 	l.send("T", 0, "a", "b", "c", "d")
 	handles := l.pop(window, 3, 60_000)
 	l.ack(handles[0])
-	l.ack(handles[2])
+	require.Value(l.service.Skip(window, 2))(t) // the table then ignores the lower commits of clients
 	assert.Equal(t, fmt.Sprint(l.service.HandBack()), "1 1", "queues, messages")
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the group begins at")
 }

@@ -117,6 +117,7 @@ func (s *Service) HandBack() (queues, messages int64) {
 			if w.cursor >= 0 {
 				first = min(first, w.cursor)
 			}
+			s.opts.Offsets.EndSkip(w.key.Group, w.key.Topic, w.key.QueueID, first)
 			s.opts.Offsets.Commit(w.group, w.topic, w.key.QueueID, first)
 			queues, messages = queues+1, messages+w.flights.n
 		}
