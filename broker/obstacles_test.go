@@ -137,6 +137,33 @@ func TestBlocked_AfterASkipAdvisesARestartFirst(t *testing.T) {
 	}
 }
 
+func TestBlocked_DoubtsUntilAnAcknowledgementFollowsASkip(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		between func(*lab)
+		want    string
+	}{
+		"a pop passes an expired message": {func(l *lab) { l.sendAll("T", "c") }, "may still work"},
+		"an empty pop passes it":          {func(l *lab) { l.wantReceived("G", true); l.sendAll("T", "c") }, "may still work"},
+		"a purge takes it":                {func(l *lab) { l.purge("T"); l.sendAll("T", "c") }, "may still work"},
+		"the consumer has moved on": {func(l *lab) {
+			l.sendAll("T", "c", "d")
+			l.acknowledge(l.receive("G", 1, true)...)
+		}, "has not finished"},
+	} {
+		l := openHistoryLab(t, false)
+		l.sendAll("T", "a")
+		l.wantReceived("G", true, "a")
+		require.NoError(t, l.skip(0))
+		l.sendTo("T", 0, "b", "WMQ_TTL", "1s")
+		l.advance(time.Minute)
+		c.between(l)
+		l.popForAYear("G", true)
+		l.passMinutes(4)
+		assert.Contains(t, l.blockedSays(), c.want, name)
+	}
+}
+
 // An httpConn is what the proxy of the same process makes of an HTTP request.
 type httpConn struct{ *member }
 

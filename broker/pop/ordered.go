@@ -167,7 +167,7 @@ func (w *Window) handedInOrder(p *Pop) (end int64, err error) {
 	}
 	if end, err = w.writeBlock(b, p.Offsets[0], false); err == nil {
 		w.block, w.cursor = b, p.Offsets[0]
-		w.commit()
+		w.commitPassed()
 	}
 	w.mu.Unlock()
 	if err == nil {

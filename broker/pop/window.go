@@ -132,7 +132,7 @@ func (w *Window) move(to int64) error {
 		w.cursor, w.block = was, block
 		return err
 	}
-	w.commit()
+	w.commitPassed()
 	return nil
 }
 
@@ -141,6 +141,16 @@ func (w *Window) commit() {
 	if w.cursor != w.committed && !w.deleted {
 		w.s.opts.Offsets.CommitPopped(w.group, w.topic, w.key.QueueID, w.cursor)
 		w.committed = w.cursor
+	}
+}
+
+// commitPassed is commit past messages that no consumer has got. The consumer may therefore still work on a skipped message.
+func (w *Window) commitPassed() {
+	k := w.key
+	skipped := w.cursor > w.committed && w.s.opts.Offsets.JustSkipped(k.Group, k.Topic, k.QueueID)
+	w.commit()
+	if skipped {
+		w.s.opts.Offsets.NoteSkip(k.Group, k.Topic, k.QueueID, w.cursor)
 	}
 }
 
@@ -178,7 +188,11 @@ func (w *Window) handed(p *Pop) (end int64, err error) {
 	}
 	w.file, w.cursor = file, p.Next
 	w.dropExpiredBlock(p.now())
-	w.commit()
+	if p.Order { // this pop has found nothing
+		w.commitPassed()
+	} else {
+		w.commit()
+	}
 	w.mu.Unlock()
 	if n := len(p.Offsets); n > 0 {
 		w.s.countInFile(file, int64(n))
