@@ -53,7 +53,8 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 		item := diskuse.Item{
 			Name: "unpin log files, so that they can expire: " + pin.What, Bytes: limit - pinned, Messages: s.cost(limit, o.ReservedMs),
 		}
-		if age, ok := o.store.FileAge(limit - 1); ok && max(0, age) < pin.LastsMs { // an older pin has no known end
+		pinAge, _ := o.store.FileAge(pinned)
+		if age, ok := o.store.FileAge(limit - 1); ok && max(0, age, pinAge) < pin.LastsMs { // an older pin has no known end
 			item.AtMs = o.nowMs - age + pin.LastsMs
 		}
 		list = append(list, item)
