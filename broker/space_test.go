@@ -222,6 +222,38 @@ func TestSpace_SaysWhenACancelledTimerUnpins(t *testing.T) {
 	assert.Contains(t, locale.Locale{Language: locale.Chinese, Zone: time.UTC}.Server(remedies[i].Name), "已取消")
 }
 
+func TestSpace_PromisesNoEndForAnOverdueTimer(t *testing.T) {
+	l := newSpaceLab(t)
+	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "3600")
+	l.fillLog()
+	l.config.TimerWheelEnable = false
+	l.restart()
+	l.advance(3 * time.Hour)
+	for range 6 { // another file
+		l.send("other", 0, strings.Repeat("y", 200_000), 0)
+	}
+	remedies := rig.Made(l.broker.DiskUsage()).Remedies
+	i := slices.IndexFunc(remedies, func(r diskuse.Item) bool { return strings.HasPrefix(r.Name, "unpin") })
+	require.True(t, i >= 0, "%v", remedies)
+	assert.Equal(t, remedies[i].AtMs, 0)
+}
+
+func TestSpace_OfflineDevicesAreOnlyANote(t *testing.T) {
+	for group, want := range map[string][2]finding.Severity{"%LMQ%device": {finding.Note, finding.Note}, "G": {finding.Warning, finding.Degraded}} {
+		t.Run(group, func(t *testing.T) {
+			l := newSpaceLab(t)
+			l.publish("a", "%LMQ%q")
+			l.commit(group, "%LMQ%q", 0)
+			l.fillLog()
+			l.advance(60 * time.Hour)
+			assert.Equal(t, l.wantFound(finding.UnreadAtRisk, "1 at risk")[0].Severity, want[0])
+			l.mustConfigure("fileReservedTime=1")
+			l.awaitDeletion()
+			assert.Equal(t, l.wantFound(finding.UnreadDeleted, "1 message")[0].Severity, want[1])
+		})
+	}
+}
+
 func TestSpace_WarnsOfGrowthButNotOfABurst(t *testing.T) {
 	l := newSpaceLab(t)
 	l.leaveTwoUnread()

@@ -31,7 +31,7 @@ groups:
           description: 'wheelmq doctor and GET /health give the evidence and the cure.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/{{ $labels.runbook }}
       - alert: WheelMQ_UnreadDeleted
-        expr: 'wheelmq_findings{kind="unread-deleted"} > 0'
+        expr: 'wheelmq_findings{kind="unread-deleted",severity="degraded"} > 0'
         labels:
           severity: critical
         annotations:

@@ -39,6 +39,8 @@ tests:
     input_series:
       - series: 'wheelmq_findings{cluster="c",node_id="b",kind="unread-at-risk",severity="warning"}'
         values: '1x40'
+      - series: 'wheelmq_findings{cluster="c",node_id="b",kind="unread-deleted",severity="note"}'
+        values: '1x40'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="WheelMQ_UnreadDeleted",alertstate="firing"})'
         eval_time: 9m

@@ -19,7 +19,7 @@ const (
 	Down     Severity = "down"     // clients are refused, or due messages wait
 	Degraded Severity = "degraded" // clients are served, but the server lacks or loses something
 	Warning  Severity = "warning"  // the server is sound, but an application needs attention, or trouble is near
-	Note     Severity = "note"     // an operator has set it going
+	Note     Severity = "note"     // an operator has set it going, or must expect it
 )
 
 var worstFirst = []Severity{Down, Degraded, Warning, Note}

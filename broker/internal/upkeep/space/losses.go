@@ -24,6 +24,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -230,15 +231,23 @@ func (s *Service) Losses(group string) (list []diskuse.Loss) {
 func (s *Service) Findings() (list []finding.Finding) {
 	if losses := s.Losses(""); !s.opts.Standby() {
 		for _, l := range losses {
-			list = append(list, finding.UnreadDeleted.Found(l.String(),
+			list = append(list, about(l.Group, l.Topic, finding.UnreadDeleted.Found(l.String(),
 				"raise that setting or add space, and let the consumers keep up; "+
 					"have the producers send again what is needed, then run wheelmq disk accept-loss "+plaintext.ShellWord(l.Group),
-			).About(l.Group, l.Topic))
+			)))
 		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return append(list, s.warnings...)
+}
+
+// about makes a note of what the groups of light queues miss. Those are devices, of which some are always offline.
+func about(group, topic string, f finding.Finding) finding.Finding {
+	if group == lightname.Prefix {
+		f.Severity = finding.Note
+	}
+	return f.About(group, topic)
 }
 
 // Table returns the metric of the losses.
