@@ -68,7 +68,7 @@ type SendOptions struct {
 	Budget  *memory.Budget // may be nil
 	Notices *notice.Board  // may be nil
 	// Apart serves a batch with timers, and may be nil. It needs CheckTimer, which refuses a message without any effect.
-	Apart      func(ex *remoting.Exchange, topic string, alone map[int][]byte) error
+	Apart      func(ex *remoting.Exchange, topic string, alone map[int][]byte, check func() error) error
 	CheckTimer func(*message.Record) error
 	// Refusals takes the refused sends by topic. It may be nil.
 	Refusals *notice.Refusals

@@ -3,6 +3,8 @@ package processor
 import (
 	"cmp"
 	"errors"
+	"maps"
+	"slices"
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -11,8 +13,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxTimersInBatch bounds the sends that one batch becomes.
-const maxTimersInBatch = 10_000
+// These limits let a batch be stored in time. The rule of a series costs many times as much as a cancel.
+const maxTimersInBatch, maxSeriesInBatch = 10_000, 1000
 
 // goesAlone reports whether a message of a batch asks for a timer that Java's autoBatch does not see. Java sees only a
 // positive delay or due time. The trace topic takes no such timers, because its batches need no permission and have no rate.
@@ -26,9 +28,10 @@ func (s *Send) goesAlone(rec *message.Record) bool {
 	return s.opts.Apart != nil && rec.Topic != message.TopicTrace
 }
 
-// putApart serves a batch with timers as several sends. It checks all messages first, so that an illegal batch stores nothing.
+// putApart serves a batch with timers as several sends. All messages are checked first, so that an illegal batch stores nothing.
 func (s *Send) putApart(ex *remoting.Exchange, st *sendState) error {
-	if len(st.found.alone) > maxTimersInBatch {
+	name, bornMs, alone, series := st.config.TopicName, st.header.BornTimestamp, st.found.alone, 0
+	if len(alone) > maxTimersInBatch {
 		return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d timers", maxTimersInBatch)
 	}
 	for i := range st.recs {
@@ -36,19 +39,47 @@ func (s *Send) putApart(ex *remoting.Exchange, st *sendState) error {
 		if rec.Ordinary {
 			continue
 		}
-		err := cmp.Or(expiry.Check(rec, appender.FromClient), s.opts.CheckTimer(rec))
-		if len(rec.Body) == 0 && st.found.alone[i] != nil {
+		err := expiry.Check(rec, appender.FromClient)
+		switch {
+		case alone[i] == nil:
+			err = cmp.Or(err, s.opts.CheckTimer(rec))
+		case len(rec.Body) == 0:
 			err = errEmptyBody
+		case message.PropertyValue(alone[i], message.PropertyRepeat) != nil:
+			series++
 		}
-		if refused, ok := errors.AsType[*remoting.Error](err); ok {
-			return remoting.Errorf(refused.Code, "%s (message %d of the batch)", refused.Remark, i+1)
+		if err := refusalAt(i, err); err != nil {
+			return err
 		}
+	}
+	if series > maxSeriesInBatch {
+		return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d series", maxSeriesInBatch)
 	}
 	for _, field := range [...]string{"e", "queueId"} {
 		ex.Req.Ext.ReplaceInt(field, int64(st.queueID)) // if the client names no queue, each part would choose its own
 	}
 	ex.Reply.Ext.Reset()
-	return s.opts.Apart(ex, st.config.TopicName, st.found.alone)
+	return s.opts.Apart(ex, name, alone, func() error { return s.checkTimers(name, bornMs, alone) })
+}
+
+// checkTimers takes too long for the event loop.
+func (s *Send) checkTimers(name string, bornMs int64, alone map[int][]byte) error {
+	for _, i := range slices.Sorted(maps.Keys(alone)) {
+		if err := refusalAt(i, s.opts.CheckTimer(&message.Record{Topic: name, BornTimestamp: bornMs, Properties: alone[i]})); err != nil {
+			s.opts.Stats.PutFailed()
+			s.opts.Refusals.Add([]byte(name), err)
+			return err
+		}
+	}
+	return nil
+}
+
+// refusalAt adds a message's position to a refusal. The send of that message reports any other error.
+func refusalAt(i int, err error) error {
+	if refused, ok := errors.AsType[*remoting.Error](err); ok {
+		return remoting.Errorf(refused.Code, "%s (message %d of the batch)", refused.Remark, i+1)
+	}
+	return nil
 }
 
 // ServePart serves a part of a batch, which has been charged to the rates as a whole.

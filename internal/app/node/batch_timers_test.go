@@ -70,6 +70,7 @@ func TestAutoBatch_ThatIsRefusedStoresNothing(t *testing.T) {
 		"body is empty":            autoBatch(";WMQ_TIMER_KEY=k"),
 		"(TIMER_*)":                autoBatch("m;WMQ_TIMER_KEY=k;TIMER_DELAY_SEC=1"),
 		"transactional":            autoBatch("m;WMQ_TIMER_KEY=k;TRAN_MSG=true"),
+		"more than 1000 series":    strings.Repeat(autoBatch("m;WMQ_REPEAT=@daily"), 1000),
 		"more than 10000":          strings.Repeat(autoBatch("m;WMQ_TIMER_KEY=k"), 9999),
 	} {
 		assert.Contains(t, g.want(remoting.MessageIllegal, "root", remoting.SendBatchMessage, sendFields("T"), valid+items).Remark, reason)

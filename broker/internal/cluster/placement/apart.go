@@ -16,10 +16,14 @@ import (
 // maxAtOnce is how many timers of a batch wait together for the disk, the slaves or their homes.
 const maxAtOnce = 128
 
-// Apart serves a valid batch as several sends. alone has, by position, the properties of the messages that need their own send.
-func (s *Service) Apart(ex *remoting.Exchange, name string, alone map[int][]byte) error {
+// Apart serves a batch as several sends. alone has, by position, the properties of the messages that need their own send.
+// check runs first, off the event loop, and may refuse the batch.
+func (s *Service) Apart(ex *remoting.Exchange, name string, alone map[int][]byte, check func() error) error {
 	order := fmt.Sprint(name, "\x02", ex.Conn.RemoteAddr())
 	return s.later(ex, order, func(ctx context.Context, r *request) (*remoting.Command, error) {
+		if err := check(); err != nil {
+			return nil, err
+		}
 		parts, messages := s.cut(r.command.Body, alone)
 		for rest := parts; len(rest) > 0; {
 			together := rest[:independent(rest)]
