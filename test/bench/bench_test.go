@@ -4,13 +4,14 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"os/exec"
 	"slices"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
-	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 func TestMain(m *testing.M) {
@@ -39,11 +40,6 @@ func (s sample) perMessage() float64 {
 }
 func (s sample) rate() float64 { return float64(s.messages) / s.wall.Seconds() }
 
-func mustFrame(t *testing.T, code, opaque int, ext map[string]string) []byte {
-	t.Helper()
-	return require.Value((&wire.Frame{Code: code, Opaque: int32(opaque), Language: "JAVA", Version: 513, Ext: ext}).Encode())(t)
-}
-
 func requireBench(t *testing.T) {
 	t.Helper()
 	if os.Getenv("WHEELMQ_BENCH") != "1" {
@@ -51,16 +47,18 @@ func requireBench(t *testing.T) {
 	}
 }
 
-func waitListening(t *testing.T, addr string) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); ; time.Sleep(5 * time.Millisecond) {
+// startSelf runs this test binary as the server that an environment variable selects.
+func startSelf(t *testing.T, env string) (addr string, pids []int) {
+	addr = peer.Address(require.Value(peer.FreePort())(t))
+	cmd := exec.CommandContext(t.Context(), require.Value(os.Executable())(t))
+	cmd.Env, cmd.Stderr = append(os.Environ(), env+"="+addr), os.Stderr
+	require.NoError(t, cmd.Start())
+	t.Cleanup(func() { _ = cmd.Wait() })
+	await.Until(t, "a listener at "+addr, func() bool {
 		nc, err := net.Dial("tcp", addr)
-		if err == nil {
-			nc.Close()
-			return
-		}
-		require.False(t, time.Now().After(deadline), err)
-	}
+		return err == nil && nc.Close() == nil
+	})
+	return addr, []int{cmd.Process.Pid}
 }
 
 // TestLoad_Runs keeps the load generator and the null server working between benchmarks. It judges no figure.

@@ -1,16 +1,13 @@
 package bench
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -23,24 +20,14 @@ func TestDedup(t *testing.T) {
 	some := min(total/2, 1_000_000) / conns * conns
 	target := peer.StartForBenchmark(t, peer.Ours, nil)
 	defer target.Stop()
-	if need, free := int64(total+2*rounds*some)*800+2<<30, freeSpace(t, target.StoreDir); free < need {
-		t.Skipf("%d keys need %d GiB of disk, %d are free", total, need>>30, free>>30)
-	}
-	c := wire.Dial(t, target.BrokerAddr)
-	c.MustCreateTopic(t, "Dedup", conns)
-	c.Close() // the broker would close it as idle during the rounds
+	needSpace(t, target, int64(total+2*rounds*some)*800+2<<30)
+	createTopics(t, target, "Dedup")
 
 	fmt.Printf("\n| with %d dedup keys | per s | CPU µs each | RssAnon MiB |\n|---|---|---|---|\n", total)
 	row := func(what, property string, series, messages int) sample {
-		requests := make([]prepared, conns)
-		for queue := range requests {
-			requests[queue] = dedupRequest(property, series, queue)
-		}
-		before, start := cpuTime(t, target.PIDs()), time.Now()
-		if refused, err := pipeline(target.BrokerAddr, requests, depth, messages/conns); err != nil || refused > 0 {
-			t.Fatalf("%s: %d sends were refused, error %v", what, refused, err)
-		}
-		wall := time.Since(start)
+		requests := lists.Of(conns, func(queue int) prepared { return dedupRequest(property, series, queue) })
+		before := cpuTime(t, target.PIDs())
+		wall := pipeline(t, target.BrokerAddr, requests, depth, messages/conns)
 		awaitCalm(t, target)
 		s := sample{messages: messages, wall: wall, cpu: cpuTime(t, target.PIDs()) - before}
 		fmt.Printf("| %s | %.0f | %.2f | %d |\n", what, s.rate(), s.perMessage(), rssAnon(t, target.PIDs())>>20)
@@ -52,12 +39,11 @@ func TestDedup(t *testing.T) {
 		plain += row("plain", "ANY_OTHER_KEY", 0, some).cpu
 		keyed += row("a new key", "WMQ_DEDUP_KEY", 1+round, some).cpu
 	}
-	c = wire.Dial(t, target.BrokerAddr)
+	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
 	before := c.MaxOffset(t, "Dedup", 0)
 	row("a duplicate", "WMQ_DEDUP_KEY", rounds, some)
-	stored := c.MaxOffset(t, "Dedup", 0) - before
-	assert.AtMost(t, stored, 0, "%d duplicates were stored", stored)
+	assert.AtMost(t, c.MaxOffset(t, "Dedup", 0)-before, 0, "stored duplicates")
 	fmt.Printf("\na new key costs %.2f times a plain send; the table takes %.0f B for each key\n",
 		float64(keyed)/float64(plain), float64(diskParts(t, target)["dedup"])/float64(total+rounds*some))
 }
@@ -78,19 +64,9 @@ func awaitCalm(t *testing.T, target *peer.Target) {
 func dedupRequest(property string, series, queue int) (p prepared) {
 	producer, key := fmt.Sprintf("7F000001%016X", rand.Uint64()), fmt.Sprintf("order-%d-%d-", series, queue)
 	for range sendVariants {
-		v := prepare(wire.SendMessageV2, map[string]string{
-			"a": "BenchProducer", "b": "Dedup", "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0", "g": "1796000000000",
-			"h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-			"i": wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", drawKey(), "WAIT", "true", property, key+"00000000"),
-		}, bytes.Repeat([]byte("x"), envInt("WHEELMQ_BENCH_BODY", 128)))
-		idAt, keyAt := bytes.Index(v.frame, []byte(producer))+len(producer), bytes.Index(v.frame, []byte(key))+len(key)
-		v.patch = func(frame []byte, n int) {
-			var counter [4]byte
-			binary.BigEndian.PutUint32(counter[:], uint32(n))
-			hex.Encode(frame[idAt:], counter[:])
-			hex.Encode(frame[keyAt:], counter[:])
-		}
-		p.variants = append(p.variants, v)
+		properties := wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", drawKey(), "WAIT", "true", property, key+"00000000")
+		v := prepareSend("Dedup", queue, filler(envInt("WHEELMQ_BENCH_BODY", 128)), properties)
+		p.variants = append(p.variants, v.counting(producer, key))
 	}
 	return p
 }

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"math"
 	"sort"
-	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -26,22 +24,15 @@ func TestDelayBurst(t *testing.T) {
 	requireBench(t)
 	total := envInt("WHEELMQ_BENCH_BURST", 100_000)
 	servers := bothServers(t, nil)
-	results := map[string][]sample{}
-	// The first round warms the servers up and is not counted.
-	for round := range rounds + 1 {
-		for _, target := range servers {
-			s := burst(t, target, fmt.Sprintf("DelayBurst_%d", round), total)
-			if round > 0 {
-				results[target.Kind] = append(results[target.Kind], s)
-			}
-		}
-	}
+	results := warmRounds(servers, 1, func(target *peer.Target, _, round int) sample {
+		return burst(t, target, fmt.Sprintf("DelayBurst_%d", round), total)
+	})[0]
 	fmt.Printf("\n| %d level-3 messages past due at once | msg/s | CPU µs/msg |\n|---|---|---|\n", total)
 	for _, target := range servers {
-		s := best(results[target.Kind])
+		s := results[target.Kind]
 		fmt.Printf("| %s | %.0f | %.2f |\n", target.Kind, s.rate(), s.perMessage())
 	}
-	fmt.Printf("CPU peer/ours: %s\n", ratio(best(results[peer.Real]), best(results[peer.Ours])))
+	fmt.Printf("CPU peer/ours: %s\n", ratio(results[peer.Real], results[peer.Ours]))
 }
 
 func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
@@ -49,16 +40,9 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
 	c.MustCreateTopic(t, topic, conns)
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = prepare(wire.SendMessageV2, map[string]string{
-			"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(i), "f": "0",
-			"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-			"i": wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "WAIT", "true", "DELAY", "3"),
-		}, []byte(strings.Repeat("x", 128)))
-	}
-	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
-	require.AtMost(t, refused, 0, "%s: %d delayed sends were refused", target.Kind, refused)
+	flood(t, target, total, func(queue int) prepared {
+		return prepareSend(topic, queue, filler(128), wire.Properties("UNIQ_KEY", someID, "WAIT", "true", "DELAY", "3"))
+	})
 	// The broker is the first; a name server delivers nothing.
 	pid := target.PIDs()[0]
 	require.NoError(t, peer.Freeze(pid))
@@ -67,11 +51,7 @@ func burst(t *testing.T, target *peer.Target, topic string, total int) sample {
 	before, resumed := cpuTime(t, target.PIDs()), time.Now().UnixMilli()
 	require.NoError(t, syscall.Kill(pid, syscall.SIGCONT))
 	perQueue := int64(total / conns)
-	for i := range conns {
-		for c.MaxOffset(t, topic, i) < perQueue {
-			time.Sleep(time.Millisecond)
-		}
-	}
+	awaitStored(t, c, topic, total, time.Millisecond)
 	flushed()
 	cpu := cpuTime(t, target.PIDs()) - before
 	delivered, first, last := 0, int64(math.MaxInt64), int64(0)

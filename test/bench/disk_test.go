@@ -23,15 +23,7 @@ func diskParts(t *testing.T, target *peer.Target) map[string]int64 {
 	t.Helper()
 	parts := make(map[string]int64)
 	walk(t, target.StoreDir, func(path string, info fs.FileInfo) {
-		st, ok := info.Sys().(*syscall.Stat_t)
-		if !ok {
-			return
-		}
-		rel, err := filepath.Rel(target.StoreDir, path)
-		if err != nil {
-			t.Error(err)
-			return
-		}
+		st, rel := info.Sys().(*syscall.Stat_t), require.Value(filepath.Rel(target.StoreDir, path))(t)
 		part, _, _ := strings.Cut(rel, "/")
 		parts[part] += st.Blocks * 512
 		parts[""] += st.Blocks * 512
@@ -69,6 +61,14 @@ func freeSpace(t *testing.T, dir string) int64 {
 	return int64(st.Bavail) * st.Bsize
 }
 
+// needSpace skips a test if the disk of a server lacks so many bytes.
+func needSpace(t *testing.T, target *peer.Target, need int64) {
+	t.Helper()
+	if free := freeSpace(t, target.StoreDir); free < need {
+		t.Skipf("this size needs %d GiB of disk, %d are free", need>>30, free>>30)
+	}
+}
+
 // evict drops the files of a directory from the page cache: what is not mapped and is on disk.
 func evict(t *testing.T, dir string) {
 	t.Helper()
@@ -98,11 +98,7 @@ func resident(t *testing.T, dir string) (cached, size int64) {
 			return // it went meanwhile
 		}
 		defer f.Close()
-		b, err := syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED)
-		if err != nil {
-			t.Error(err)
-			return
-		}
+		b := require.Value(syscall.Mmap(int(f.Fd()), 0, int(info.Size()), syscall.PROT_READ, syscall.MAP_SHARED))(t)
 		in := make([]byte, (info.Size()+page-1)/page)
 		_, _, errno := syscall.Syscall(syscall.SYS_MINCORE, uintptr(unsafe.Pointer(&b[0])), uintptr(len(b)), uintptr(unsafe.Pointer(&in[0])))
 		assert.Equal(t, errno, 0)

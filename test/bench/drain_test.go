@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -32,8 +31,7 @@ func TestDrain(t *testing.T) {
 	target := peer.StartForBenchmark(t, peer.Ours, map[string]string{"brokerName": "broker-b"})
 	source := peer.StartForBenchmark(t, peer.Ours, map[string]string{"namesrvAddr": target.NameServerAddr})
 	for _, server := range []*peer.Target{source, target} {
-		subjectOf(server).createTopic(t, drainFar, conns)
-		subjectOf(server).createTopic(t, drainSoon, conns)
+		createTopics(t, server, drainFar, drainSoon)
 	}
 	sendTimers(t, source, drainFar, total, 128, func(int) int64 { return time.Now().UnixMilli() + 3_600_000 + rand.Int64N(48*3_600_000) })
 	from := time.Now().Add(3 * time.Second)
@@ -76,8 +74,7 @@ func TestDrain(t *testing.T) {
 
 func askDrain(t *testing.T, c *wire.Conn, code int32) (status remoting.DrainStatus) {
 	t.Helper()
-	reply := c.Call(t, int(code), nil, []byte("{}"))
-	require.NoError(t, json.Unmarshal(reply.Body, &status), "request %d: %s", code, reply.Remark)
+	c.Call(t, int(code), nil, []byte("{}")).Decode(t, &status)
 	return status
 }
 

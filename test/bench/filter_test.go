@@ -1,15 +1,11 @@
 package bench
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -31,21 +27,12 @@ func TestFilter(t *testing.T) {
 	for _, target := range servers {
 		fillPriced(t, target, topic, size[target.Kind])
 	}
-	results := map[string][]sample{}
-	// The first round warms the servers up and is not counted.
-	for round := range rounds + 1 {
-		for _, row := range filtered {
-			for _, target := range servers {
-				s := filterRound(t, target, topic, row.expression, size[target.Kind])
-				if round > 0 {
-					results[row.name+"/"+target.Kind] = append(results[row.name+"/"+target.Kind], s)
-				}
-			}
-		}
-	}
+	results := warmRounds(servers, len(filtered), func(target *peer.Target, i, _ int) sample {
+		return filterRound(t, target, topic, filtered[i].expression, size[target.Kind])
+	})
 	fmt.Printf("\n| %d connections, SQL92 | ours µs | peer µs | peer/ours | ours msg/s | peer msg/s |\n|---|---|---|---|---|---|\n", conns)
-	for _, row := range filtered {
-		o, p := best(results[row.name+"/ours"]), best(results[row.name+"/peer"])
+	for i, row := range filtered {
+		o, p := results[i][peer.Ours], results[i][peer.Real]
 		fmt.Printf("| `%s`: %s | %s | %s | %s | %s | %s |\n", row.expression, row.name, micros(o), micros(p), ratio(p, o), rate(o), rate(p))
 	}
 }
@@ -57,20 +44,14 @@ func fillPriced(t *testing.T, target *peer.Target, topic string, total int) {
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
 	c.MustCreateTopic(t, topic, conns)
-	properties := wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "TAGS", "TagA", "region", "eu", "price", "00", "WAIT", "true")
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = prepare(wire.SendMessageV2, map[string]string{
-			"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(i), "f": "0",
-			"g": "1796000000000", "h": "0", "i": properties, "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		}, []byte(strings.Repeat("x", 128)))
-		const before = `price\u0001`
-		price := bytes.Index(requests[i].frame, []byte(before)) + len(before)
-		requests[i].patch = func(frame []byte, n int) { copy(frame[price:], fmt.Sprintf("%02d", n%100)) }
-	}
-	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
-	require.AtMost(t, refused, 0, target.Kind)
-	for i := range requests {
+	properties := wire.Properties("UNIQ_KEY", someID, "TAGS", "TagA", "region", "eu", "price", "00", "WAIT", "true")
+	flood(t, target, total, func(queue int) prepared {
+		p := prepareSend(topic, queue, filler(128), properties)
+		price := p.behind(`price\u0001`)
+		p.patch = func(frame []byte, n int) { digits(frame[price:price+2], int64(n%100)) }
+		return p
+	})
+	for i := range conns {
 		c.Settle(t, topic, i, int64(total/conns))
 	}
 	flushed()
@@ -80,13 +61,7 @@ func fillPriced(t *testing.T, target *peer.Target, topic string, total int) {
 func filterRound(t *testing.T, target *peer.Target, topic, expression string, total int) sample {
 	t.Helper()
 	before, start := cpuTime(t, target.PIDs()), time.Now()
-	failed := make(chan error, conns)
-	for queue := range conns {
-		go func() { failed <- passBy(target.BrokerAddr, topic, queue, expression, int64(total/conns)) }()
-	}
-	for range conns {
-		require.NoError(t, <-failed, target.Kind)
-	}
+	together(t, conns, func(queue int) error { return passBy(target.BrokerAddr, topic, queue, expression, int64(total/conns)) })
 	return sample{messages: total, wall: time.Since(start), cpu: cpuTime(t, target.PIDs()) - before}
 }
 

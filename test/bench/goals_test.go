@@ -29,7 +29,7 @@ func remotingRows(t *testing.T) []row {
 	memory := watchMemory(servers[0])
 	defer memory.end()
 	for _, other := range servers[1:] {
-		sendRound(t, other, "WarmUp", sendLoad{size: 128, batch: 1}, sized(300_000, 40_000)) // for the JIT compiler
+		sendLoad{size: 128, batch: 1}.round(t, subjectOf(other), "WarmUp", sized(300_000, 40_000)) // for the JIT compiler
 	}
 	rows := costRows(t, subjects, costLoads())
 	rows = append(rows, latencyRows(t, subjects)...)

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -40,16 +39,6 @@ const (
 func topicName(i int) string { return fmt.Sprint("Topic", i) }
 func groupName(i int) string { return fmt.Sprint("group", i) }
 
-// fields reads "a=1 b=2".
-func fields(format string, args ...any) map[string]string {
-	ext := make(map[string]string)
-	for _, pair := range strings.Fields(fmt.Sprintf(format, args...)) {
-		name, value, _ := strings.Cut(pair, "=")
-		ext[name] = value
-	}
-	return ext
-}
-
 func startSite(t *testing.T, topics int) *site {
 	const providers = "org.apache.rocketmq.auth."
 	target := peer.StartForBenchmark(t, peer.Ours, map[string]string{
@@ -80,7 +69,7 @@ func (s *site) keepAlive() {
 	s.keptAt = time.Now()
 	s.must(s.nameServer, remoting.GetBrokerClusterInfo, nil, nil)
 	for _, c := range append([]*wire.Conn{s.broker}, s.clients...) {
-		s.must(c, remoting.GetMaxOffset, fields("topic=%s queueId=0", sharedTopic), nil)
+		s.must(c, remoting.GetMaxOffset, wire.Fields("topic=%s queueId=0", sharedTopic), nil)
 	}
 }
 
@@ -114,7 +103,7 @@ func (s *site) send(topic string, queue int, properties ...string) {
 }
 
 func (s *site) createTopic(i int) {
-	s.must(s.broker, remoting.UpdateAndCreateTopic, fields("topic=%s defaultTopic=TBW102 readQueueNums=%d writeQueueNums=%[2]d perm=6 "+
+	s.must(s.broker, remoting.UpdateAndCreateTopic, wire.Fields("topic=%s defaultTopic=TBW102 readQueueNums=%d writeQueueNums=%[2]d perm=6 "+
 		"topicFilterType=SINGLE_TAG topicSysFlag=0 order=false", topicName(i), siteQueues), nil)
 }
 
@@ -124,8 +113,8 @@ func (s *site) createGroup(i int) {
 
 func (s *site) createUser(i int) {
 	name := fmt.Sprint("user", i)
-	s.must(s.broker, remoting.AuthCreateUser, fields("username=%s", name), []byte(`{"password":"a long secret"}`))
-	s.must(s.broker, remoting.AuthCreateACL, fields("subject=User:%s", name), fmt.Appendf(nil,
+	s.must(s.broker, remoting.AuthCreateUser, wire.Fields("username=%s", name), []byte(`{"password":"a long secret"}`))
+	s.must(s.broker, remoting.AuthCreateACL, wire.Fields("subject=User:%s", name), fmt.Appendf(nil,
 		`{"subject":"User:%s","policies":[{"entries":[{"resource":"Topic:%s","actions":["Pub"],"decision":"Allow"}]}]}`, name, topicName(i)))
 }
 
@@ -158,7 +147,7 @@ func (s *site) connect() {
 }
 
 func (s *site) commit(group, topic string, queue int) {
-	s.must(s.broker, remoting.UpdateConsumerOffset, fields("consumerGroup=%s topic=%s queueId=%d commitOffset=1", group, topic, queue), nil)
+	s.must(s.broker, remoting.UpdateConsumerOffset, wire.Fields("consumerGroup=%s topic=%s queueId=%d commitOffset=1", group, topic, queue), nil)
 }
 
 func (s *site) fillWide() {
@@ -193,6 +182,6 @@ func (s *site) pop(i int) {
 // sendBack gives even groups a dead letter, and odd ones a retry in two hours.
 func (s *site) sendBack(i int) {
 	level := [...]int{-1, 18}[i%2]
-	s.must(s.broker, remoting.ConsumerSendMsgBack, fields("group=%s offset=%d delayLevel=%d originTopic=%s maxReconsumeTimes=16",
+	s.must(s.broker, remoting.ConsumerSendMsgBack, wire.Fields("group=%s offset=%d delayLevel=%d originTopic=%s maxReconsumeTimes=16",
 		groupName(i), s.message.CommitLogOffset, level, sharedTopic), nil)
 }

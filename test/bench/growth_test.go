@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -145,15 +144,15 @@ var aboutOneName = []int32{
 
 func (s *sweep) requests() {
 	for _, code := range slices.Sorted(maps.Keys(wholeTables)) {
-		s.query(remoting.RequestCodeName(code), func() { s.must(s.broker, code, fields("%s", wholeTables[code]), nil) })
+		s.query(remoting.RequestCodeName(code), func() { s.must(s.broker, code, wire.Fields("%s", wholeTables[code]), nil) })
 	}
 	for _, code := range []int32{remoting.GetAllTopicListFromNameserver, remoting.GetTopicsByCluster, remoting.GetUnitTopicList} {
-		s.query(remoting.RequestCodeName(code), func() { s.must(s.nameServer, code, fields("cluster=DefaultCluster"), nil) })
+		s.query(remoting.RequestCodeName(code), func() { s.must(s.nameServer, code, wire.Fields("cluster=DefaultCluster"), nil) })
 	}
 	forEachName := func(c *wire.Conn, code int32) {
 		s.query(remoting.RequestCodeName(code)+" for each group", func() {
 			each(s.groups, func(i int) {
-				s.must(c, code, fields("topic=%s group=%s consumerGroup=%[2]s compareGroup=%[2]s queueId=1 timestamp=0 index=0 count=1 "+
+				s.must(c, code, wire.Fields("topic=%s group=%s consumerGroup=%[2]s compareGroup=%[2]s queueId=1 timestamp=0 index=0 count=1 "+
 					"maxMsgNums=1 queueOffset=0 sysFlag=0 commitOffset=0 suspendTimeoutMillis=0 subVersion=0", topicName(i), groupName(i)), nil)
 			})
 		})
@@ -189,12 +188,9 @@ func (s *sweep) pages() {
 }
 
 func (s *sweep) get(path string) {
-	reply := require.Value(http.Get("http://" + s.HTTPAddr + path))(s.t)
-	defer reply.Body.Close()
-	size := require.Value(io.Copy(io.Discard, reply.Body))(s.t)
-	if reply.StatusCode != http.StatusOK || (strings.HasPrefix(path, "/console/") && size > 200<<10) {
-		s.t.Errorf("%s: %s, %d bytes", path, reply.Status, size)
-	}
+	status, body := peer.HTTP(s.t, http.MethodGet, s.HTTPAddr+path, "")
+	assert.Equal(s.t, status, http.StatusOK, path)
+	assert.False(s.t, strings.HasPrefix(path, "/console/") && len(body) > 200<<10, "%s: %d bytes", path, len(body))
 }
 
 var commandLines = []string{
@@ -223,10 +219,10 @@ func (s *sweep) tearDown() {
 	s.clients = s.clients[:len(s.clients)/2]
 	s.change("disconnect", len(leaving), func(i int) { leaving[i].Close() })
 	s.change("delete ten groups", 10, func(i int) {
-		s.must(s.broker, remoting.DeleteSubscriptionGroup, fields("groupName=%s cleanOffset=true", groupName(i)), nil)
+		s.must(s.broker, remoting.DeleteSubscriptionGroup, wire.Fields("groupName=%s cleanOffset=true", groupName(i)), nil)
 	})
 	s.change("delete ten topics", 10, func(i int) {
-		s.must(s.broker, remoting.DeleteTopicInBroker, fields("topic=%s", topicName(i)), nil)
+		s.must(s.broker, remoting.DeleteTopicInBroker, wire.Fields("topic=%s", topicName(i)), nil)
 	})
 	s.end("stop", s.Stop)
 	s.Launch()

@@ -1,14 +1,11 @@
 package bench
 
 import (
-	"bufio"
 	"context"
 	"crypto/md5"
 	"fmt"
-	"io"
 	"net"
 	"os"
-	"os/exec"
 	"sync"
 	"testing"
 	"time"
@@ -16,6 +13,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 	"google.golang.org/grpc"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
@@ -53,8 +51,7 @@ func createGRPCTopics(t *testing.T, broker, endpoint string) {
 	admin := wire.Dial(t, broker)
 	for name, kind := range map[string]string{grpcLoadTopic: "NORMAL", grpcDelayTopic: "DELAY", "GRPCFirst": "NORMAL"} {
 		topic := wire.Topic{Name: name, Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=" + kind}
-		reply := admin.CreateTopic(t, topic)
-		require.Equal(t, reply.Code, wire.Success, "create topic %s: %v", name, reply)
+		admin.CreateTopic(t, topic).Must(t)
 		admin.MustCreateGroup(t, wire.Group{Name: name, RetryMax: 16})
 	}
 	c := bare.Dial(t, endpoint)
@@ -88,17 +85,21 @@ func grpcCost(t *testing.T, servers []grpcServer) []row {
 	for _, l := range loads {
 		rows = append(rows, row{work: l.name, unit: "CPU µs/msg", minRatio: 5}, row{work: l.name, unit: "p99 ms", minRatio: 1})
 	}
-	servers = append(servers, startGRPCNull(t))
-	client := startGRPCLoad(t, servers)
+	addr, pids := startSelf(t, grpcNullEnv)
+	servers = append(servers, grpcServer{nullKind, addr, pids})
+	classpath := require.Value(clients.Newest(clients.Java).Classpath(t.Context()))(t)
+	client := startJava(t, append([]string{"-cp", classpath, "com.github.wheelmq.proxytest.Load", grpcLoadTopic},
+		lists.Map(servers, func(s grpcServer) string { return s.addr })...)...)
 	for round := range sized(4, 2) {
 		for i, l := range loads {
 			for s, server := range servers {
 				before := cpuTime(t, server.pids)
-				p99 := client.round(t, s, l.op, l.threads, n)
+				var wall, p50, p99 float64 // of the calls' times, µs
+				client.ask(t, []any{s, l.op, l.threads, n}, &wall, &p50, &p99)
 				if round > 0 { // the first round warms the JVMs up
 					flushed()
 					server.keepLowest(&rows[2*i], float64((cpuTime(t, server.pids)-before).Microseconds())/float64(n))
-					server.keepLowest(&rows[2*i+1], p99)
+					server.keepLowest(&rows[2*i+1], p99/1000)
 				}
 			}
 		}
@@ -107,50 +108,10 @@ func grpcCost(t *testing.T, servers []grpcServer) []row {
 }
 
 func (s grpcServer) keepLowest(r *row, value float64) {
-	cell := map[string]*float64{peer.Ours: &r.ours, peer.Real: &r.peer, "null": &r.null}[s.kind]
+	cell := r.of(s.kind)
 	if *cell == 0 || value < *cell {
 		*cell = value
 	}
-}
-
-// grpcLoad is the running Java program Load.
-type grpcLoad struct {
-	in  io.Writer
-	out *bufio.Scanner
-}
-
-func startGRPCLoad(t *testing.T, servers []grpcServer) grpcLoad {
-	must := func(err error) {
-		require.NoError(t, err)
-	}
-	classpath, err := clients.Newest(clients.Java).Classpath(t.Context())
-	must(err)
-	cmd := exec.CommandContext(t.Context(), "java", "-Xmx512m", "-Duser.home="+peer.HomeDir(t), "-cp", classpath,
-		"com.github.wheelmq.proxytest.Load", grpcLoadTopic)
-	for _, s := range servers {
-		cmd.Args = append(cmd.Args, s.addr)
-	}
-	cmd.Stderr = os.Stderr
-	in, err := cmd.StdinPipe()
-	must(err)
-	out, err := cmd.StdoutPipe()
-	must(err)
-	must(cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	return grpcLoad{in, bufio.NewScanner(out)}
-}
-
-// round returns the 99th percentile of the calls' times in ms.
-func (l grpcLoad) round(t *testing.T, server int, op string, threads, messages int) float64 {
-	fmt.Fprintln(l.in, server, op, threads, messages)
-	for l.out.Scan() {
-		var wall, p50, p99 float64
-		if _, err := fmt.Sscanf(l.out.Text(), "RESULT %f %f %f", &wall, &p50, &p99); err == nil {
-			return p99 / 1000
-		}
-	}
-	t.Fatal("the Java client has ended")
-	return 0
 }
 
 // grpcLateness measures from the due time to the arrival in this process, beside a bare sleeper.
@@ -218,18 +179,6 @@ func TestGRPCIdle(t *testing.T) {
 }
 
 const grpcNullEnv = "WHEELMQ_BENCH_GRPC_NULL"
-
-// startGRPCNull runs this test binary as a grpcNull.
-func startGRPCNull(t *testing.T) grpcServer {
-	port := require.Value(peer.FreePort())(t)
-	addr := peer.Address(port)
-	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	cmd.Env, cmd.Stderr = append(os.Environ(), grpcNullEnv+"="+addr), os.Stderr
-	require.NoError(t, cmd.Start())
-	t.Cleanup(func() { _ = cmd.Wait() })
-	waitListening(t, addr)
-	return grpcServer{"null", addr, []int{cmd.Process.Pid}}
-}
 
 func init() {
 	addr := os.Getenv(grpcNullEnv)

@@ -6,11 +6,12 @@ import (
 	"io"
 	"net/http"
 	"slices"
-	"sync"
 	"testing"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 )
@@ -35,26 +36,18 @@ func TestHTTPSend(t *testing.T) {
 	}
 	senders := make([][]func() error, len(loads))
 	for i, load := range loads {
-		for range callers {
-			senders[i] = append(senders[i], load.sender())
-		}
+		senders[i] = lists.Of(callers, func(int) func() error { return load.sender() })
 	}
 	costs := make([][]float64, len(loads))
 	for round := range 1 + sized(11, 7) {
 		for i := range loads {
-			var running sync.WaitGroup
 			before := cpuTime(t, target.PIDs())
-			for _, send := range senders[i] {
-				running.Go(func() {
-					for range each {
-						if err := send(); err != nil {
-							t.Error(err)
-							return
-						}
-					}
-				})
-			}
-			running.Wait()
+			together(t, callers, func(caller int) (err error) {
+				for n := 0; n < each && err == nil; n++ {
+					err = senders[i][caller]()
+				}
+				return err
+			})
 			if round > 0 { // the first one warms up
 				costs[i] = append(costs[i], float64((cpuTime(t, target.PIDs())-before).Microseconds())/float64(each*callers))
 			}
@@ -67,9 +60,7 @@ func TestHTTPSend(t *testing.T) {
 		medians[i] = costs[i][len(costs[i])/2]
 		fmt.Printf("| %s | %.1f | %.1f |\n", load.name, medians[i], costs[i])
 	}
-	if cheapest := slices.Min(medians[1:]); medians[0] > cheapest {
-		t.Errorf("HTTP costs %.1f µs, and gRPC %.1f", medians[0], cheapest)
-	}
+	assert.AtMost(t, medians[0], slices.Min(medians[1:]), "HTTP costs more µs than gRPC")
 }
 
 func httpSender(t *testing.T, addr string, body []byte) func() error {

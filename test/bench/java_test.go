@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -18,41 +19,48 @@ type javaSample struct {
 	p50, p99 string // µs
 }
 
-// javaClient is the program Load. One JVM serves all rounds, so it is warm. It starts with its first command.
-type javaClient struct {
+// javaProgram takes a command on each line, and answers with a line "RESULT figures".
+type javaProgram struct {
 	in  io.Writer
 	out *bufio.Scanner
 }
 
-func (j *javaClient) start(t *testing.T) {
-	peer.RequireJava(t)
-	project := require.Value(peer.BuildMaven(t.Context(), "../java"))(t)
-	cmd := exec.CommandContext(t.Context(), "java", "-Xms512m", "-Xmx512m", "-Duser.home="+peer.HomeDir(t),
-		fmt.Sprint("-XX:TieredStopAtLevel=", sized(4, 1)), // a quick run would end before the optimizing compiler
-		"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
+func startJava(t *testing.T, args ...string) *javaProgram {
+	cmd := exec.CommandContext(t.Context(), "java", append([]string{"-Xmx512m", "-Duser.home=" + peer.HomeDir(t)}, args...)...)
 	cmd.Stderr = os.Stderr
-	j.in = require.Value(cmd.StdinPipe())(t)
-	out := require.Value(cmd.StdoutPipe())(t)
-	j.out = bufio.NewScanner(out)
+	p := &javaProgram{require.Value(cmd.StdinPipe())(t), bufio.NewScanner(require.Value(cmd.StdoutPipe())(t))}
 	require.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
+	return p
 }
 
-func (j *javaClient) run(t *testing.T, s subject, op, topic string, messages int, more ...any) javaSample {
-	if j.in == nil {
-		j.start(t)
-	}
-	r := javaSample{sample: sample{messages: messages}}
-	before := s.cpu(t)
-	fmt.Fprintln(j.in, append([]any{op, s.nameServer, topic, messages}, more...)...)
-	for j.out.Scan() {
-		if _, err := fmt.Sscanf(j.out.Text(), "RESULT %d %s %s", &r.wall, &r.p50, &r.p99); err == nil {
-			s.flushed()
-			r.cpu = s.cpu(t) - before
-			return r
+func (p *javaProgram) ask(t *testing.T, command []any, figures ...any) {
+	fmt.Fprintln(p.in, command...)
+	for p.out.Scan() {
+		if result, ok := strings.CutPrefix(p.out.Text(), "RESULT "); ok {
+			require.Value(fmt.Sscan(result, figures...))(t)
+			return
 		}
 	}
 	t.Fatal("the Java client has ended")
+}
+
+// javaClient is the program Load. One JVM serves all rounds, so it is warm. It starts with its first command.
+type javaClient struct{ *javaProgram }
+
+func (j *javaClient) run(t *testing.T, s subject, op, topic string, messages int, more ...any) javaSample {
+	if j.javaProgram == nil {
+		peer.RequireJava(t)
+		project := require.Value(peer.BuildMaven(t.Context(), "../java"))(t)
+		j.javaProgram = startJava(t, "-Xms512m",
+			fmt.Sprint("-XX:TieredStopAtLevel=", sized(4, 1)), // a quick run would end before the optimizing compiler
+			"-cp", project.Classpath, "com.github.wheelmq.clienttest.Load")
+	}
+	r := javaSample{sample: sample{messages: messages}}
+	before := s.cpu(t)
+	j.ask(t, append([]any{op, s.nameServer, topic, messages}, more...), &r.wall, &r.p50, &r.p99)
+	s.flushed()
+	r.cpu = s.cpu(t) - before
 	return r
 }
 

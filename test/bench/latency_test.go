@@ -38,17 +38,15 @@ func endToEnd(t *testing.T, s subject, total int) []time.Duration {
 	done := make(chan error, 1)
 	go func() { done <- consumer.read(s, total) }()
 
-	nc, err := net.Dial("tcp", s.broker)
-	require.NoError(t, err)
+	nc := require.Value(net.Dial("tcp", s.broker))(t)
 	defer nc.Close()
 	in, request := bufio.NewReader(nc), sendLoad{size: 128, batch: 1}.request(topic, 0)
 	var out []byte
 	for i := range sent {
 		time.Sleep(time.Duration(i)*time.Millisecond - time.Since(start))
 		sent[i], out = time.Since(start), request.number(out[:0], i)
-		if _, err = nc.Write(out); err == nil {
-			_, _, err = nextReply(in)
-		}
+		require.Value(nc.Write(out))(t)
+		_, _, err := nextReply(in)
 		require.NoError(t, err)
 	}
 	require.NoError(t, <-done)
@@ -60,7 +58,6 @@ func endToEnd(t *testing.T, s subject, total int) []time.Duration {
 
 // percentile is in µs.
 func percentile(samples []time.Duration, p int) int64 {
-	sorted := append([]time.Duration(nil), samples...)
-	slices.Sort(sorted)
+	sorted := slices.Sorted(slices.Values(samples))
 	return sorted[min(len(sorted)*p/100, len(sorted)-1)].Microseconds()
 }

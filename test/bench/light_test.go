@@ -1,18 +1,12 @@
 package bench
 
 import (
-	"bytes"
-	"encoding/binary"
-	"encoding/hex"
 	"fmt"
 	"io/fs"
-	"os"
-	"strconv"
-	"strings"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -32,8 +26,7 @@ func TestManyLiteTopics(t *testing.T) {
 	target := peer.StartIn(t, peer.Ours, peer.HomeDir(t), nil)
 	defer target.Stop()
 	parent := wire.Topic{Name: "Lite", Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE"}
-	created := wire.Dial(t, target.BrokerAddr).CreateTopic(t, parent)
-	require.Equal(t, created.Code, wire.Success, created)
+	wire.Dial(t, target.BrokerAddr).CreateTopic(t, parent).Must(t)
 	fmt.Printf("\n| %d lite topics | s | CPU s | RssAnon MiB | RSS MiB | files |\n|---|---|---|---|---|---|\n", total)
 	row := func(what string, before time.Duration, action func()) {
 		began := time.Now()
@@ -42,14 +35,13 @@ func TestManyLiteTopics(t *testing.T) {
 		files := 0
 		walk(t, target.StoreDir, func(string, fs.FileInfo) { files++ })
 		fmt.Printf("| %s | %.2f | %.3f | %.0f | %.0f | %d |\n", what, wall.Seconds(), cpu.Seconds(), mib(memory), mib(rssOf(t, target)), files)
-		if memory > liteMemory || files > liteFiles {
-			t.Errorf("%s: %.0f MiB and %d files", what, mib(memory), files)
-		}
+		assert.AtMost(t, memory, liteMemory, "%s: bytes of memory", what)
+		assert.AtMost(t, files, liteFiles, "%s: files", what)
 	}
 	running := func(what string, action func()) { row(what, cpuTime(t, target.PIDs()), action) }
 	idle := func() { time.Sleep(30 * time.Second) }
 	running("idle, without any", idle)
-	running("a message to each", func() { fillLite(t, target, total) })
+	running("a message to each", func() { flood(t, target, total, liteRequest) })
 	target.Kill()
 	row("start after a kill at once", 0, target.Launch)
 	awaitCalm(t, target)
@@ -67,34 +59,14 @@ func TestManyLiteTopics(t *testing.T) {
 	fmt.Printf("\nthe table takes %d B of disk for each\n", diskParts(t, target)["lightqueue"]/int64(total))
 }
 
-// fillLite sends one message to each of so many lite topics.
-func fillLite(t *testing.T, target *peer.Target, total int) {
-	requests := lists.Of(conns, liteRequest)
-	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
-	require.AtMost(t, refused, 0)
-}
-
 // rssOf is the whole resident memory of a broker, bytes.
 func rssOf(t *testing.T, target *peer.Target) int64 {
-	statm := require.Value(os.ReadFile(fmt.Sprintf("/proc/%d/statm", target.PIDs()[0])))(t)
-	pages := require.Value(strconv.ParseInt(strings.Fields(string(statm))[1], 10, 64))(t)
-	return pages * int64(os.Getpagesize())
+	return require.Value(procNumber(target.PIDs()[0], "status", "VmRSS"))(t) << 10
 }
 
 // liteRequest is a send whose n-th copy goes to the n-th lite topic of a series.
 func liteRequest(queue int) prepared {
 	producer, lite := fmt.Sprintf("7F000001%016X", queue), fmt.Sprintf("conversation-%d-", queue)
-	p := prepare(wire.SendMessageV2, map[string]string{
-		"a": "BenchProducer", "b": "Lite", "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0", "g": "1796000000000",
-		"h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties("UNIQ_KEY", producer+"00000000", "WAIT", "true", "__LITE_TOPIC", lite+"00000000"),
-	}, bytes.Repeat([]byte("x"), 100))
-	idAt, liteAt := bytes.Index(p.frame, []byte(producer))+len(producer), bytes.Index(p.frame, []byte(lite))+len(lite)
-	p.patch = func(frame []byte, n int) {
-		var counter [4]byte
-		binary.BigEndian.PutUint32(counter[:], uint32(n))
-		hex.Encode(frame[idAt:], counter[:])
-		hex.Encode(frame[liteAt:], counter[:])
-	}
-	return p
+	properties := wire.Properties("UNIQ_KEY", producer+"00000000", "WAIT", "true", "__LITE_TOPIC", lite+"00000000")
+	return prepareSend("Lite", queue, filler(100), properties).counting(producer, lite)
 }

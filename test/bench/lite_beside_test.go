@@ -39,12 +39,10 @@ func TestLiteBeside(t *testing.T) {
 			"enableLmq": "true", "enableMultiDispatch": "true", "storeType": "defaultRocksDB",
 		})
 		c := wire.Dial(t, target.BrokerAddr)
-		mustSucceed(t, c.CreateTopic(t, wire.Topic{
-			Name: liteParent, Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE",
-		}))
+		c.CreateTopic(t, wire.Topic{Name: liteParent, Read: conns, Write: conns, Perm: wire.ReadWrite, Attributes: "+message.type=LITE"}).Must(t)
 		c.MustCreateGroup(t, wire.Group{Name: liteGroup, Attributes: map[string]string{"+lite.bind.topic": liteParent}})
 		before := cpuTime(t, target.PIDs())
-		fillLite(t, target, total)
+		flood(t, target, total, liteRequest)
 		flushed()
 		cpu, rss, files := cpuTime(t, target.PIDs())-before, rssOf(t, target), 0
 		walk(t, target.StoreDir, func(string, fs.FileInfo) { files++ })
@@ -60,11 +58,6 @@ func TestLiteBeside(t *testing.T) {
 	}
 }
 
-func mustSucceed(t *testing.T, f *wire.Frame) {
-	t.Helper()
-	require.Equal(t, f.Code, wire.Success, f)
-}
-
 // A liteConsumer makes the requests that the proxy makes for one client.
 type liteConsumer struct {
 	*wire.Conn
@@ -76,7 +69,7 @@ func (c liteConsumer) subscribe(t *testing.T, names []string) {
 		"action": "PARTIAL_ADD", "clientId": c.id, "group": liteGroup, "topic": liteParent, "liteTopicSet": names,
 	}}})
 	require.NoError(t, err)
-	mustSucceed(t, c.Call(t, liteSubscriptionCtl, nil, body))
+	c.Call(t, liteSubscriptionCtl, nil, body).Must(t)
 }
 
 // consume pops once, calls arrived, and acknowledges.

@@ -5,14 +5,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"os"
-	"os/exec"
-	"strings"
-	"testing"
 
 	"github.com/panjf2000/gnet/v2"
 	"github.com/panjf2000/gnet/v2/pkg/logging"
-
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // nullEnv makes the test binary be the null server instead of running tests.
@@ -79,14 +74,10 @@ func (s *nullServer) OnTraffic(c gnet.Conn) gnet.Action {
 	in, _ := c.Peek(-1)
 	at := 0
 	s.out = s.out[:0]
-	for len(in)-at >= 4 {
-		size := 4 + int(binary.BigEndian.Uint32(in[at:]))
-		if len(in)-at < size {
-			break
-		}
-		header, body := splitFrame(in[at : at+size])
+	for frame := nextFrame(in); frame != nil; frame = nextFrame(in[at:]) {
+		header, body := splitFrame(frame)
 		s.serve(c, header, body)
-		at += size
+		at += len(frame)
 	}
 	if at > 0 { // Discard(0) drops everything
 		_, _ = c.Discard(at)
@@ -115,22 +106,6 @@ func runNullServer(addr string) {
 	os.Exit(1)
 }
 
-// startNull runs the null server as a process of its own and returns its pid.
-func startNull(tb testing.TB, addr string) int {
-	tb.Helper()
-	self := require.Value(os.Executable())(tb)
-	cmd := exec.Command(self)
-	cmd.Env = append(os.Environ(), nullEnv+"="+addr)
-	var log strings.Builder
-	cmd.Stderr = &log
-	require.NoError(tb, cmd.Start())
-	tb.Cleanup(func() {
-		_ = cmd.Process.Kill()
-		_ = cmd.Wait()
-	})
-	return cmd.Process.Pid
-}
-
 // nullSteadyRecord is the stored size of a steadyLoad's message.
 const nullSteadyRecord = 1270
 
@@ -146,8 +121,7 @@ type nullPull struct {
 }
 
 func (s *nullServer) steadyQueue(header []byte, topicKey, queueKey string) *nullQueue {
-	_, topic, _ := bytes.Cut(header, []byte(topicKey))
-	topic, _, _ = bytes.Cut(topic, []byte(`"`))
+	topic := value(header, topicKey)
 	queues, id := s.steady[string(topic)], numberAfter(header, queueKey)
 	for len(queues) <= id {
 		queues = append(queues, new(nullQueue))

@@ -1,8 +1,11 @@
 package bench
 
 import (
+	"bytes"
 	"crypto/tls"
 	"encoding/binary"
+	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -11,6 +14,13 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // firstOpaque has ten digits, so that a prepared frame's opaque can be counted up in
@@ -34,17 +44,12 @@ func prepare(code int, ext map[string]string, body []byte) prepared {
 	at := 8 + len(head)
 	head = strconv.AppendInt(head, firstOpaque, 10)
 	head = append(head, `,"serializeTypeCurrentRPC":"JSON","version":513,"extFields":{`...)
-	first := true
-	for _, key := range slices.Sorted(maps.Keys(ext)) { // a client's order does not change
-		value := ext[key]
-		if !first {
+	for i, key := range slices.Sorted(maps.Keys(ext)) { // a client's order does not change
+		if i > 0 {
 			head = append(head, ',')
 		}
-		first = false
-		head = append(head, '"')
-		head = append(head, key...)
-		head = append(head, `":"`...)
-		for _, c := range []byte(value) {
+		head = append(head, `"`+key+`":"`...)
+		for _, c := range []byte(ext[key]) {
 			// Properties are separated by control characters, which JSON escapes.
 			if c < 0x20 {
 				head = append(head, fmt.Sprintf(`\u%04x`, c)...)
@@ -61,6 +66,51 @@ func prepare(code int, ext map[string]string, body []byte) prepared {
 	return prepared{frame: append(frame, body...), opaqueAt: at}
 }
 
+// prepareSend encodes a client's send. changed holds fields of the header that differ from a plain one's.
+func prepareSend(topic string, queue int, body []byte, properties string, changed ...string) prepared {
+	header := map[string]string{
+		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
+		"g": "1796000000000", "h": "0", "i": properties, "j": "0", "k": "false", "m": "false", "n": "broker-a",
+	}
+	for pair := range slices.Chunk(changed, 2) {
+		header[pair[0]] = pair[1]
+	}
+	code := wire.SendMessageV2
+	if header["m"] == "true" {
+		code = wire.SendBatchMessage
+	}
+	return prepare(code, header, body)
+}
+
+// someID is the UNIQ_KEY of messages that need none of their own.
+const someID = "7F0000010000000000000000000000000"
+
+func filler(size int) []byte { return bytes.Repeat([]byte("x"), size) }
+
+// counting makes the n-th frame carry n as eight hex digits behind each prefix.
+func (p prepared) counting(prefixes ...string) prepared {
+	places := lists.Map(prefixes, p.behind)
+	p.patch = func(frame []byte, n int) {
+		var counter [4]byte
+		binary.BigEndian.PutUint32(counter[:], uint32(n))
+		for _, at := range places {
+			hex.Encode(frame[at:], counter[:])
+		}
+	}
+	return p
+}
+
+// behind returns where a text ends in the frame.
+func (p prepared) behind(text string) int { return bytes.Index(p.frame, []byte(text)) + len(text) }
+
+// digits writes a number with leading zeros.
+func digits(b []byte, n int64) {
+	for i := len(b) - 1; i >= 0; i-- {
+		b[i] = byte('0' + n%10)
+		n /= 10
+	}
+}
+
 // number writes the n-th opaque into a copy of the frame at the end of dst.
 func (p prepared) number(dst []byte, n int) []byte {
 	if len(p.variants) > 0 {
@@ -68,48 +118,51 @@ func (p prepared) number(dst []byte, n int) []byte {
 	}
 	start := len(dst)
 	dst = append(dst, p.frame...)
-	opaque := firstOpaque + n
-	for i := p.opaqueAt + 9; i >= p.opaqueAt; i-- {
-		dst[start+i] = byte('0' + opaque%10)
-		opaque /= 10
-	}
+	digits(dst[start+p.opaqueAt:][:10], int64(firstOpaque+n))
 	if p.patch != nil {
 		p.patch(dst[start:], n)
 	}
 	return dst
 }
 
-// pipeline sends total copies of each connection's request, depth of them in flight, and
-// returns when every reply has come. It counts replies whose code is not 0.
-func pipeline(addr string, requests []prepared, depth, total int) (refused int, err error) {
-	var wg sync.WaitGroup
-	var mu sync.Mutex
-	for _, request := range requests {
-		wg.Go(func() {
-			bad, e := pipelineOne(addr, request, depth, total)
-			mu.Lock()
-			defer mu.Unlock()
-			refused += bad
-			if e != nil {
-				err = e
-			}
-		})
-	}
-	wg.Wait()
-	return refused, err
+// pipeline sends total copies of each connection's request, depth of them in flight, and returns how long it took until
+// every reply had come. Each reply must have the code 0.
+func pipeline(t *testing.T, addr string, requests []prepared, depth, total int) time.Duration {
+	t.Helper()
+	start := time.Now()
+	together(t, len(requests), func(i int) error { return pipelineOne(addr, requests[i], depth, total) })
+	return time.Since(start)
 }
 
-func pipelineOne(addr string, request prepared, depth, total int) (refused int, err error) {
+// flood is pipeline with a connection for each queue, among which it divides the messages.
+func flood(t *testing.T, target *peer.Target, total int, request func(queue int) prepared) time.Duration {
+	t.Helper()
+	return pipeline(t, target.BrokerAddr, lists.Of(conns, request), depth, total/conns)
+}
+
+// together does n things at once, and ends the test if one of them fails.
+func together(t *testing.T, n int, do func(i int) error) {
+	t.Helper()
+	var wg sync.WaitGroup
+	errs := make([]error, n)
+	for i := range n {
+		wg.Go(func() { errs[i] = do(i) })
+	}
+	wg.Wait()
+	require.NoError(t, errors.Join(errs...))
+}
+
+func pipelineOne(addr string, request prepared, depth, total int) error {
 	nc, err := net.Dial("tcp", addr)
 	if err != nil {
-		return 0, err
+		return err
 	}
 	if request.tls {
 		nc = tls.Client(nc, &tls.Config{InsecureSkipVerify: true})
 	}
 	defer nc.Close()
 	var out []byte
-	replies := replyCounter{r: nc, buf: make([]byte, 256<<10)}
+	replies := newReplyCounter(nc)
 	sent, done, room := 0, 0, depth
 	for done < total {
 		out = out[:0]
@@ -119,16 +172,16 @@ func pipelineOne(addr string, request prepared, depth, total int) (refused int, 
 		}
 		if len(out) > 0 {
 			if _, err := nc.Write(out); err != nil {
-				return refused, err
+				return err
 			}
 		}
-		n, bad, err := replies.next()
+		n, err := replies.next()
 		if err != nil {
-			return refused, err
+			return err
 		}
-		done, room, refused = done+n, room+n, refused+bad
+		done, room = done+n, room+n
 	}
-	return refused, nil
+	return nil
 }
 
 // replyCounter counts the complete frames of a stream.
@@ -138,27 +191,32 @@ type replyCounter struct {
 	have int
 }
 
+func newReplyCounter(r io.Reader) *replyCounter {
+	return &replyCounter{r: r, buf: make([]byte, 256<<10)}
+}
+
 // okPrefix is how a JSON header with code 0 starts, from either server.
 var okPrefix = []byte(`{"code":0,`)
 
-func (c *replyCounter) next() (frames, bad int, err error) {
+// next reads once and returns the number of new replies. One with another code than 0 is an error.
+func (c *replyCounter) next() (frames int, err error) {
+	return c.each(func(frame []byte) error {
+		if !bytes.HasPrefix(frame[8:], okPrefix) {
+			return fmt.Errorf("refused: %q", frame[8:])
+		}
+		return nil
+	})
+}
+
+// each reads once, and visits and counts the frames that are complete then.
+func (c *replyCounter) each(visit func(frame []byte) error) (frames int, err error) {
 	n, err := c.r.Read(c.buf[c.have:])
-	if err != nil {
-		return 0, 0, err
-	}
-	c.have += n
-	at := 0
-	for c.have-at >= 4 {
-		size := 4 + int(binary.BigEndian.Uint32(c.buf[at:]))
-		if c.have-at < size {
-			break
-		}
-		if string(c.buf[at+8:at+8+len(okPrefix)]) != string(okPrefix) {
-			bad++
-		}
+	rest := c.buf[:c.have+n]
+	for frame := nextFrame(rest); frame != nil && err == nil; frame = nextFrame(rest) {
+		err = visit(frame)
 		frames++
-		at += size
+		rest = rest[len(frame):]
 	}
-	c.have = copy(c.buf, c.buf[at:c.have])
-	return frames, bad, nil
+	c.have = copy(c.buf, rest)
+	return frames, err
 }

@@ -10,12 +10,13 @@ import (
 	"os"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -45,26 +46,15 @@ func TestPop(t *testing.T) {
 	size := map[string]int{
 		peer.Ours: envInt("WHEELMQ_BENCH_POPS", 200_000), peer.Real: envInt("WHEELMQ_BENCH_PEER_POPS", 20_000),
 	}
-	results := make(map[string][]sample)
-	// The first round warms the servers up and is not counted.
-	for round := range rounds + 1 {
-		for i, row := range popRows {
-			if only := os.Getenv("WHEELMQ_BENCH_ROWS"); only != "" && !strings.Contains(only, row.name) {
-				continue
-			}
-			for _, target := range servers {
-				warmMemory(t)
-				topic := fmt.Sprintf("Pop%d_%d", i, round)
-				s := popRound(t, target, topic, row, size[target.Kind])
-				if round > 0 {
-					results[row.name+target.Kind] = append(results[row.name+target.Kind], s)
-				}
-			}
-		}
-	}
+	only := os.Getenv("WHEELMQ_BENCH_ROWS")
+	rows := lists.Where(popRows, func(row popRow) bool { return only == "" || strings.Contains(only, row.name) })
+	results := warmRounds(servers, len(rows), func(target *peer.Target, i, round int) sample {
+		warmMemory(t)
+		return popRound(t, target, fmt.Sprintf("Pop%d_%d", i, round), rows[i], size[target.Kind])
+	})
 	fmt.Printf("\n| popped and acknowledged, 128 B, %d consumers | ours µs | peer µs | peer/ours | ours /s | peer /s |\n|---|---|---|---|---|---|\n", conns)
-	for _, row := range popRows {
-		o, p := best(results[row.name+peer.Ours]), best(results[row.name+peer.Real])
+	for i, row := range rows {
+		o, p := results[i][peer.Ours], results[i][peer.Real]
 		fmt.Printf("| %s | %s | %s | %s | %s | %s |\n", row.name, micros(o), micros(p), ratio(p, o), rate(o), rate(p))
 	}
 }
@@ -77,24 +67,11 @@ func popRound(t *testing.T, target *peer.Target, topic string, row popRow, total
 	before, start := cpuTime(t, target.PIDs()), time.Now()
 	left := new(atomic.Int64)
 	left.Store(int64(total))
-	var wg sync.WaitGroup
-	for range conns {
-		wg.Go(func() {
-			p, err := newPopper(target.BrokerAddr, topic, row, left)
-			if err == nil {
-				err = p.run()
-			}
-			assert.NoError(t, err, "%s: %s: %v", target.Kind, topic, err)
-		})
-	}
-	wg.Wait()
+	poppers := lists.Of(conns, func(int) *popper { return newPopper(t, target.BrokerAddr, topic, row, left) })
+	together(t, conns, func(i int) error { return poppers[i].run() })
 	wall := time.Since(start)
 	flushed()
-	if t.Failed() {
-		t.FailNow()
-	}
-	n := left.Load()
-	assert.AtLeast(t, n, 0, "%s: %s: %d messages came twice", target.Kind, topic, -n)
+	assert.AtMost(t, -left.Load(), 0, "%s: %s: messages that came twice", target.Kind, topic)
 	return sample{messages: total, wall: wall, cpu: cpuTime(t, target.PIDs()) - before}
 }
 
@@ -109,7 +86,7 @@ type popper struct {
 	flight int // pops that are sent at once
 
 	got  popped
-	in   []byte
+	in   *replyCounter
 	out  []byte
 	sent int
 	acks int // in out
@@ -117,16 +94,13 @@ type popper struct {
 
 const popGroup = "BenchPop"
 
-func newPopper(addr, topic string, row popRow, left *atomic.Int64) (*popper, error) {
-	nc, err := net.Dial("tcp", addr)
-	if err != nil {
-		return nil, err
-	}
-	return &popper{nc: nc, topic: topic, batch: row.batch, flight: row.flight, left: left, in: make([]byte, 256<<10), pop: prepare(wire.PopMessage, map[string]string{
+func newPopper(t *testing.T, addr, topic string, row popRow, left *atomic.Int64) *popper {
+	nc := require.Value(net.Dial("tcp", addr))(t)
+	return &popper{nc: nc, topic: topic, batch: row.batch, flight: row.flight, left: left, in: newReplyCounter(nc), pop: prepare(wire.PopMessage, map[string]string{
 		"consumerGroup": popGroup, "topic": topic, "queueId": "-1", "maxMsgNums": strconv.Itoa(row.most),
 		"invisibleTime": strconv.FormatInt(popInvisible.Milliseconds(), 10), "pollTime": "0", "bornTime": "0",
 		"initMode": "0", "expType": "TAG", "exp": "*", "order": "false",
-	}, nil)}, nil
+	}, nil)}
 }
 
 func (p *popper) run() error {
@@ -143,11 +117,10 @@ func (p *popper) run() error {
 		if _, err := p.nc.Write(p.out); err != nil {
 			return err
 		}
-		counter := replyCounter{r: p.nc, buf: p.in}
 		for acks > 0 {
-			n, bad, err := counter.next()
-			if err != nil || bad > 0 {
-				return fmt.Errorf("%d acks refused, %w", bad, err)
+			n, err := p.in.next()
+			if err != nil {
+				return err
 			}
 			acks -= n
 		}
@@ -166,22 +139,12 @@ func (p *popper) askMany() error {
 		return err
 	}
 	p.out = p.out[:0]
-	have := 0
 	for answers := 0; answers < p.flight; {
-		n, err := p.nc.Read(p.in[have:])
+		n, err := p.in.each(p.answered)
 		if err != nil {
 			return err
 		}
-		have += n
-		at := 0
-		for frame := nextFrame(p.in[at:have]); frame != nil; frame = nextFrame(p.in[at:have]) {
-			at += len(frame)
-			answers++
-			if err := p.answered(frame); err != nil {
-				return err
-			}
-		}
-		have = copy(p.in, p.in[at:have])
+		answers += n
 	}
 	return nil
 }
@@ -233,11 +196,7 @@ var errPopped = errors.New("the answer to a pop lacks what it needs")
 
 // value is a field of a JSON header.
 func value(frame []byte, name string) []byte {
-	at := bytes.Index(frame, []byte(name))
-	if at < 0 {
-		return nil
-	}
-	rest := frame[at+len(name):]
+	_, rest, _ := bytes.Cut(frame, []byte(name))
 	return rest[:max(0, bytes.IndexByte(rest, '"'))]
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -81,25 +82,17 @@ func statFile(tb testing.TB, name string, wanted ...int) (total int64) {
 // writtenBytes is what the processes had written to disk, bytes: pages of mapped files that became
 // dirty count as well as write(2).
 func writtenBytes(tb testing.TB, pids []int) int64 {
-	tb.Helper()
-	return ioBytes(tb, pids, "write_bytes: ")
+	return lists.Sum(pids, func(pid int) int64 { return require.Value(procNumber(pid, "io", "write_bytes"))(tb) })
 }
 
-// ioBytes is the sum of a line of /proc/<pid>/io.
-func ioBytes(tb testing.TB, pids []int, name string) (total int64) {
-	tb.Helper()
-	for _, pid := range pids {
-		text := require.Value(os.ReadFile(fmt.Sprintf("/proc/%d/io", pid)))(tb)
-		for line := range strings.SplitSeq(string(text), "\n") {
-			rest, ok := strings.CutPrefix(line, name)
-			if !ok {
-				continue
-			}
-			n := require.Value(strconv.ParseInt(rest, 10, 64))(tb)
-			total += n
-		}
+// procNumber reads the line "name: number" of a file in /proc/<pid>.
+func procNumber(pid int, file, name string) (n int64, err error) {
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/%s", pid, file))
+	if err == nil {
+		_, rest, _ := strings.Cut(string(text), "\n"+name+":")
+		_, err = fmt.Sscan(rest, &n)
 	}
-	return total
+	return n, err
 }
 
 // rssAnon is the anonymous memory of the processes, bytes: what mapped files use of the
@@ -138,18 +131,7 @@ func watchMemory(target *peer.Target) *peakMemory {
 // anonOf is the anonymous memory of processes, bytes; one that has ended has none.
 func anonOf(pids []int) (total int64) {
 	for _, pid := range pids {
-		status, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")
-		if err != nil {
-			continue
-		}
-		_, rest, _ := strings.Cut(string(status), "RssAnon:")
-		line, _, _ := strings.Cut(rest, "\n")
-		fields := strings.Fields(line)
-		if len(fields) == 0 {
-			continue
-		}
-		kib, err := strconv.ParseInt(fields[0], 10, 64)
-		if err == nil {
+		if kib, err := procNumber(pid, "status", "RssAnon"); err == nil {
 			total += kib << 10
 		}
 	}

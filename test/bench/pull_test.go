@@ -8,11 +8,9 @@ import (
 	"fmt"
 	"net"
 	"strconv"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -49,11 +47,7 @@ func (r reader) request() prepared {
 		"suspendTimeoutMillis": "15000", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
 	}, nil)
 	at := bytes.Index(p.frame, []byte(blank))
-	p.patch = func(frame []byte, offset int) {
-		for i := at + len(blank) - 1; offset > 0; i, offset = i-1, offset/10 {
-			frame[i] = byte('0' + offset%10)
-		}
-	}
+	p.patch = func(frame []byte, offset int) { digits(frame[at:at+len(blank)], int64(offset)) }
 	return p
 }
 
@@ -142,13 +136,7 @@ func splitFrame(frame []byte) (header, body []byte) {
 func pullRound(t *testing.T, s subject, _ string, total int) sample {
 	topic := s.backlog(t, total)
 	before, start := s.cpu(t), time.Now()
-	var readers sync.WaitGroup
-	for queue := range conns {
-		readers.Go(func() {
-			assert.NoError(t, (reader{topic: topic, queue: queue}).read(s, total/conns))
-		})
-	}
-	readers.Wait()
+	together(t, conns, func(queue int) error { return reader{topic: topic, queue: queue}.read(s, total/conns) })
 	return sample{messages: total, wall: time.Since(start), cpu: s.cpu(t) - before}
 }
 

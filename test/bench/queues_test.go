@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -82,9 +84,7 @@ func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
 	}
 	text := require.Value(json.Marshal(map[string]any{"topicConfigTable": table}))(t)
 	home := peer.HomeDir(t)
-	config := filepath.Join(home, "store", "config")
-	require.NoError(t, os.MkdirAll(config, 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(config, "topics.json"), text, 0o600))
+	fixture.Write(t, filepath.Join(home, "store", "config", "topics.json"), string(text))
 	return &manyQueues{t: t, target: peer.StartIn(t, peer.Ours, home, nil), topics: topics, queues: queues}
 }
 
@@ -123,13 +123,8 @@ func (m *manyQueues) requestAll(n, code int, body []byte, fields func(i int) []b
 		for ; sent < min(n, answered+window); sent++ {
 			c.request(code, fields(sent), body, func(_, body []byte) { answers <- len(body) > 0 })
 		}
-		select {
-		case hasBody := <-answers:
-			if hasBody {
-				bodies++
-			}
-		case <-time.After(2 * time.Minute):
-			m.t.Fatalf("%d of %d requests with the code %d were answered", answered, n, code)
+		if await.Receive(m.t, "an answer", answers) {
+			bodies++
 		}
 	}
 	return bodies

@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -10,7 +9,6 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -44,7 +42,7 @@ func (m *master) withSlave(copies int) *master {
 }
 
 func (m *master) status() (s replica.Status) {
-	require.NoError(m.t, json.Unmarshal(m.admin.Call(m.t, int(remoting.GetReplicaStatus), nil, nil).Body, &s))
+	m.admin.Call(m.t, int(remoting.GetReplicaStatus), nil, nil).Decode(m.t, &s)
 	return s
 }
 
@@ -119,10 +117,8 @@ func TestReplicationCopy(t *testing.T) {
 	}
 	sendWhile := func(slave syscall.Signal, total *sample) time.Duration {
 		require.NoError(t, syscall.Kill(m.slave[0], slave))
-		before, start := cpuTime(t, m.pids), time.Now()
-		refused := require.Value(pipeline(m.broker, requests, 1, window/conns))(t)
-		assert.AtMost(t, refused, 0)
-		took := time.Since(start)
+		before := cpuTime(t, m.pids)
+		took := pipeline(t, m.broker, requests, 1, window/conns)
 		*total = sample{messages: total.messages + window, wall: total.wall + took, cpu: total.cpu + cpuTime(t, m.pids) - before}
 		return took
 	}

@@ -36,20 +36,16 @@ func (l sendLoad) request(topic string, queue int) prepared {
 }
 
 func (l sendLoad) variant(topic string, queue int, producer string) prepared {
-	code, body := wire.SendMessageV2, bytes.Repeat([]byte("x"), l.size)
+	body := filler(l.size)
 	drawProperties := func() string {
 		return wire.Properties("UNIQ_KEY", producer+"00000000", "TAGS", "TagA", "KEYS", drawKey(), "WAIT", "true")
 	}
 	properties := drawProperties()
 	if l.batch > 1 {
 		items := lists.Of(l.batch, func(int) wire.BatchItem { return wire.BatchItem{Body: body, Properties: drawProperties()} })
-		code, body, properties = wire.SendBatchMessage, wire.Batch(items...), ""
+		body, properties = wire.Batch(items...), ""
 	}
-	p := prepare(code, map[string]string{
-		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
-		"g": "1796000000000", "h": "0", "i": properties, "j": "0", "k": "false", "m": strconv.FormatBool(l.batch > 1),
-		"n": "broker-a",
-	}, body)
+	p := prepareSend(topic, queue, body, properties, "m", strconv.FormatBool(l.batch > 1))
 	counters, at := make([]int, l.batch), 0
 	for i := range counters {
 		at += bytes.Index(p.frame[at:], []byte(producer)) + len(producer)
@@ -75,8 +71,7 @@ func (l sendLoad) send(t *testing.T, s subject, topic string, queues, total int)
 	if l.batch > 1 {
 		inFlight = max(4, 16/queues)
 	}
-	refused, err := pipeline(s.broker, requests, inFlight, total/queues/l.batch)
-	require.True(t, err == nil && refused <= 0, "%s: %d sends to %s were refused, error %v", s.kind, refused, topic, err)
+	pipeline(t, s.broker, requests, inFlight, total/queues/l.batch)
 }
 
 // round sends while a consumer waits on each queue, and stops the clock when the queues hold the last message.
@@ -90,18 +85,12 @@ func (l sendLoad) round(t *testing.T, s subject, topic string, total int) sample
 	}
 	before, start := s.cpu(t), time.Now()
 	l.send(t, s, topic, conns, total)
-	for i := range conns {
-		for s.kind != nullKind && c.MaxOffset(t, topic, i) < int64(total/conns) {
-			time.Sleep(time.Millisecond)
-		}
+	if s.kind != nullKind {
+		awaitStored(t, c, topic, total, time.Millisecond)
 	}
 	wall := time.Since(start)
 	s.flushed()
 	return sample{messages: total, wall: wall, cpu: s.cpu(t) - before}
-}
-
-func sendRound(t *testing.T, target *peer.Target, topic string, load sendLoad, total int) sample {
-	return load.round(t, subjectOf(target), topic, total)
 }
 
 // waitOnQueues parks a long poll on every queue with a tag that no message has, so that
@@ -110,12 +99,12 @@ func waitOnQueues(t *testing.T, target *peer.Target, topic string) (stop func())
 	t.Helper()
 	c := wire.Dial(t, target.BrokerAddr)
 	for i := range conns {
-		err := c.Write(mustFrame(t, wire.PullMessage, i+1, map[string]string{
+		pull := prepare(wire.PullMessage, map[string]string{
 			"consumerGroup": "BenchWaiter", "topic": topic, "queueId": strconv.Itoa(i), "queueOffset": "0",
 			"maxMsgNums": "32", "sysFlag": strconv.Itoa(wire.PullSuspend | wire.PullSubscription), "commitOffset": "0",
 			"suspendTimeoutMillis": "60000", "subVersion": "0", "subscription": "NoSuchTag", "expressionType": "TAG",
-		}))
-		require.NoError(t, err)
+		}, nil)
+		require.NoError(t, c.Write(pull.number(nil, i)))
 	}
 	return c.Close
 }

@@ -1,19 +1,18 @@
 package bench
 
 import (
-	"io"
-	"net/http"
 	"os"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // serverKinds returns ours and, unless WHEELMQ_BENCH_PEER=0, the real one.
@@ -33,22 +32,47 @@ func bothServers(t *testing.T, conf map[string]string) (servers []*peer.Target) 
 	return servers
 }
 
+// createTopics makes topics with a queue for each connection.
+func createTopics(t *testing.T, target *peer.Target, topics ...string) {
+	for _, topic := range topics {
+		subjectOf(target).createTopic(t, topic, conns)
+	}
+}
+
+// awaitStored waits until each queue holds its share of the messages.
+func awaitStored(t *testing.T, c *wire.Conn, topic string, total int, pause time.Duration) {
+	for queue := range conns {
+		for c.MaxOffset(t, topic, queue) < int64(total/conns) {
+			time.Sleep(pause)
+		}
+	}
+}
+
+// warmRounds measures each load on each server in turn, and returns the best samples of each load by the server's kind.
+// The first round warms the servers up and is not counted.
+func warmRounds(servers []*peer.Target, loads int, measure func(target *peer.Target, load, round int) sample) []map[string]sample {
+	results := lists.Of(loads, func(int) map[string]sample { return make(map[string]sample) })
+	for round := range rounds + 1 {
+		for load, kept := range results {
+			for _, target := range servers {
+				s := measure(target, load, round)
+				if round == 1 || (round > 1 && s.perMessage() < kept[target.Kind].perMessage()) {
+					kept[target.Kind] = s
+				}
+			}
+		}
+	}
+	return results
+}
+
 // metric is the value of one of our server's metrics, or the first of several; name may end with labels as
 // they are written behind those that all of a broker's metrics have.
 func metric(t *testing.T, target *peer.Target, name string) float64 {
 	t.Helper()
-	reply := require.Value(http.Get("http://" + target.HTTPAddr + "/metrics"))(t)
-	defer reply.Body.Close()
-	text := require.Value(io.ReadAll(reply.Body))(t)
-	for line := range strings.SplitSeq(string(text), "\n") {
-		found, labels, _ := strings.Cut(name, "{")
-		rest, ok := strings.CutPrefix(line, found+"{")
-		if _, value, _ := strings.Cut(rest, "} "); ok && strings.Contains(rest, strings.TrimSuffix(labels, "}")) {
-			return require.Value(strconv.ParseFloat(value, 64))(t)
-		}
-	}
-	t.Fatalf("no metric %s", name)
-	return 0
+	name, labels, _ := strings.Cut(strings.TrimSuffix(name, "}"), "{")
+	value, found := peer.Metric(t, target.HTTPAddr, name, labels)
+	require.True(t, found, "no metric %s{%s}", name, labels)
+	return value
 }
 
 // flushed waits for what a server does behind a round, so that its cost is counted: the flush

@@ -116,10 +116,7 @@ func startSoak(t *testing.T, total int64) *soak {
 	if s.Begin == 0 {
 		s.Begin = s.clock.now()
 	}
-	c := wire.Dial(t, s.target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, soakTopic, conns)
-	c.MustCreateTopic(t, "SoakPlain", conns)
+	createTopics(t, s.target, soakTopic, "SoakPlain")
 	s.plain = s.plainRate(min(soakChunk, total/10))
 	s.idle = rssAnon(t, s.target.PIDs())
 	return s
@@ -185,9 +182,7 @@ func (s *soak) send(numbers stretch) (sends float64, taken sample) {
 		inFlight /= 4 // the server lets only so many wait for the table of keys
 	}
 	start, cpu := time.Now(), cpuTime(s.t, s.target.PIDs())
-	refused := require.Value(pipeline(s.target.BrokerAddr, requests, inFlight, int(size/conns)))(s.t)
-	require.AtMost(s.t, refused, 0)
-	sent := time.Since(start)
+	sent := pipeline(s.t, s.target.BrokerAddr, requests, inFlight, int(size/conns))
 	awaitTakenIn(s.t, s.target)
 	return float64(size) / sent.Seconds(), sample{messages: int(size), wall: time.Since(start), cpu: cpuTime(s.t, s.target.PIDs()) - cpu}
 }
@@ -235,10 +230,7 @@ func (s *soak) guard(need int64) {
 func (s *soak) plainRate(size int64) float64 {
 	s.t.Helper()
 	requests := lists.Of(conns, func(queue int) prepared { return plain("SoakPlain", queue, 1) })
-	start := time.Now()
-	refused, err := pipeline(s.target.BrokerAddr, requests, soakDepth, int(size/conns))
-	require.True(s.t, err == nil && refused <= 0, "%d plain sends were refused: %v", refused, err)
-	took := time.Since(start)
+	took := pipeline(s.t, s.target.BrokerAddr, requests, soakDepth, int(size/conns))
 	return float64(size/conns*conns) / took.Seconds()
 }
 
@@ -290,11 +282,7 @@ func soakTimer(queue int, named bool, of func(n int) (number, delay int64)) prep
 	if named {
 		props = append(props, "WMQ_TIMER_KEY", namesKey)
 	}
-	p := prepare(wire.SendMessageV2, map[string]string{
-		"a": "BenchProducer", "b": soakTopic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
-		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties(props...),
-	}, []byte("x"))
+	p := prepareSend(soakTopic, queue, filler(1), wire.Properties(props...))
 	key := bytes.Index(p.frame, []byte(soakKey))
 	delay := bytes.Index(p.frame, []byte(soakDelay))
 	name := bytes.Index(p.frame, []byte(namesKey)) + len(namesKey)
@@ -307,14 +295,6 @@ func soakTimer(queue int, named bool, of func(n int) (number, delay int64)) prep
 		}
 	}
 	return p
-}
-
-// digits writes a number with leading zeros.
-func digits(b []byte, n int64) {
-	for i := len(b) - 1; i >= 0; i-- {
-		b[i] = byte('0' + n%10)
-		n /= 10
-	}
 }
 
 // deliver turns the clock until the timers of so many hours are due, and checks each of them: there
@@ -331,39 +311,31 @@ func (s *soak) deliver(hours time.Duration) {
 		now = s.clock.advance(min(10*time.Minute, time.Duration(until-now)*time.Millisecond))
 	}
 	took := time.Since(begin)
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	got := 0
-	for queue := range conns {
-		wg.Go(func() {
-			n := s.check(queue, until)
-			mu.Lock()
-			defer mu.Unlock()
-			got += n
-		})
-	}
-	wg.Wait()
+	var got atomic.Int64
+	together(s.t, conns, func(queue int) error {
+		n, err := s.check(queue, until)
+		got.Add(int64(n))
+		return err
+	})
 	fmt.Printf("\nthe clock went on to the first in %v; %d timers of %v were delivered in %v, each once and at its millisecond: %.0f/s\n",
-		near.Round(time.Millisecond), got, hours, took.Round(time.Millisecond), float64(got)/took.Seconds())
-	s.pending(s.Sent - int64(got))
+		near.Round(time.Millisecond), got.Load(), hours, took.Round(time.Millisecond), float64(got.Load())/took.Seconds())
+	s.pending(s.Sent - got.Load())
 }
 
 // check compares what a queue has with what is due by an instant.
-func (s *soak) check(queue int, until int64) int {
+func (s *soak) check(queue int, until int64) (int, error) {
 	c := wire.Dial(s.t, s.target.BrokerAddr)
 	defer c.Close()
 	var have []int64
 	for end := c.MaxOffset(s.t, soakTopic, queue); int64(len(have)) < end; {
 		got := c.MustPull(s.t, wire.Pull{Group: "SoakReader", Topic: soakTopic, QueueID: queue, Offset: int64(len(have)), MaxMsgNums: 32})
 		if len(got.Messages) == 0 {
-			s.t.Errorf("queue %d: nothing at offset %d of %d", queue, len(have), end)
-			return len(have)
+			return 0, fmt.Errorf("queue %d: nothing at offset %d of %d", queue, len(have), end)
 		}
 		for i := range got.Messages {
-			number, err := soakNumber(&got.Messages[i])
+			number, err := strconv.ParseInt(strings.TrimPrefix(got.Messages[i].Properties["UNIQ_KEY"], soakKey[:len(soakKey)/2]), 10, 64)
 			if err != nil {
-				s.t.Error(err)
-				return len(have)
+				return 0, fmt.Errorf("UNIQ_KEY of a copy: %w", err)
 			}
 			if at := got.Messages[i].StoreTimestamp; at != s.due(number) || at > until {
 				s.t.Errorf("timer %d is due at %d and was stored at %d", number, s.due(number), at)
@@ -372,25 +344,14 @@ func (s *soak) check(queue int, until int64) int {
 		}
 	}
 	s.compare(queue, until, have)
-	return len(have)
-}
-
-func soakNumber(m *wire.Message) (int64, error) {
-	key := m.Properties["UNIQ_KEY"]
-	number, err := strconv.ParseInt(strings.TrimPrefix(key, soakKey[:len(soakKey)/2]), 10, 64)
-	if err != nil {
-		return 0, fmt.Errorf("UNIQ_KEY %q of a copy: %w", key, err)
-	}
-	return number, nil
+	return len(have), nil
 }
 
 // compare wants each number of a queue that is due once. Numbers of a chunk that a run was broken
 // off in may be there.
 func (s *soak) compare(queue int, until int64, have []int64) {
 	slices.Sort(have)
-	if kept := slices.Compact(slices.Clone(have)); len(kept) != len(have) {
-		s.t.Errorf("queue %d: %d timers were delivered twice", queue, len(have)-len(kept))
-	}
+	assert.Equal(s.t, len(have)-len(slices.Compact(slices.Clone(have))), 0, "queue %d: timers that were delivered twice", queue)
 	missing := 0
 	for _, c := range s.Chunks {
 		for n := c.From + int64(queue); n < c.To; n += conns {

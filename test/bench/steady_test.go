@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -150,11 +151,7 @@ func (r *steadyRun) awaitAll(t *testing.T, s subject) {
 		r.unread.Wait()
 		close(done)
 	}()
-	select {
-	case <-done:
-	case <-time.After(2 * time.Minute):
-		t.Fatalf("%s: %s: answers or messages are missing", s.kind, r.name)
-	}
+	await.Receive(t, s.kind+": the answers and messages of "+r.name, done)
 }
 
 func (r *steadyRun) consume(t *testing.T, s subject) {

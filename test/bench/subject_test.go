@@ -33,11 +33,8 @@ func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
 	if envInt("WHEELMQ_BENCH_FLOOR", 1) == 0 {
 		return subjects
 	}
-	port := require.Value(peer.FreePort())(t)
-	addr := peer.Address(port)
-	pid := startNull(t, addr)
-	waitListening(t, addr)
-	return append(subjects, subject{kind: nullKind, broker: addr, nameServer: addr, pids: []int{pid}})
+	addr, pids := startSelf(t, nullEnv)
+	return append(subjects, subject{kind: nullKind, broker: addr, nameServer: addr, pids: pids})
 }
 
 func (s subject) createTopic(t *testing.T, topic string, queues int) {
@@ -54,8 +51,7 @@ func (s subject) createTopic(t *testing.T, topic string, queues int) {
 func (s subject) configure(t *testing.T, setting string) {
 	c := wire.Dial(t, s.broker)
 	defer c.Close()
-	reply := c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting))
-	require.Equal(t, reply.Code, wire.Success, "%s refused %s: %v", s.kind, setting, reply)
+	c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting)).Must(t)
 }
 
 // backlog returns a topic with messages of 128 B. They were sent one by one, so the queues interleave in the log.

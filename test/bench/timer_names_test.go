@@ -1,19 +1,15 @@
 package bench
 
 import (
-	"bytes"
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"os/exec"
 	"slices"
-	"strconv"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -36,13 +32,8 @@ func TestTimerNames(t *testing.T) {
 	total := envInt("WHEELMQ_BENCH_NAMES", sized(10_000_000, 500_000)) / conns * conns
 	r := &namesRun{t: t, total: total, target: peer.StartForBenchmark(t, peer.Ours, nil)}
 	defer r.target.Stop()
-	if need, free := int64(total)*900+4<<30, freeSpace(t, r.target.StoreDir); free < need {
-		t.Skipf("%d named timers need %d GiB of disk, %d are free", total, need>>30, free>>30)
-	}
-	c := wire.Dial(t, r.target.BrokerAddr)
-	c.MustCreateTopic(t, namesTopic, conns)
-	c.MustCreateTopic(t, namesTopic+"Due", conns)
-	c.Close()
+	needSpace(t, r.target, int64(total)*900+4<<30)
+	createTopics(t, r.target, namesTopic, namesTopic+"Due")
 
 	fmt.Printf("\n| %d named timers | per s | CPU µs each | written B each | RssAnon MiB | its peak |\n|---|---|---|---|---|---|\n", total)
 	some := min(total/2, 2_000_000) / conns * conns
@@ -76,12 +67,8 @@ func (r *namesRun) request(topic string, queue int, key func(queue, n int) int, 
 	if cancel {
 		props = append(props[:6], "WMQ_TIMER_CANCEL", "true")
 	}
-	p := prepare(wire.SendMessageV2, map[string]string{
-		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
-		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a", "i": wire.Properties(props...),
-	}, []byte("close the order"))
-	end := func(text string) int { return bytes.Index(p.frame, []byte(text)) + len(text) }
-	keyEnd, idEnd, dueEnd := end(namesKey), end(namesID), end(namesDueAt)
+	p := prepareSend(topic, queue, []byte("close the order"), wire.Properties(props...))
+	keyEnd, idEnd, dueEnd := p.behind(namesKey), p.behind(namesID), p.behind(namesDueAt)
 	p.patch = func(frame []byte, n int) {
 		digits(frame[keyEnd-10:keyEnd], int64(key(queue, n)))
 		digits(frame[idEnd-24:idEnd], r.ids.Add(1))
@@ -94,9 +81,7 @@ func (r *namesRun) request(topic string, queue int, key func(queue, n int) int, 
 
 func (r *namesRun) send(topic string, count int, key func(queue, n int) int, due func() int64, cancel bool) {
 	r.t.Helper()
-	requests := lists.Of(conns, func(queue int) prepared { return r.request(topic, queue, key, due, cancel) })
-	refused := require.Value(pipeline(r.target.BrokerAddr, requests, depth, count/conns))(r.t)
-	require.AtMost(r.t, refused, 0)
+	flood(r.t, r.target, count, func(queue int) prepared { return r.request(topic, queue, key, due, cancel) })
 }
 
 // row measures sends until they are taken in, and their cost until they are in a checkpoint.
@@ -143,7 +128,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 	r.t.Helper()
 	nc := require.Value(net.Dial("tcp", r.target.BrokerAddr))(r.t)
 	defer nc.Close()
-	request, replies := r.request(namesTopic, 0, r.anyKey, inAnHour, false), replyCounter{r: nc, buf: make([]byte, 256<<10)}
+	request, replies := r.request(namesTopic, 0, r.anyKey, inAnHour, false), newReplyCounter(nc)
 	var out []byte
 	start, sent, answered := time.Now(), 0, 0
 	for ; time.Now().Before(end); time.Sleep(time.Millisecond) {
@@ -153,10 +138,7 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 		}
 		require.Value(nc.Write(out))(r.t)
 		for answered < sent {
-			n, refused, err := replies.next()
-			if answered += n; err != nil || refused > 0 {
-				r.t.Fatalf("%d replacements were refused: %v", refused, err)
-			}
+			answered += require.Value(replies.next())(r.t)
 		}
 	}
 	return float64(sent) / time.Since(start).Seconds()
@@ -165,15 +147,10 @@ func (r *namesRun) replaceUntil(end time.Time) float64 {
 // find times the whole command, with the start of its process.
 func (r *namesRun) find() {
 	r.t.Helper()
-	binary := require.Value(peer.Binary())(r.t)
 	var times []time.Duration
 	for range 9 {
 		key, start := fmt.Sprintf("order-%010d", rand.IntN(r.total)), time.Now()
-		out, err := exec.CommandContext(r.t.Context(), binary, "timers", "find", key, "--http", r.target.HTTPAddr).CombinedOutput()
-		if err != nil {
-			r.t.Errorf("timers find %s: %v: %s", key, err, out)
-			return
-		}
+		peer.MustRun(r.t, "timers", "find", key, "--http", r.target.HTTPAddr)
 		times = append(times, time.Since(start))
 	}
 	slices.Sort(times)

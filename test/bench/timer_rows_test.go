@@ -93,8 +93,7 @@ func (r *burstRun) measure(total int) timerBurst {
 	topic, after := "TimerBurst"+strconv.Itoa(r.rounds), max(total/100, conns)
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
-	c.MustCreateTopic(t, topic, conns)
-	c.MustCreateTopic(t, topic+"After", conns)
+	createTopics(t, target, topic, topic+"After")
 	due := time.Now().Add(2500*time.Millisecond + (time.Duration(total)*r.perSend+r.warming)*3/2).UnixMilli()
 	sendTimers(t, target, topic+"After", after, 128, func(n int) int64 { return due + 1000 + int64(n%1000) })
 	r.perSend = sendTimers(t, target, topic, total, 128, func(int) int64 { return due }) / time.Duration(total)
@@ -104,11 +103,7 @@ func (r *burstRun) measure(total int) timerBurst {
 	inTime := time.Now().UnixMilli() <= due-1000
 	time.Sleep(time.Until(time.UnixMilli(due - 500)))
 	before := cpuTime(t, target.PIDs())
-	for i := range conns {
-		for c.MaxOffset(t, topic, i) < int64(total/conns) {
-			time.Sleep(50 * time.Millisecond)
-		}
-	}
+	awaitStored(t, c, topic, total, 50*time.Millisecond)
 	if !inTime {
 		require.False(t, r.rounds >= 10, "%s: sending took until the timers were due", target.Kind)
 		return r.measure(total)

@@ -6,13 +6,11 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -23,11 +21,7 @@ const placeholder = "1999999999999"
 
 // timers is a request whose n-th copy is due at due(n), ms since 1970.
 func timers(topic string, queue, body int, due func(n int) int64) prepared {
-	p := prepare(wire.SendMessageV2, map[string]string{
-		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
-		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "WAIT", "true", "TIMER_DELIVER_MS", placeholder),
-	}, []byte(strings.Repeat("x", body)))
+	p := prepareSend(topic, queue, filler(body), wire.Properties("UNIQ_KEY", someID, "WAIT", "true", "TIMER_DELIVER_MS", placeholder))
 	at := bytes.Index(p.frame, []byte(placeholder))
 	p.patch = func(frame []byte, n int) {
 		strconv.AppendInt(frame[at:at], due(n), 10)
@@ -38,33 +32,24 @@ func timers(topic string, queue, body int, due func(n int) int64) prepared {
 // sendTimers stores timers over all queues; due is given the number of a message of one queue.
 func sendTimers(t *testing.T, target *peer.Target, topic string, total, body int, due func(n int) int64) time.Duration {
 	t.Helper()
-	requests := lists.Of(conns, func(i int) prepared { return timers(topic, i, body, due) })
-	start := time.Now()
-	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
-	require.AtMost(t, refused, 0, target.Kind)
-	return time.Since(start)
+	return flood(t, target, total, func(i int) prepared { return timers(topic, i, body, due) })
 }
 
 // arrivals are the instants at which the copies of a topic were stored, less those at which they
 // were due, once all are there.
 func arrivals(t *testing.T, target *peer.Target, topic string, total int, limit time.Duration) (late []time.Duration) {
 	t.Helper()
-	var mu sync.Mutex
-	var wg sync.WaitGroup
-	for queue := range conns {
-		wg.Go(func() {
-			mine := arrivalsOf(t, target, topic, queue, total/conns, limit)
-			mu.Lock()
-			defer mu.Unlock()
-			late = append(late, mine...)
-		})
-	}
-	wg.Wait()
+	ofQueue := make([][]time.Duration, conns)
+	together(t, conns, func(queue int) (err error) {
+		ofQueue[queue], err = arrivalsOf(t, target, topic, queue, total/conns, limit)
+		return err
+	})
+	late = slices.Concat(ofQueue...)
 	require.Equal(t, len(late), total/conns*conns, "%s: %d of %d timers arrived", target.Kind, len(late), total)
 	return late
 }
 
-func arrivalsOf(t *testing.T, target *peer.Target, topic string, queue, total int, limit time.Duration) (late []time.Duration) {
+func arrivalsOf(t *testing.T, target *peer.Target, topic string, queue, total int, limit time.Duration) (late []time.Duration, err error) {
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
 	for deadline := time.Now().Add(limit); len(late) < total && time.Now().Before(deadline); {
@@ -76,34 +61,23 @@ func arrivalsOf(t *testing.T, target *peer.Target, topic string, queue, total in
 		for _, m := range got.Messages {
 			due, err := strconv.ParseInt(m.Properties["TIMER_DELIVER_MS"], 10, 64)
 			if err != nil {
-				t.Errorf("TIMER_DELIVER_MS of a copy: %v", err)
-				return late
+				return nil, fmt.Errorf("TIMER_DELIVER_MS of a copy: %w", err)
 			}
 			late = append(late, time.Duration(m.StoreTimestamp-due)*time.Millisecond)
 		}
 	}
-	return late
+	return late, nil
 }
 
 func plain(topic string, queue, body int) prepared {
-	return prepare(wire.SendMessageV2, map[string]string{
-		"a": "BenchProducer", "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "0",
-		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties("UNIQ_KEY", "7F0000010000000000000000000000000", "WAIT", "true"),
-	}, []byte(strings.Repeat("x", body)))
+	return prepareSend(topic, queue, filler(body), wire.Properties("UNIQ_KEY", someID, "WAIT", "true"))
 }
 
 // sendPlain stores messages over all queues of a topic, which it makes.
-func sendPlain(t *testing.T, target *peer.Target, topic string, total, body int) time.Duration {
+func sendPlain(t *testing.T, target *peer.Target, topic string, total, body int) {
 	t.Helper()
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, topic, conns)
-	requests := lists.Of(conns, func(i int) prepared { return plain(topic, i, body) })
-	start := time.Now()
-	refused := require.Value(pipeline(target.BrokerAddr, requests, depth, total/conns))(t)
-	require.AtMost(t, refused, 0, target.Kind)
-	return time.Since(start)
+	createTopics(t, target, topic)
+	flood(t, target, total, func(i int) prepared { return plain(topic, i, body) })
 }
 
 // span is when the first and the last message of a topic were stored, ms.
@@ -155,9 +129,7 @@ func TestTimerPrecision(t *testing.T) {
 func precision(t *testing.T, target *peer.Target, total, load int) {
 	t.Helper()
 	topic := fmt.Sprintf("TimerPrecision%d", load)
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, topic, conns)
+	createTopics(t, target, topic)
 	start := time.Now().UnixMilli()
 	stop := make(chan struct{})
 	bare := sleepers(stop)
@@ -179,9 +151,7 @@ func precision(t *testing.T, target *peer.Target, total, load int) {
 
 // plainLoad sends about so many messages a second until stop.
 func plainLoad(t *testing.T, target *peer.Target, perSecond int, stop <-chan struct{}) {
-	c := wire.Dial(t, target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, "TimerLoad", 1)
+	subjectOf(target).createTopic(t, "TimerLoad", 1)
 	request := plain("TimerLoad", 0, 128)
 	for next := time.Now(); ; next = next.Add(10 * time.Millisecond) {
 		select {
@@ -189,8 +159,7 @@ func plainLoad(t *testing.T, target *peer.Target, perSecond int, stop <-chan str
 			return
 		case <-time.After(time.Until(next)):
 		}
-		if _, err := pipeline(target.BrokerAddr, []prepared{request}, depth, perSecond/100); err != nil {
-			t.Error(err)
+		if !assert.NoError(t, pipelineOne(target.BrokerAddr, request, depth, perSecond/100)) {
 			return
 		}
 	}
@@ -225,10 +194,8 @@ func startScaleRun(t *testing.T, body, total int) *scaleRun {
 	t.Helper()
 	r := &scaleRun{t: t, body: body, total: total / conns * conns,
 		target: peer.StartForBenchmark(t, peer.Ours, map[string]string{"timerMaxDelaySec": strconv.Itoa(400 * 24 * 3600)})}
-	r.room()
-	c := wire.Dial(t, r.target.BrokerAddr)
-	defer c.Close()
-	c.MustCreateTopic(t, "TimerScale", conns)
+	needSpace(t, r.target, int64(r.total)*int64(r.body+400)*5/2+4<<30) // the log, the timers' own files and the pages of both
+	createTopics(t, r.target, "TimerScale")
 	return r
 }
 
@@ -243,15 +210,6 @@ func timerScale(t *testing.T, over time.Duration, body, total int) {
 	fmt.Printf("| %d | %.0f h | %d | %.1f | %.1f | %.1f |", r.total, over.Hours(), body, mib(rssAnon(t, r.target.PIDs())-base),
 		mib(peak.max.Load()-base), float64(diskParts(t, r.target)["timer"]-filesBefore)/float64(r.total))
 	r.restarts()
-}
-
-// room ends the test when the disk is too small: the log, the timers' own files and the pages of both.
-func (r *scaleRun) room() {
-	r.t.Helper()
-	need := int64(r.total)*int64(r.body+400)*5/2 + 4<<30
-	if free := freeSpace(r.t, r.target.StoreDir); free < need {
-		r.t.Skipf("%d timers of %d bytes need %d GiB of disk, %d are free", r.total, r.body, need>>30, free>>30)
-	}
 }
 
 // cost is a sample with the bytes that were written for each message.

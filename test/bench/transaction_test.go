@@ -8,11 +8,9 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -123,14 +121,7 @@ func transactionRound(t *testing.T, target *peer.Target, topic string, how, tota
 	stop := waitOnQueues(t, target, topic)
 	defer stop()
 	before, start, asideBefore := cpuTime(t, target.PIDs()), time.Now(), aside(t, target)
-	var wg sync.WaitGroup
-	for i := range conns {
-		wg.Go(func() {
-			err := deal(target.BrokerAddr, prepareHalf(topic, i), how, total/conns)
-			assert.NoError(t, err, "%s: %s/%d: %v", target.Kind, topic, i, err)
-		})
-	}
-	wg.Wait()
+	together(t, conns, func(i int) error { return deal(target.BrokerAddr, prepareHalf(topic, i), how, total/conns) })
 	want := int64(0)
 	if how == wire.CommitTransaction {
 		want = int64(total / conns)
@@ -140,25 +131,16 @@ func transactionRound(t *testing.T, target *peer.Target, topic string, how, tota
 	}
 	wall := time.Since(start)
 	flushed()
-	if t.Failed() {
-		t.FailNow()
-	}
 	s = sample{messages: total / conns * conns, wall: wall, cpu: cpuTime(t, target.PIDs()) - before}
 	return s, aside(t, target) - asideBefore
 }
 
-const (
-	transactionGroup = "BenchProducer"
-	transactionKey   = "7F0000010000000000000000000000000"
-)
+const transactionGroup = "BenchProducer"
 
 // prepareHalf is a half message of 128 B.
 func prepareHalf(topic string, queue int) prepared {
-	return prepare(wire.SendMessageV2, map[string]string{
-		"a": transactionGroup, "b": topic, "c": "TBW102", "d": "4", "e": strconv.Itoa(queue), "f": "4",
-		"g": "1796000000000", "h": "0", "j": "0", "k": "false", "m": "false", "n": "broker-a",
-		"i": wire.Properties("UNIQ_KEY", transactionKey, "TAGS", "TagA", "KEYS", "key-1", "WAIT", "true", "TRAN_MSG", "true", "PGROUP", transactionGroup),
-	}, []byte(strings.Repeat("x", 128)))
+	properties := wire.Properties("UNIQ_KEY", someID, "TAGS", "TagA", "KEYS", "key-1", "WAIT", "true", "TRAN_MSG", "true", "PGROUP", transactionGroup)
+	return prepareSend(topic, queue, filler(128), properties, "f", strconv.Itoa(wire.TransactionPrepared))
 }
 
 // ending is an END_TRANSACTION whose numbers are written in place.
@@ -174,7 +156,7 @@ func prepareEnding(how int) ending {
 	queueOffset, logOffset := strings.Repeat("1", offsetDigits), strings.Repeat("2", offsetDigits)
 	p := prepare(wire.EndTransaction, map[string]string{
 		"producerGroup": transactionGroup, "tranStateTableOffset": queueOffset, "commitLogOffset": logOffset,
-		"commitOrRollback": strconv.Itoa(how), "fromTransactionCheck": "false", "msgId": transactionKey, "transactionId": transactionKey,
+		"commitOrRollback": strconv.Itoa(how), "fromTransactionCheck": "false", "msgId": someID, "transactionId": someID,
 	}, nil)
 	return ending{p, bytes.Index(p.frame, []byte(queueOffset)), bytes.Index(p.frame, []byte(logOffset))}
 }
@@ -183,16 +165,9 @@ func prepareEnding(how int) ending {
 func (e *ending) of(dst []byte, n int, queueOffset, logOffset int64) []byte {
 	start := len(dst)
 	dst = e.number(dst, n)
-	putOffset(dst[start+e.queueOffset:], queueOffset)
-	putOffset(dst[start+e.logOffset:], logOffset)
+	digits(dst[start+e.queueOffset:][:offsetDigits], queueOffset)
+	digits(dst[start+e.logOffset:][:offsetDigits], logOffset)
 	return dst
-}
-
-func putOffset(dst []byte, n int64) {
-	for i := offsetDigits - 1; i >= 0; i-- {
-		dst[i] = byte('0' + n%10)
-		n /= 10
-	}
 }
 
 // deal makes total transactions over one connection, depth of them in flight: each half message is
@@ -204,7 +179,7 @@ func deal(addr string, half prepared, how, total int) error {
 	}
 	defer nc.Close()
 	end := prepareEnding(how)
-	in, have := make([]byte, 256<<10), 0
+	in := newReplyCounter(nc)
 	var out []byte
 	for sent, done, room := 0, 0, depth; done < total; {
 		for ; room > 0 && sent < total; room, sent = room-1, sent+1 {
@@ -214,25 +189,20 @@ func deal(addr string, half prepared, how, total int) error {
 			return err
 		}
 		out = out[:0]
-		n, err := nc.Read(in[have:])
-		if err != nil {
-			return err
-		}
-		have += n
-		at := 0
-		for frame := nextFrame(in[at:have]); frame != nil; frame = nextFrame(in[at:have]) {
-			at += len(frame)
+		_, err := in.each(func(frame []byte) error {
 			if !bytes.HasPrefix(frame[8:], okPrefix) {
 				return fmt.Errorf("refused: %q", frame[8:])
 			}
-			queueOffset, logOffset, isHalf := storedHalf(frame)
-			if isHalf {
+			if queueOffset, logOffset, isHalf := storedHalf(frame); isHalf {
 				out = end.of(out, done, queueOffset, logOffset)
-				continue
+			} else {
+				done, room = done+1, room+1
 			}
-			done, room = done+1, room+1
+			return nil
+		})
+		if err != nil {
+			return err
 		}
-		have = copy(in, in[at:have])
 	}
 	return nil
 }
@@ -251,27 +221,13 @@ func nextFrame(b []byte) []byte {
 
 // storedHalf reads the answer to a half message; the answer to an end has no such fields.
 func storedHalf(frame []byte) (queueOffset, logOffset int64, ok bool) {
-	text, ok := field(frame, `"queueOffset":"`)
-	if !ok {
-		return 0, 0, false
-	}
-	queueOffset, err := strconv.ParseInt(text, 10, 64)
-	if err != nil {
+	id := value(frame, `"msgId":"`)
+	if len(id) < 16 {
 		return 0, 0, false
 	}
 	// An offset message id ends with the log offset in hexadecimal.
-	id, _ := field(frame, `"msgId":"`)
-	logOffset, err = strconv.ParseInt(id[max(0, len(id)-16):], 16, 64)
-	return queueOffset, logOffset, err == nil
-}
-
-func field(frame []byte, name string) (value string, ok bool) {
-	_, rest, ok := bytes.Cut(frame, []byte(name))
-	if !ok {
-		return "", false
-	}
-	text, _, ok := bytes.Cut(rest, []byte(`"`))
-	return string(text), ok
+	logOffset, err := strconv.ParseInt(string(id[len(id)-16:]), 16, 64)
+	return int64(numberAfter(frame, `"queueOffset":"`)), logOffset, err == nil
 }
 
 // openLimit is how long a stage of TestTransactionOpen may take.
@@ -285,24 +241,14 @@ func TestTransactionOpen(t *testing.T) {
 	total := envInt("WHEELMQ_BENCH_OPEN", 1_000_000) / conns * conns
 	target := peer.StartForBenchmark(t, peer.Ours, nil)
 	const topic = "TransactionOpen"
-	c := wire.Dial(t, target.BrokerAddr)
-	c.MustCreateTopic(t, topic, conns)
+	createTopics(t, target, topic)
 	base, peak := rssAnon(t, target.PIDs()), watchMemory(target)
 	defer peak.end()
 	fmt.Printf("\n| half messages | when | RssAnon MiB | growth MiB | B each | %% of a core |\n|---|---|---|---|---|---|\n")
 	line := func(when string) { printOpen(t, target, total, base, when) }
-	requests := make([]prepared, conns)
-	for i := range requests {
-		requests[i] = prepareHalf(topic, i)
-	}
-	start := time.Now()
-	if refused, err := pipeline(target.BrokerAddr, requests, depth, total/conns); err != nil || refused > 0 {
-		t.Fatalf("%d refused, %v", refused, err)
-	}
-	line(fmt.Sprintf("stored, %.0f/s", float64(total)/time.Since(start).Seconds()))
-	if open := int(metric(t, target, "wheelmq_transaction_open")); open != total {
-		t.Fatalf("%d transactions are open, want %d", open, total)
-	}
+	took := flood(t, target, total, func(i int) prepared { return prepareHalf(topic, i) })
+	line(fmt.Sprintf("stored, %.0f/s", float64(total)/took.Seconds()))
+	require.Equal(t, int(metric(t, target, "wheelmq_transaction_open")), total, "open transactions")
 	const timeout = 7 * time.Second // the first check's, and some
 	time.Sleep(timeout)
 	line("due, no producer")
@@ -314,9 +260,7 @@ func TestTransactionOpen(t *testing.T) {
 	begun := time.Now()
 	target.Launch()
 	ready := time.Since(begun)
-	if open := int(metric(t, target, "wheelmq_transaction_open")); open != total {
-		t.Fatalf("%d transactions are open after a kill, want %d", open, total)
-	}
+	require.Equal(t, int(metric(t, target, "wheelmq_transaction_open")), total, "open transactions after a kill")
 	line(fmt.Sprintf("killed and ready in %d ms", ready.Milliseconds()))
 }
 

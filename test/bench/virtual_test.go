@@ -3,7 +3,6 @@ package bench
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -33,25 +32,17 @@ const patience = 20 * time.Minute
 // stands, ms. GET /test/clock would count all that pends, one by one.
 func (c *turner) advance(d time.Duration) int64 {
 	c.t.Helper()
-	var moved struct {
-		NowMs int64 `json:"nowMs"`
+	turn := func(d time.Duration) (int, string) {
+		return peer.HTTP(c.t, http.MethodPost, fmt.Sprint(c.target.HTTPAddr, "/test/clock/advance?ms=", d.Milliseconds()), "")
 	}
-	path := fmt.Sprintf("/test/clock/advance?ms=%d", d.Milliseconds())
-	if status := c.ask(path, &moved); status == http.StatusRequestTimeout {
-		return c.settle()
-	}
-	return moved.NowMs
-}
-
-// settle waits until all is delivered that is due where the clock stands.
-func (c *turner) settle() int64 {
-	c.t.Helper()
-	var moved struct {
-		NowMs int64 `json:"nowMs"`
-	}
-	for deadline := time.Now().Add(patience); c.ask("/test/clock/advance?ms=0", &moved) == http.StatusRequestTimeout; {
+	status, text := turn(d)
+	// A server that is not finished answers 408, and its clock has moved.
+	for deadline := time.Now().Add(patience); status == http.StatusRequestTimeout; status, text = turn(0) {
 		require.False(c.t, time.Now().After(deadline), "what is due is not delivered in %v", patience)
 	}
+	require.Equal(c.t, status, http.StatusOK, text)
+	var moved struct{ NowMs int64 }
+	require.NoError(c.t, json.Unmarshal([]byte(text), &moved), text)
 	return moved.NowMs
 }
 
@@ -65,24 +56,6 @@ func (c *turner) until(at int64) {
 	}
 }
 
-// ask posts a request, decodes its answer and returns its status: 200, or 408 for a server that is
-// not finished.
-func (c *turner) ask(path string, answer any) (status int) {
-	c.t.Helper()
-	request := require.Value(http.NewRequestWithContext(c.t.Context(), http.MethodPost, "http://"+c.target.HTTPAddr+path, nil))(c.t)
-	reply := require.Value(http.DefaultClient.Do(request))(c.t)
-	defer reply.Body.Close()
-	text, err := io.ReadAll(reply.Body)
-	switch {
-	case err == nil && reply.StatusCode == http.StatusRequestTimeout:
-	case err != nil || reply.StatusCode != http.StatusOK:
-		c.t.Fatalf("%s: %s %s (%v)", path, reply.Status, text, err)
-	default:
-		require.NoError(c.t, json.Unmarshal(text, answer), "%s in %s", path, text)
-	}
-	return reply.StatusCode
-}
-
 // deleteExpired is the request code of mqadmin's deleteExpiredCommitLog.
 const deleteExpired = 329
 
@@ -91,8 +64,7 @@ func expire(t *testing.T, target *peer.Target) {
 	t.Helper()
 	c := wire.Dial(t, target.BrokerAddr)
 	defer c.Close()
-	got := c.Call(t, deleteExpired, nil, nil)
-	require.Equal(t, got.Code, wire.Success, "deleteExpiredCommitLog: %d %s", got.Code, got.Remark)
+	c.Call(t, deleteExpired, nil, nil).Must(t)
 }
 
 // awaitTakenIn waits until the server has taken every timer out of the queue.

@@ -1,12 +1,10 @@
 package cases
 
 import (
-	"encoding/json"
 	"fmt"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -21,10 +19,8 @@ const (
 // attributesOf asks for a configuration and returns its attributes, in order.
 func attributesOf(t *testing.T, c *wire.Conn, code int, field, name string) string {
 	t.Helper()
-	answer := c.Call(t, code, map[string]string{field: name}, nil)
-	wantCode(t, "configuration", answer, wire.Success)
 	var config struct{ Attributes map[string]string }
-	require.NoError(t, json.Unmarshal(answer.Body, &config), "configuration: %s", answer.Body)
+	c.MustCall(t, code, map[string]string{field: name}, nil).Decode(t, &config)
 	return fmt.Sprint(config.Attributes)
 }
 

@@ -38,9 +38,8 @@ func breakStore(t *testing.T, target *peer.Target, c *wire.Conn, store, topic st
 
 func statusOf(t *testing.T, target *peer.Target, path string) int {
 	t.Helper()
-	reply := require.Value(http.Get("http://" + target.HTTPAddr + path))(t)
-	defer reply.Body.Close()
-	return reply.StatusCode
+	status, _ := peer.HTTP(t, http.MethodGet, target.HTTPAddr+path, "")
+	return status
 }
 
 func wantStored(t *testing.T, target *peer.Target, topic string, want int) {
@@ -51,15 +50,12 @@ func wantStored(t *testing.T, target *peer.Target, topic string, want int) {
 
 func TestBrokenStore_EndsTheProcess(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker dies of the fault")
-	}
+	peer.OnlyOurs(t, "the real broker dies of the fault")
 	dir, topic := t.TempDir(), suite.Name(t, "topic")
 	target, c := onDisk(t, dir, map[string]string{"diskSpaceWarningLevelRatio": "100"})
 	acknowledged := breakStore(t, target, c, filepath.Join(dir, "store"), topic)
-	if code := target.AwaitEnd(); code != 1 || !strings.Contains(target.Log(), "needs a restart") {
-		t.Errorf("exit code %d after\n%s", code, target.Log())
-	}
+	assert.Equal(t, target.AwaitEnd(), 1, "the exit code")
+	assert.Contains(t, target.Log(), "needs a restart")
 	target.Launch()
 	wantStored(t, target, topic, acknowledged)
 }
@@ -80,9 +76,7 @@ func TestBrokenStore_OfAFullDiskIsOpenedAgainWhenThereIsSpace(t *testing.T) {
 
 func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker keeps no reserve")
-	}
+	peer.OnlyOurs(t, "the real broker keeps no reserve")
 	const files = 256
 	target, c := onDisk(t, t.TempDir(), map[string]string{"diskSpaceWarningLevelRatio": "100", "flushDiskType": "SYNC_FLUSH"})
 	require.NoError(t, unix.Prlimit(target.PIDs()[0], unix.RLIMIT_NOFILE, &unix.Rlimit{Cur: files, Max: files}, nil))
@@ -113,7 +107,5 @@ func TestConnections_OfAllPortsLeaveDescriptorsForTheStore(t *testing.T) {
 		_, err := fresh.Pull(t.Context(), wire.Pull{Group: "flooded", Topic: "flooded0"})
 		return err == nil
 	})
-	if strings.Contains(target.Log(), unix.EMFILE.Error()) {
-		t.Errorf("descriptors have run out:\n%s", target.Log())
-	}
+	assert.False(t, strings.Contains(target.Log(), unix.EMFILE.Error()), "descriptors have run out:\n%s", target.Log())
 }

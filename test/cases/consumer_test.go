@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -28,26 +29,11 @@ func TestSendBack_PicksTheLevel(t *testing.T) {
 		})
 	}
 	wantCode(t, "send back with level -1", c.SendBack(t, group, topic, sent.CommitLogOffset, -1), wire.Success)
-	dead := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%DLQ%" + group, Suspend: wire.Timeout})
-	wantCopy(t, "dead letter", dead, topic, sent)
-
-	retry := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%RETRY%" + group, Suspend: wire.Timeout})
-	wantCopy(t, "retry after 1 s", retry, topic, sent)
-}
-
-func wantCopy(t *testing.T, what string, got wire.Pulled, topic string, origin wire.Sent) {
-	t.Helper()
-	if len(got.Messages) != 1 {
-		t.Errorf("%s: pulled %v, want one message", what, got.Frame)
-		return
-	}
-	m := got.Messages[0]
-	assert.Equal(t, string(m.Body), "again", what)
-	assert.Equal(t, m.ReconsumeTimes, 1, what)
-	for name, want := range map[string]string{
-		"RETRY_TOPIC": topic, "ORIGIN_MESSAGE_ID": origin.MsgID, "TAGS": "a", "KEYS": "k",
-	} {
-		assert.Equal(t, m.Properties[name], want, "%s: property %s", what, name)
+	for _, copies := range []string{"%DLQ%" + group, "%RETRY%" + group} { // the retry comes after 1 s
+		m := pullOne(t, c, copies, 0, 0)
+		assert.Equal(t, string(m.Body), "again", copies)
+		assert.Equal(t, m.ReconsumeTimes, 1, copies)
+		wantFields(t, m.Properties, map[string]string{"RETRY_TOPIC": topic, "ORIGIN_MESSAGE_ID": sent.MsgID, "TAGS": "a", "KEYS": "k"})
 	}
 }
 
@@ -58,15 +44,13 @@ func TestSendBackThatCannotWork_SaysSo(t *testing.T) {
 	join(t, c, group, topic)
 	const beyond = 1 << 45
 	answer := c.SendBack(t, group, topic, beyond, 1)
-	wantCode(t, "send back of nothing", answer, wire.SystemError)
-	want := fmt.Sprintf("look message by offset failed, %d", int64(beyond))
-	assert.Equal(t, answer.Remark, want, "remark")
+	wantAnswer(t, "send back of nothing", answer, wire.SystemError, fmt.Sprintf("look message by offset failed, %d", int64(beyond)))
 	// A group that nobody knows is created, so that the message is not lost.
 	unknown := suite.Name(t, "unknown")
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("again")})
 	wantCode(t, "send back of an unknown group", c.SendBack(t, unknown, topic, sent.CommitLogOffset, 1), wire.Success)
 	got := c.MustPull(t, wire.Pull{Group: unknown, Topic: "%RETRY%" + unknown, Suspend: wire.Timeout})
-	assert.EqualSlices(t, bodies(got.Messages), []string{"again"}, "the retry topic of the unknown group")
+	assert.EqualSlices(t, wire.Bodies(got.Messages), []string{"again"}, "the retry topic of the unknown group")
 }
 
 // TestQueueLocks_BelongToOneMember covers a report: queues stayed locked after their consumer had stopped.
@@ -105,28 +89,23 @@ func TestQueueLock_Expires(t *testing.T) {
 		return len(c.Lock(t, group, "second", queue)) == 1
 	})
 	assert.AtLeast(t, time.Since(begun), life, "second got it after")
-	got := c.Lock(t, group, "first", queue)
-	assert.Len(t, got, 0, "first got %v, which is the second's now", got)
+	assert.Len(t, c.Lock(t, group, "first", queue), 0, "first got what is the second's now")
 }
 
 // TestLeavingMember_IsNoticedAtOnce covers a report: a group did not notice that members left or joined.
 func TestLeavingMember_IsNoticedAtOnce(t *testing.T) {
 	watcher := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	watcher.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, watcher, 1), suite.Name(t, "group")
 	conns := map[string]*wire.Conn{}
-	var want []string
 	for _, id := range []string{"polite", "rude", "stays"} {
 		conns[id] = dialBroker(t)
 		conns[id].Heartbeat(t, wire.Member{ClientID: id, Group: group, Subscriptions: map[string]string{topic: "*"}})
-		want = append(want, id)
 	}
-	wantMembers(t, watcher, group, want...)
+	wantMembers(t, watcher, group, "polite", "rude", "stays")
 	stays := conns["stays"]
 	wantNotification(t, stays, group)
 
-	answer := conns["polite"].Call(t, wire.UnregisterClient, map[string]string{"clientID": "polite", "consumerGroup": group}, nil)
-	wantCode(t, "unregister", answer, wire.Success)
+	conns["polite"].MustCall(t, wire.UnregisterClient, map[string]string{"clientID": "polite", "consumerGroup": group}, nil)
 	wantMembers(t, watcher, group, "rude", "stays")
 	wantNotification(t, stays, group)
 
@@ -137,11 +116,9 @@ func TestLeavingMember_IsNoticedAtOnce(t *testing.T) {
 	})
 	wantNotification(t, stays, group)
 
-	answer = stays.Call(t, wire.UnregisterClient, map[string]string{"clientID": "stays", "consumerGroup": group}, nil)
-	wantCode(t, "unregister", answer, wire.Success)
-	_, answer = watcher.ConsumerIDs(t, group)
-	wantCode(t, "members of the empty group", answer, wire.SystemError)
-	assert.Equal(t, answer.Remark, "no consumer for this group, "+group, "remark")
+	stays.MustCall(t, wire.UnregisterClient, map[string]string{"clientID": "stays", "consumerGroup": group}, nil)
+	_, answer := watcher.ConsumerIDs(t, group)
+	wantAnswer(t, "members of the empty group", answer, wire.SystemError, "no consumer for this group, "+group)
 }
 
 func wantMembers(t *testing.T, c *wire.Conn, group string, want ...string) {
@@ -156,14 +133,10 @@ func wantMembers(t *testing.T, c *wire.Conn, group string, want ...string) {
 // with it.
 func wantNotification(t *testing.T, c *wire.Conn, group string) {
 	t.Helper()
-	select {
-	case f := <-c.Requests():
-		assert.Equal(t, f.Code, wire.NotifyIDsChanged, f)
-		assert.Equal(t, f.Ext["consumerGroup"], group, f)
-		assert.NotEqual(t, f.Flag&wire.FlagOneway, 0, "the notification is not oneway: the broker waits for an answer")
-	case <-time.After(wire.Timeout):
-		t.Errorf("no notification of the change of %s", group)
-	}
+	f := await.Receive(t, "a notification of the change of "+group, c.Requests())
+	assert.Equal(t, f.Code, wire.NotifyIDsChanged, f)
+	assert.Equal(t, f.Ext["consumerGroup"], group, f)
+	assert.NotEqual(t, f.Flag&wire.FlagOneway, 0, "the notification is not oneway: the broker waits for an answer")
 	for quiet := time.After(300 * time.Millisecond); ; {
 		select {
 		case <-c.Requests():

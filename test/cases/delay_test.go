@@ -1,7 +1,6 @@
 package cases
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,15 +33,11 @@ func TestDelayLevelAboveMaximum_IsClamped(t *testing.T) {
 	suite.Eventually(t, wire.Timeout, "the schedule queue of level 18 grows by 1", func() bool {
 		return c.MaxOffset(t, wire.ScheduleTopic, maxLevel-1) == before+1
 	})
-	stored, answer := c.View(t, sent.CommitLogOffset)
-	wantCode(t, "view", answer, wire.Success)
+	stored := c.MustView(t, sent.CommitLogOffset)
 	assert.Equal(t, stored.Topic, wire.ScheduleTopic)
 	assert.Equal(t, stored.QueueID, maxLevel-1)
-	for name, want := range map[string]string{"DELAY": "18", "REAL_TOPIC": topic, "REAL_QID": "1"} {
-		assert.Equal(t, stored.Properties[name], want, "property %s", name)
-	}
-	n := c.MaxOffset(t, topic, 1)
-	assert.Equal(t, n, 0, "the real queue holds %d messages, want none before the time", n)
+	wantFields(t, stored.Properties, map[string]string{"DELAY": "18", "REAL_TOPIC": topic, "REAL_QID": "1"})
+	assert.Equal(t, c.MaxOffset(t, topic, 1), 0, "messages in the real queue before the time")
 }
 
 // TestDelayLevelZeroOrNegative_IsDeliveredAtOnce covers a report: nobody knew what a level below 1 does.
@@ -53,12 +48,8 @@ func TestDelayLevelZeroOrNegative_IsDeliveredAtOnce(t *testing.T) {
 			c := parallelConn(t)
 			topic := suite.Name(t, "topic")
 			sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("now"), Properties: wire.Properties("DELAY", level)})
-			stored, answer := c.View(t, sent.CommitLogOffset)
-			wantCode(t, "view", answer, wire.Success)
-			assert.Equal(t, stored.Topic, topic, "stored in")
-			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-			require.Len(t, got.Messages, 1, got.Frame)
-			assert.Equal(t, string(got.Messages[0].Body), "now", got.Frame)
+			assert.Equal(t, c.MustView(t, sent.CommitLogOffset).Topic, topic, "stored in")
+			assert.Equal(t, string(pullOne(t, c, topic, 0, 0).Body), "now")
 		})
 	}
 }
@@ -79,27 +70,19 @@ func TestDelayLevelNotANumber_IsRefused(t *testing.T) {
 // TestOwnDelayLevelTable_CountsLevelsFromOne covers a report: a table with days, levels counted from 1 and clamped to
 // the last.
 func TestOwnDelayLevelTable_CountsLevelsFromOne(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"messageDelayLevel": "1s 3s 1d"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"messageDelayLevel": "1s 3s 1d"})
 	topic := suite.Name(t, "topic")
 
 	begin := time.Now()
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("in 3 s"), Properties: wire.Properties("DELAY", "2")})
 	last := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("in a day"), Properties: wire.Properties("DELAY", "9")})
 
-	stored, answer := c.View(t, last.CommitLogOffset)
-	wantCode(t, "view", answer, wire.Success)
-	if stored.Topic != wire.ScheduleTopic || stored.QueueID != 2 || stored.Properties["DELAY"] != "3" {
-		t.Errorf("level 9 of 3 is stored in %s@%d with DELAY=%s, want %s@2 with DELAY=3",
-			stored.Topic, stored.QueueID, stored.Properties["DELAY"], wire.ScheduleTopic)
-	}
-	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	late := time.Since(begin)
-	assert.AtLeast(t, late, 3*time.Second, "delivered after %v, want not before 3 s", late)
-	if len(got.Messages) != 1 || string(got.Messages[0].Body) != "in 3 s" {
-		t.Errorf("pulled %v with %q, want the message of level 2", got.Frame, bodies(got.Messages))
-	}
+	stored := c.MustView(t, last.CommitLogOffset)
+	assert.Equal(t, stored.Topic, wire.ScheduleTopic, "level 9 of 3")
+	assert.Equal(t, stored.QueueID, 2, "level 9 of 3")
+	assert.Equal(t, stored.Properties["DELAY"], "3", "level 9 of 3")
+	assert.Equal(t, string(pullOne(t, c, topic, 0, 0).Body), "in 3 s")
+	assert.AtLeast(t, time.Since(begin), 3*time.Second, "delivered after")
 }
 
 // slow bounds what takes a delay, a start of a server or a round of a client's, also on a machine that
@@ -138,50 +121,38 @@ func (l *delayLab) await(what string, n int64) {
 // bodies are those of the topic's messages, sorted.
 func (l *delayLab) bodies() []string {
 	l.t.Helper()
-	list := bodies(l.dial().PullAll(l.t, wire.Pull{Group: "delay-restart", Topic: l.topic}))
+	list := wire.Bodies(l.dial().PullAll(l.t, wire.Pull{Group: "delay-restart", Topic: l.topic}))
 	slices.Sort(list)
 	return list
 }
 
-func (l *delayLab) wantBodies(want ...string) {
-	l.t.Helper()
-	assert.EqualSlices(l.t, l.bodies(), want, "the topic")
-}
-
 func (l *delayLab) offsets() string { return filepath.Join(l.StoreDir, "config", "delayOffset.json") }
 
-// TestDelayOffsetAheadOfItsQueue covers a report: the level never delivered again.
-func TestDelayOffsetAheadOfItsQueue(t *testing.T) {
+// TestDamagedDelayOffsets covers two reports: with an offset ahead of its queue the level never delivered again, and what
+// a power cut left of the file kept the broker from starting.
+func TestDamagedDelayOffsets(t *testing.T) {
 	t.Parallel()
-	l := newDelayLab(t, nil)
-	l.send(1, "before")
-	l.await("the first message", 1)
-	l.Stop()
-	saved := require.Value(os.ReadFile(l.offsets()))(t)
 	table := regexp.MustCompile(`"offsetTable":\s*\{[^}]*\}`)
-	require.True(t, table.Match(saved), "saved offsets without a table: %s", saved)
-	edited := table.ReplaceAll(saved, []byte(`"offsetTable":{1:99999,2:99999}`))
-	require.NoError(t, os.WriteFile(l.offsets(), edited, 0o600))
-	l.Launch()
-	l.send(2, "of level 2")
-	l.send(1, "of level 1")
-	l.await("both messages", 3)
-	l.wantBodies("before", "of level 1", "of level 2")
-}
-
-// TestDelayOffsetFileOfZeros covers a report: what a power cut left of the file kept the broker from starting.
-func TestDelayOffsetFileOfZeros(t *testing.T) {
-	t.Parallel()
-	l := newDelayLab(t, nil)
-	l.send(1, "before")
-	l.await("the first message", 1)
-	l.Stop()
-	require.NoError(t, os.WriteFile(l.offsets(), bytes.Repeat([]byte{0}, 200), 0o600))
-	l.Launch()
-	l.send(1, "of level 1")
-	l.send(2, "of level 2")
-	l.await("both messages", 3)
-	l.wantBodies("before", "of level 1", "of level 2")
+	for name, damage := range map[string]func(saved []byte) []byte{
+		"ahead of the queue": func(saved []byte) []byte { return table.ReplaceAll(saved, []byte(`"offsetTable":{1:99999,2:99999}`)) },
+		"zeros":              func([]byte) []byte { return make([]byte, 200) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newDelayLab(t, nil)
+			l.send(1, "before")
+			l.await("the first message", 1)
+			l.Stop()
+			saved := require.Value(os.ReadFile(l.offsets()))(t)
+			require.True(t, table.Match(saved), "saved offsets without a table: %s", saved)
+			require.NoError(t, os.WriteFile(l.offsets(), damage(saved), 0o600))
+			l.Launch()
+			l.send(2, "of level 2")
+			l.send(1, "of level 1")
+			l.await("both messages", 3)
+			assert.EqualSlices(t, l.bodies(), []string{"before", "of level 1", "of level 2"}, "the topic")
+		})
+	}
 }
 
 // TestDeliveredBeforeAKill_DoesNotComeAgain covers a report: progress that was not saved is found in the log.
@@ -212,10 +183,7 @@ func TestDeliveredBeforeAKill_DoesNotComeAgain(t *testing.T) {
 // TestLoweredDelayLevel_KeepsTheDueTime of what was sent before.
 func TestLoweredDelayLevel_KeepsTheDueTime(t *testing.T) {
 	t.Parallel()
-	delay := 10 * time.Second
-	if peer.TargetKind() == peer.Real {
-		delay = time.Hour // longer than a restart takes
-	}
+	delay := perServer(10*time.Second, time.Hour) // longer than a restart takes
 	l := newDelayLab(t, map[string]string{"messageDelayLevel": fmt.Sprintf("1s %ds", delay/time.Second)})
 	begin := time.Now()
 	l.send(2, "under the old table")
@@ -232,9 +200,7 @@ func TestLoweredDelayLevel_KeepsTheDueTime(t *testing.T) {
 	suite.Differs(t, "cases/lowered-delay-level", !early, fmt.Sprintf("both delivered %v after the first was sent", time.Since(begin).Round(time.Second)))
 	if !early {
 		l.await("the older message", 2)
-		if waited := time.Since(begin); waited < delay {
-			t.Errorf("delivered after %v, before its %v", waited, delay)
-		}
+		assert.AtLeast(t, time.Since(begin), delay, "delivered after")
 	}
 }
 

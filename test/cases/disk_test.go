@@ -3,8 +3,7 @@ package cases
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"net/http"
+	"maps"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,16 +24,12 @@ const serviceNotAvailable = 14
 // smallDisk mounts a tmpfs with a ballast on it, whose removal frees space.
 func smallDisk(t *testing.T, megabytes, ballastMegabytes int) (dir, ballast string) {
 	t.Helper()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("a full disk kills the real broker's process")
-	}
+	peer.OnlyOurs(t, "a full disk kills the real broker's process")
 	dir = t.TempDir()
 	if err := unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%dm", megabytes)); err != nil {
 		t.Skipf("a small disk cannot be mounted here, which needs root: %v", err)
 	}
-	t.Cleanup(func() {
-		assert.NoError(t, unix.Unmount(dir, 0))
-	})
+	t.Cleanup(func() { assert.NoError(t, unix.Unmount(dir, 0)) })
 	ballast = filepath.Join(dir, "ballast")
 	require.NoError(t, os.WriteFile(ballast, make([]byte, ballastMegabytes<<20), 0o600))
 	return dir, ballast
@@ -47,9 +42,7 @@ func onDisk(t *testing.T, dir string, conf map[string]string) (*peer.Target, *wi
 		"mappedFileSizeConsumeQueue": "200000", "maxIndexNum": "20000", "maxHashSlotNum": "5000",
 		"cleanResourceInterval": "200", "cleanFileForciblyEnable": "false", "messageDelayLevel": "4s",
 	}
-	for key, value := range conf {
-		keys[key] = value
-	}
+	maps.Copy(keys, conf)
 	target := peer.StartTarget(t, keys)
 	return target, wire.Dial(t, target.BrokerAddr)
 }
@@ -81,13 +74,12 @@ func TestFullDisk_SendsAreRefusedTheRestGoesOn(t *testing.T) {
 	}
 	wantCode(t, "a send to a full disk", refusal, serviceNotAvailable)
 	assert.Contains(t, refusal.Remark, filepath.Join(dir, "store"), "the remark %q does not name the directory", refusal.Remark)
-	assert.Contains(t, get(t, target.HTTPAddr, "/health"), "full", "/health does not tell")
+	assert.Contains(t, peer.Get(t, target.HTTPAddr+"/health"), "full", "/health does not tell")
 	// Nothing is left to others either.
 	assert.Error(t, os.WriteFile(filepath.Join(dir, "rest"), make([]byte, 40<<20), 0o600), "the disk is not full")
 	read := func(c *wire.Conn) {
 		t.Helper()
-		n := len(c.PullAll(t, wire.Pull{Group: "full", Topic: topic}))
-		assert.Equal(t, n, acknowledged, "%d messages are read from the full disk, %d were acknowledged", n, acknowledged)
+		assert.Equal(t, len(c.PullAll(t, wire.Pull{Group: "full", Topic: topic})), acknowledged, "messages read from the full disk")
 	}
 	read(c)
 	c.Settle(t, later, 0, delayed)
@@ -116,7 +108,7 @@ func TestFullDisk_TakesAShorterRetention(t *testing.T) {
 		return err == nil
 	})
 	require.Error(t, os.WriteFile(ballast, make([]byte, 40<<20), 0o600), "the disk is not full")
-	wantCode(t, "the change", c.Call(t, updateBrokerConfig, nil, []byte("fileReservedTime=24")), wire.Success)
+	c.MustCall(t, updateBrokerConfig, nil, []byte("fileReservedTime=24"))
 	require.NoError(t, os.Remove(ballast))
 }
 
@@ -144,21 +136,11 @@ func TestDiskRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	})
 }
 
-func get(t *testing.T, addr, path string) string {
-	t.Helper()
-	answer := require.Value(http.Get("http://" + addr + path))(t)
-	defer answer.Body.Close()
-	text := require.Value(io.ReadAll(answer.Body))(t)
-	return string(text)
-}
-
 // TestCutLogFile_TheServerLives cuts the log below a running server, as an operator may by
 // mistake. Reading and writing there are bus errors: the server refuses, says so, and lives.
 func TestCutLogFile_TheServerLives(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker's process ends")
-	}
+	peer.OnlyOurs(t, "the real broker's process ends")
 	target := peer.StartTarget(t, map[string]string{"messageDelayLevel": "2s 30s"})
 	c := wire.Dial(t, target.BrokerAddr)
 	topic := newTopic(t, c, 1)
@@ -168,10 +150,10 @@ func TestCutLogFile_TheServerLives(t *testing.T) {
 	}
 	require.NoError(t, os.Truncate(filepath.Join(target.StoreDir, "commitlog", fmt.Sprintf("%020d", 0)), 0))
 	suite.Eventually(t, wire.Timeout, "the lost delayed message shows", func() bool {
-		return strings.Contains(get(t, target.HTTPAddr, "/health"), "could not be read")
+		return strings.Contains(peer.Get(t, target.HTTPAddr+"/health"), "could not be read")
 	})
 	wantCode(t, "a send", c.Send(t, wire.Send{Topic: topic, Body: []byte("x")}), serviceNotAvailable)
-	health := get(t, target.HTTPAddr, "/health")
+	health := peer.Get(t, target.HTTPAddr+"/health")
 	assert.Contains(t, health, "a mapped file cannot be written: commitlog/", "/health does not tell")
 	target.Kill() // which fails the test when the process has ended by itself
 }

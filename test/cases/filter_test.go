@@ -34,7 +34,7 @@ func TestTagsWithEqualHash_DoNotHoldUpTheOffset(t *testing.T) {
 	c.Settle(t, topic, 0, 4)
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Subscription: "Aa"})
 	wantCode(t, "pull of Aa", got.Frame, wire.Success)
-	found := bodies(got.Messages)
+	found := wire.Bodies(got.Messages)
 	assert.True(t, slices.Contains(found, "tag Aa"), "pulled %q, want the message with tag Aa", found)
 	for _, body := range found {
 		assert.False(t, body != "tag Aa" && body != "tag BB", "pulled %q, whose tag has another hash", body)
@@ -57,7 +57,7 @@ func TestClientOnOneOfTwoEqualHashes_SeesOnlyItsTag(t *testing.T) {
 	}
 	seen := subscribe(t, group, topic, "Aa", "one")
 	suite.Eventually(t, slow, "the offset passes all 30 messages", func() bool {
-		return committed(t, c, group, topic, 1) == 30
+		return c.Committed(t, group, topic, 1) == 30
 	})
 	want := lists.Of(10, func(i int) string { return fmt.Sprintf("Aa %d", i) })
 	assert.EqualSlices(t, seen.sorted(), want, "consumed")
@@ -83,7 +83,7 @@ func TestMessagesOfOtherTags_DoNotHoldUpProgress(t *testing.T) {
 	assert.Equal(t, p.Offset, stored, "next offset")
 	seen := subscribe(t, group, topic, "B", "one")
 	suite.Eventually(t, slow, "a client commits 100", func() bool {
-		return committed(t, c, group, topic, 1) == stored
+		return c.Committed(t, group, topic, 1) == stored
 	})
 	assert.Len(t, seen.sorted(), 0, "consumed")
 }
@@ -105,8 +105,7 @@ func TestTagsBeyondASCII_AreFound(t *testing.T) {
 	for name, tag := range tags {
 		got := c.MustPull(t, wire.Pull{Group: suite.Name(t, name), Topic: topic, Subscription: tag})
 		wantCode(t, "pull of "+name, got.Frame, wire.Success)
-		found := bodies(got.Messages)
-		assert.EqualSlices(t, found, []string{tag}, "%s: pulled %q, want exactly its message", name, found)
+		assert.EqualSlices(t, wire.Bodies(got.Messages), []string{tag}, name)
 	}
 }
 
@@ -129,7 +128,7 @@ func TestMembersWithDifferentTags_GetOnlyTheirOwn(t *testing.T) {
 		}
 	}
 	suite.Eventually(t, slow, "the group passes all 200 messages", func() bool {
-		return committed(t, c, group, topic, queues) == 2*each
+		return c.Committed(t, group, topic, queues) == 2*each
 	})
 	total := 0
 	for tag, member := range members {
@@ -158,13 +157,8 @@ func (b *inbox) sorted() []string {
 // members in one process needs a name for each.
 func subscribe(t *testing.T, group, topic, tags, member string) *inbox {
 	t.Helper()
-	return subscribeBy(t, group, topic, consumer.MessageSelector{Type: consumer.TAG, Expression: tags}, member)
-}
-
-func subscribeBy(t *testing.T, group, topic string, selector consumer.MessageSelector, member string) *inbox {
-	t.Helper()
 	wire.Introduce(t, suite.Server().BrokerAddr, group, topic)
-	box := new(inbox)
+	box, selector := new(inbox), consumer.MessageSelector{Type: consumer.TAG, Expression: tags}
 	push := goclient.Push(t, topic, selector, func(_ context.Context, messages ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		box.mu.Lock()
 		defer box.mu.Unlock()
@@ -178,20 +172,6 @@ func subscribeBy(t *testing.T, group, topic string, selector consumer.MessageSel
 		consumer.WithInstance(group+"-"+member),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	)
-	t.Cleanup(func() {
-		assert.NoError(t, push.Shutdown())
-	})
+	t.Cleanup(func() { assert.NoError(t, push.Shutdown()) })
 	return box
-}
-
-// committed is the sum of a group's offsets on the first n queues of a topic.
-func committed(t *testing.T, c *wire.Conn, group, topic string, n int) (sum int64) {
-	t.Helper()
-	for queue := range n {
-		answer := c.QueryOffset(t, group, topic, queue, nil)
-		if answer.Code == wire.Success {
-			sum += answer.Int64(t, "offset")
-		}
-	}
-	return sum
 }

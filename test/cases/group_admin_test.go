@@ -1,7 +1,6 @@
 package cases
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
@@ -32,8 +31,8 @@ func TestForbiddenTopic(t *testing.T) {
 	c := parallelConn(t)
 	group := suite.Name(t, "group")
 	first, second := suite.Name(t, "first"), suite.Name(t, "second")
-	fill(t, c, first, 1)
-	fill(t, c, second, 1)
+	c.Fill(t, first, 1)
+	c.Fill(t, second, 1)
 	c.Heartbeat(t, wire.Member{ClientID: group, Group: group, Subscriptions: map[string]string{first: "*", second: "*"}})
 	readable := func(topic, set string) bool {
 		t.Helper()
@@ -41,24 +40,19 @@ func TestForbiddenTopic(t *testing.T) {
 		if set != "" {
 			fields["readable"] = set
 		}
-		answer := c.Call(t, codeForbidden, fields, nil)
-		wantCode(t, "forbidden", answer, wire.Success)
 		var body struct {
 			Group, Topic string
 			Readable     bool
 		}
-		if err := json.Unmarshal(answer.Body, &body); err != nil || body.Group != group || body.Topic != topic {
-			t.Errorf("forbidden: %s, %v", answer.Body, err)
-		}
+		c.MustCall(t, codeForbidden, fields, nil).Decode(t, &body)
+		assert.True(t, body.Group == group && body.Topic == topic, "forbidden: %+v", body)
 		return body.Readable
 	}
 	if !readable(first, "") || readable(first, "false") || readable(first, "") || !readable(second, "") {
 		t.Error("only the first topic shall be forbidden, once it is set")
 	}
 	got := announcedPull(t, c, group, first)
-	wantCode(t, "pull of the forbidden topic", got, wire.NoPermission)
-	want := fmt.Sprintf("the consumer group[%s] is forbidden for topic[%s]", group, first)
-	assert.Equal(t, got.Remark, want, "remark")
+	wantAnswer(t, "pull of the forbidden topic", got, wire.NoPermission, fmt.Sprintf("the consumer group[%s] is forbidden for topic[%s]", group, first))
 	wantCode(t, "pull of the other", announcedPull(t, c, group, second), wire.Success)
 
 	readable(second, "false")
@@ -71,20 +65,18 @@ func TestForbiddenTopic(t *testing.T) {
 // TestDeletedGroup leaves its offsets behind, unless they are to go with it.
 func TestDeletedGroup(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 5)
+	topic, group := filled(t, c, 1, 5)
 	for _, tc := range []struct {
 		clean string
 		code  int
 	}{{"false", wire.Success}, {"true", wire.QueryNotFound}} {
 		wire.Introduce(t, suite.Server().BrokerAddr, group, topic)
 		wantCode(t, "commit", c.Commit(t, group, topic, 0, 3), wire.Success)
-		answer := c.Call(t, codeDeleteGroup, map[string]string{"groupName": group, "cleanOffset": tc.clean}, nil)
-		wantCode(t, "delete", answer, wire.Success)
+		c.MustCall(t, codeDeleteGroup, map[string]string{"groupName": group, "cleanOffset": tc.clean}, nil)
 		left := c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
 		wantCode(t, "offset of a group deleted with cleanOffset="+tc.clean, left, tc.code)
 	}
-	wantCode(t, "delete of an unknown group", c.Call(t, codeDeleteGroup, map[string]string{"groupName": suite.Name(t, "unknown")}, nil), wire.Success)
+	c.MustCall(t, codeDeleteGroup, map[string]string{"groupName": suite.Name(t, "unknown")}, nil)
 }
 
 // TestCorrectionOffsets asks for the smallest offset of each queue among the groups of a topic (308).
@@ -98,8 +90,7 @@ func TestCorrectionOffsets(t *testing.T) {
 	}
 	ask := func(without, want string) {
 		t.Helper()
-		answer := c.Call(t, codeCorrectionOffset, map[string]string{"topic": topic, "compareGroup": "", "filterGroups": without}, nil)
-		wantCode(t, "correction", answer, wire.Success)
+		answer := c.MustCall(t, codeCorrectionOffset, map[string]string{"topic": topic, "compareGroup": "", "filterGroups": without}, nil)
 		got := strings.ReplaceAll(string(answer.Body), `"`, "")
 		assert.Equal(t, got, want, "without %q", without)
 	}

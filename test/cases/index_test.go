@@ -13,6 +13,7 @@ import (
 	"unicode/utf16"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -61,10 +62,7 @@ func TestIndexFiles_HoldEveryKey(t *testing.T) {
 	log := readLog(t, target.StoreDir)
 	files := readIndex(t, target.StoreDir)
 	require.AtLeast(t, len(files), 2, "index files")
-	units := 0
-	for _, f := range files {
-		units += f.count() - 1
-	}
+	units := lists.Sum(files, func(f indexFile) int { return f.count() - 1 })
 	want := 0
 	for _, m := range log {
 		for _, key := range indexKeys(m) {

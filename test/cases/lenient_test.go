@@ -11,16 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// header parses "key=value key=value".
-func header(format string, args ...any) map[string]string {
-	fields := make(map[string]string)
-	for field := range strings.FieldsSeq(fmt.Sprintf(format, args...)) {
-		key, value, _ := strings.Cut(field, "=")
-		fields[key] = value
-	}
-	return fields
-}
-
 // wantInBody fails the test unless the answer's body contains all parts.
 func wantInBody(t *testing.T, what string, answer *wire.Frame, parts ...string) {
 	t.Helper()
@@ -42,17 +32,17 @@ func TestBatch_IgnoresItemSizes(t *testing.T) {
 	}
 	fields := wire.Send{Topic: topic}.Header()
 	fields["m"] = "true"
-	wantCode(t, "batch", c.Call(t, wire.SendBatchMessage, fields, batch), wire.Success)
+	c.MustCall(t, wire.SendBatchMessage, fields, batch)
 	c.Settle(t, topic, 0, 3)
-	assert.EqualSlices(t, bodies(c.PullAll(t, wire.Pull{Group: topic, Topic: topic})), want)
+	assert.EqualSlices(t, wire.Bodies(c.PullAll(t, wire.Pull{Group: topic, Topic: topic})), want)
 }
 
 func TestBatch_FlagAsNumber(t *testing.T) {
 	c, topic := parallelConn(t), suite.Name(t, "t")
 	c.MustCreateTopic(t, topic, 1)
 	item := wire.BatchItem{Body: []byte("x")}
-	fields := header("topic=%s queueId=0 sysFlag=0 bornTimestamp=1 flag=0 batch=1", topic)
-	wantCode(t, "batch", c.Call(t, wire.SendMessage, fields, wire.Batch(item, item)), wire.Success)
+	fields := wire.Fields("topic=%s queueId=0 sysFlag=0 bornTimestamp=1 flag=0 batch=1", topic)
+	c.MustCall(t, wire.SendMessage, fields, wire.Batch(item, item))
 	stored := c.MustSend(t, wire.Send{Topic: topic, Body: item.Body}).QueueOffset
 	suite.Differs(t, "cases/batch-flag-as-number", stored == 2, fmt.Sprint(stored, " stored"))
 }
@@ -61,8 +51,8 @@ func TestHeartbeat_OfTheCppClient(t *testing.T) {
 	c, group := parallelConn(t), suite.Name(t, "g")
 	body := fmt.Appendf(nil, `{"clientID":"cpp","consumerDataSet":[{"consumeFromWhere":4,"consumeType":1,"groupName":%q,`+
 		`"messageModel":0,"subscriptionDataSet":[{"subString":"*","subVersion":"1700000000000","topic":"T"}]}]}`, group)
-	wantCode(t, "heartbeat", c.Call(t, wire.Heartbeat, nil, body), wire.Success)
-	wantInBody(t, "connections", c.Call(t, wire.GetConsumerConnectionList, header("consumerGroup=%s", group), nil),
+	c.MustCall(t, wire.Heartbeat, nil, body)
+	wantInBody(t, "connections", c.Call(t, wire.GetConsumerConnectionList, wire.Fields("consumerGroup=%s", group), nil),
 		"CONSUME_FROM_FIRST_OFFSET", "CONSUME_PASSIVELY", "BROADCASTING", `"subVersion":1700000000000`)
 }
 
@@ -98,7 +88,7 @@ func TestBodies_AreReadLikeFastjson(t *testing.T) {
 				continue
 			}
 			wantCode(t, body, answer, wire.Success)
-			wantInBody(t, body, c.Call(t, codeGroupConfig, header("group=%s", group), nil), tc.want)
+			wantInBody(t, body, c.Call(t, codeGroupConfig, wire.Fields("group=%s", group), nil), tc.want)
 		}
 	}
 }
@@ -106,14 +96,14 @@ func TestBodies_AreReadLikeFastjson(t *testing.T) {
 func TestBodies_MissingMembersHaveJavasDefaults(t *testing.T) {
 	c, name := parallelConn(t), suite.Name(t, "t")
 	c.Call(t, codeTopicList, nil, fmt.Appendf(nil, `{"topicConfigList":[{"topicName":%q}]}`, name))
-	wantInBody(t, "topic", c.Call(t, codeTopicConfig, header("topic=%s", name), nil), `"perm":6`, `"readQueueNums":16`)
+	wantInBody(t, "topic", c.Call(t, codeTopicConfig, wire.Fields("topic=%s", name), nil), `"perm":6`, `"readQueueNums":16`)
 	mode := fmt.Appendf(nil, `{"topic":%q,"consumerGroup":%[1]q}`, name)
-	wantCode(t, "mode", c.Call(t, wire.SetMessageRequestMode, nil, mode), wire.Success)
+	c.MustCall(t, wire.SetMessageRequestMode, nil, mode)
 }
 
 func TestHeaders_MissingFields(t *testing.T) {
 	broker, ns, name := parallelConn(t), dialNameServer(t), suite.Name(t, "t")
-	fill(t, broker, name, 1)
+	broker.Fill(t, name, 1)
 	for _, tc := range []struct {
 		to         *wire.Conn
 		code, want int
@@ -146,7 +136,7 @@ func TestHeaders_MissingFields(t *testing.T) {
 		{ns, 219, 22, "x=1"},
 		{ns, 224, 0, "x=1"},
 	} {
-		answer := tc.to.Call(t, tc.code, header("%s", strings.ReplaceAll(tc.fields, "$", name)), []byte("x"))
+		answer := tc.to.Call(t, tc.code, wire.Fields("%s", strings.ReplaceAll(tc.fields, "$", name)), []byte("x"))
 		wantCode(t, fmt.Sprint(tc.code, " ", tc.fields), answer, tc.want)
 	}
 }
@@ -155,7 +145,7 @@ func TestHeaders_MissingFields(t *testing.T) {
 func TestUnregister_WithoutClientID(t *testing.T) {
 	c, group := parallelConn(t), suite.Name(t, "g")
 	wantCode(t, "heartbeat", c.Heartbeat(t, wire.Member{ClientID: "net", Group: group}), wire.Success)
-	wantCode(t, "unregister", c.Call(t, wire.UnregisterClient, header("consumerGroup=%s", group), nil), wire.Success)
+	c.MustCall(t, wire.UnregisterClient, wire.Fields("consumerGroup=%s", group), nil)
 	ids, _ := c.ConsumerIDs(t, group)
 	assert.Len(t, ids, 0, "members")
 }

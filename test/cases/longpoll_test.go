@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -15,37 +15,22 @@ import (
 // waited for the next scan, 5 s or more.
 func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
 	consumer, producer := parallelConn(t), dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	producer.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, producer, 1), suite.Name(t, "group")
 	const rounds = 40
 	// Far below the time at which a lost wake-up would be found, far above a wake-up.
-	suspend, limit := 2*time.Minute, time.Minute
-	if peer.TargetKind() == peer.Real {
-		limit = 4 * time.Second // its scan
-	}
+	suspend, limit := 2*time.Minute, perServer(time.Minute, 4*time.Second) // the real broker's scan
 	delays := []time.Duration{0, 5 * time.Millisecond, 60 * time.Millisecond}
-	type wakeUp struct {
-		got wire.Pulled
-		at  time.Time
-		err error
-	}
 	var worst time.Duration
 	for round := range rounds {
-		woken := make(chan wakeUp, 1)
-		go func() {
-			ctx, cancel := context.WithTimeout(t.Context(), suspend+wire.Timeout)
-			defer cancel()
-			got, err := consumer.Pull(ctx, wire.Pull{Group: group, Topic: topic, Offset: int64(round), Suspend: suspend})
-			woken <- wakeUp{got, time.Now(), err}
-		}()
+		woken := meanwhile(t, func(ctx context.Context) (wire.Pulled, error) {
+			return consumer.Pull(ctx, wire.Pull{Group: group, Topic: topic, Offset: int64(round), Suspend: suspend})
+		})
 		time.Sleep(delays[round%len(delays)])
 		producer.MustSend(t, wire.Send{Topic: topic, Body: []byte("wake up")})
 		sent := time.Now()
-		w := <-woken
-		if w.err != nil || w.got.Code != wire.Success || w.got.NextBeginOffset != int64(round)+1 {
-			t.Fatalf("round %d: %v, %v", round, w.got.Frame, w.err)
-		}
-		worst = max(worst, w.at.Sub(sent))
+		got := woken()
+		require.True(t, got.Code == wire.Success && got.NextBeginOffset == int64(round)+1, "round %d: %v", round, got.Frame)
+		worst = max(worst, time.Since(sent))
 	}
 	t.Logf("slowest wake-up: %v", worst)
 	assert.AtMost(t, worst, limit, "a pull woke up %v after the send, want at most %v", worst, limit)
@@ -55,8 +40,7 @@ func TestMessageArrivingWhileAPullParks_WakesIt(t *testing.T) {
 // wire.Timeout on top.
 func TestSuspendedPull_IsAnsweredInTime(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 2)
+	topic, group := filled(t, c, 1, 2)
 	const suspend = 3 * time.Second
 	begin := time.Now()
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: 2, Suspend: suspend})

@@ -1,12 +1,17 @@
 package cases
 
 import (
+	"context"
+	"strings"
 	"testing"
+	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -36,14 +41,12 @@ func newTopic(t *testing.T, c *wire.Conn, queues int) string {
 	return topic
 }
 
-// fill makes a topic of one queue that holds n messages.
-func fill(t *testing.T, c *wire.Conn, topic string, n int) {
+// ownServer starts a server for one test that runs beside others, and connects to its broker.
+func ownServer(t *testing.T, start func(testing.TB, map[string]string) *peer.Target, conf map[string]string) (*peer.Target, *wire.Conn) {
 	t.Helper()
-	c.MustCreateTopic(t, topic, 1)
-	for range n {
-		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
-	}
-	c.Settle(t, topic, 0, int64(n))
+	t.Parallel()
+	target := start(t, conf)
+	return target, wire.Dial(t, target.BrokerAddr)
 }
 
 // dialNameServer connects to the common name server.
@@ -58,7 +61,54 @@ func wantCode(t *testing.T, what string, answer *wire.Frame, code int) {
 	assert.True(t, answer.Code == code, "%s: got %v, want code %d", what, answer, code)
 }
 
-// bodies are the bodies of messages as strings, in order.
-func bodies(messages []wire.Message) []string {
-	return lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
+// wantAnswer fails the test unless the answer has the code and the remark.
+func wantAnswer(t *testing.T, what string, answer *wire.Frame, code int, remark string) {
+	t.Helper()
+	assert.True(t, answer.Code == code && answer.Remark == remark, "%s: got %v, want code %d, %q", what, answer, code, remark)
+}
+
+// wantAnswerStart is wantAnswer for the beginning of a remark.
+func wantAnswerStart(t *testing.T, what string, answer *wire.Frame, code int, start string) {
+	t.Helper()
+	assert.True(t, answer.Code == code && strings.HasPrefix(answer.Remark, start), "%s: got %v, want code %d, %q…", what, answer, code, start)
+}
+
+// wantFields fails the test unless a message's properties or a header have these values.
+func wantFields(t *testing.T, got, want map[string]string) {
+	t.Helper()
+	for name, value := range want {
+		assert.Equal(t, got[name], value, name)
+	}
+}
+
+// pullOne waits for what a queue has at an offset, which must be one message.
+func pullOne(t *testing.T, c *wire.Conn, topic string, queueID int, offset int64) wire.Message {
+	t.Helper()
+	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: topic, QueueID: queueID, Offset: offset, Suspend: wire.Timeout})
+	require.Len(t, got.Messages, 1, "%s: %v", topic, got.Frame)
+	return got.Messages[0]
+}
+
+// meanwhile starts a request that the broker holds, and returns a function that waits for the answer.
+func meanwhile[V any](t *testing.T, request func(context.Context) (V, error)) (answer func() V) {
+	var got V
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		got, err = request(t.Context())
+		done <- err
+	}()
+	return func() V {
+		t.Helper()
+		require.NoError(t, await.Receive(t, "the answer", done))
+		return got
+	}
+}
+
+// perServer chooses a time by the server under test.
+func perServer(ours, real time.Duration) time.Duration {
+	if peer.TargetKind() == peer.Real {
+		return real
+	}
+	return ours
 }

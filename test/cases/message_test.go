@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -50,7 +51,7 @@ func TestPropertiesTooLong_AreRefused(t *testing.T) {
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("next"), Properties: wire.Properties("k", "v")})
 	c.Settle(t, topic, 0, 2)
 	got := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
-	require.Equal(t, strings.Join(bodies(got), " "), "32000 next")
+	require.Equal(t, strings.Join(wire.Bodies(got), " "), "32000 next")
 	if !strings.Contains(got[0].RawProperties, ofLength(32000)) || got[1].Properties["k"] != "v" {
 		t.Error("the properties did not come back unchanged")
 	}
@@ -69,12 +70,7 @@ func TestEmptyBody_IsRefusedPlainly(t *testing.T) {
 
 // internalText recognises a remark that shows a server's insides instead of a reason.
 func internalText(remark string) bool {
-	for _, mark := range []string{"Exception", "java.", "panic", "runtime error", "goroutine"} {
-		if strings.Contains(remark, mark) {
-			return true
-		}
-	}
-	return remark == ""
+	return remark == "" || regexp.MustCompile(`Exception|java\.|panic|runtime error|goroutine`).MatchString(remark)
 }
 
 // TestProperties_ComeBackUnchanged covers a report: unicode, control characters and quotes in values.
@@ -88,11 +84,8 @@ func TestProperties_ComeBackUnchanged(t *testing.T) {
 	}
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("正文 🛰"), Properties: wire.Properties(
 		"KEYS", want["KEYS"], "TAGS", want["TAGS"], "名", want["名"], "empty", "")})
-	m, answer := c.View(t, sent.CommitLogOffset)
-	wantCode(t, "view", answer, wire.Success)
-	for name, value := range want {
-		assert.Equal(t, m.Properties[name], value, "property %s", name)
-	}
+	m := c.MustView(t, sent.CommitLogOffset)
+	wantFields(t, m.Properties, want)
 	value, kept := m.Properties["empty"]
 	assert.False(t, kept, "the property without a value came back as %q, want it dropped", value)
 	assert.Equal(t, string(m.Body), "正文 🛰", "body")
@@ -104,11 +97,8 @@ func TestSeparatorsInsideProperties_DoNotTear(t *testing.T) {
 	c := parallelConn(t)
 	raw := "KEYS\x01a\x02broken\x02=\x01x\x01y\x02z\x01last"
 	sent := c.MustSend(t, wire.Send{Topic: suite.Name(t, "topic"), Body: []byte("x"), Properties: raw})
-	m, answer := c.View(t, sent.CommitLogOffset)
-	wantCode(t, "view", answer, wire.Success)
-	for name, value := range map[string]string{"KEYS": "a", "=": "x\x01y", "z": "last"} {
-		assert.Equal(t, m.Properties[name], value, "property %q", name)
-	}
+	m := c.MustView(t, sent.CommitLogOffset)
+	wantFields(t, m.Properties, map[string]string{"KEYS": "a", "=": "x\x01y", "z": "last"})
 	value, kept := m.Properties["broken"]
 	assert.False(t, kept, "the item without a separator came back as %q", value)
 }
@@ -128,16 +118,13 @@ func TestMessageID_LeadsToTheMessage(t *testing.T) {
 	host, offset, err := wire.ParseMsgID(sent.MsgID)
 	require.NoError(t, err)
 	assert.Equal(t, host.String(), suite.Server().BrokerAddr, "the id names")
-	m, answer := c.View(t, offset)
-	wantCode(t, "view", answer, wire.Success)
+	m := c.MustView(t, offset)
 	if string(m.Body) != "by id" || m.CommitLogOffset != offset || m.StoreHost != host {
 		t.Errorf("got %q at %d of %v, want the message of the id %s", m.Body, m.CommitLogOffset, m.StoreHost, sent.MsgID)
 	}
 	const beyond = 1 << 50
-	_, answer = c.View(t, beyond)
-	wantCode(t, "view beyond the end", answer, wire.SystemError)
-	want := fmt.Sprintf("can not find message by the offset, %d", int64(beyond))
-	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
+	_, answer := c.View(t, beyond)
+	wantAnswerStart(t, "view beyond the end", answer, wire.SystemError, fmt.Sprintf("can not find message by the offset, %d", int64(beyond)))
 }
 
 // TestMessageIDInsideARecord_IsNotFound covers a report: an offset that is no message's must not be answered with the
@@ -170,16 +157,12 @@ func TestQueryWithWrongFieldNames_IsAnError(t *testing.T) {
 func TestCompressedBody_IsNotTouched(t *testing.T) {
 	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
-	group := suite.Name(t, "group")
 	body := []byte{0, 1, 2, 0xFF, 0xFE, 'n', 'o', 't', ' ', 'z', 'i', 'p', 0}
 	for i, flag := range []int{0x201, 0x101, 0x301, 0x1} {
 		sent := c.MustSend(t, wire.Send{Topic: topic, SysFlag: flag, Body: append(body, byte(i))})
-		got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: sent.QueueOffset, Suspend: wire.Timeout})
-		require.Equal(t, len(got.Messages), 1, "sysFlag %#x: pulled %v", flag, got.Frame)
-		m := got.Messages[0]
-		if int(m.SysFlag) != flag || !bytes.Equal(m.Body, append(body, byte(i))) {
-			t.Errorf("came back with sysFlag %#x and body %x, want %#x and %x", m.SysFlag, m.Body, flag, append(body, byte(i)))
-		}
+		m := pullOne(t, c, topic, 0, sent.QueueOffset)
+		assert.Equal(t, int(m.SysFlag), flag, "sysFlag")
+		assert.EqualSlices(t, m.Body, append(body, byte(i)), "the body with sysFlag %#x", flag)
 	}
 }
 
@@ -196,8 +179,7 @@ func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 		} {
 			answer, err := send(ctx, code, map[string]string{"topic": "x"}, []byte("y"))
 			require.NoError(t, err, "%d in %s", code, name)
-			wantCode(t, name, answer, wire.NotSupported)
-			assert.Equal(t, answer.Remark, want, "%s: remark", name)
+			wantAnswer(t, name, answer, wire.NotSupported, want)
 		}
 	}
 	// 200050 (pop) cut to 16 bits is 3442; the connection must go on.
@@ -209,9 +191,7 @@ func TestUnknownRequestCode_IsAnswered(t *testing.T) {
 // TestIPv6BrokerAddress_FitsMessagesAndIDs covers a report: messages could not be viewed on a broker with an IPv6
 // address.
 func TestIPv6BrokerAddress_FitsMessagesAndIDs(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"brokerIP1": "::1"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"brokerIP1": "::1"})
 	topic := suite.Name(t, "topic")
 	sent := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("v6")})
 	assert.Equal(t, len(sent.MsgID), 56, "message id %q: digits", sent.MsgID)
@@ -219,11 +199,7 @@ func TestIPv6BrokerAddress_FitsMessagesAndIDs(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, host.Addr().IsLoopback(), host)
 	assert.True(t, host.Addr().Is6(), host)
-	viewed, answer := c.View(t, offset)
-	wantCode(t, "view", answer, wire.Success)
-	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	require.Equal(t, len(got.Messages), 1, "pulled %v", got.Frame)
-	for what, m := range map[string]wire.Message{"view": viewed, "pull": got.Messages[0]} {
+	for what, m := range map[string]wire.Message{"view": c.MustView(t, offset), "pull": pullOne(t, c, topic, 0, 0)} {
 		if string(m.Body) != "v6" || m.SysFlag&wire.SysFlagStoreV6 == 0 || m.StoreHost != host {
 			t.Errorf("%s: body %q, sysFlag %#x, store host %v; want the v6 flag and %v", what, m.Body, m.SysFlag, m.StoreHost, host)
 		}

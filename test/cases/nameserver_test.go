@@ -1,17 +1,16 @@
 package cases
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -22,40 +21,34 @@ import (
 // TestOldConnectionClosing_KeepsTheFreshRegistration covers a report: a broker registered on a new connection, then its
 // old one ended, and the route was gone.
 func TestOldConnectionClosing_KeepsTheFreshRegistration(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t)
-	old := dialNameServer(t)
-	b.register(t, old)
-	fresh := dialNameServer(t)
-	b.register(t, fresh)
+	b, old, fresh := registeredTwice(t)
 	old.Close()
 	<-old.Closed()
 	assert.True(t, b.staysRouted(t), "the route is gone although the broker registered on a new connection")
 	fresh.Close()
-	suite.Eventually(t, wire.Timeout, "the route ends with the connection that registered it", func() bool {
-		_, answer := dialNameServer(t).Route(t, b.topic)
-		return answer.Code == wire.TopicNotExist
-	})
+	suite.Eventually(t, wire.Timeout, "the route ends with the connection that registered it", func() bool { return b.gone(t) })
 }
 
 // TestLateUnregister_KeepsTheFreshRegistration covers a report: the unregister request of the old connection arrives
 // after the registration on the new one.
 func TestLateUnregister_KeepsTheFreshRegistration(t *testing.T) {
-	t.Parallel()
-	b := newBroker(t)
-	old := dialNameServer(t)
-	b.register(t, old)
-	fresh := dialNameServer(t)
-	b.register(t, fresh)
-	wantCode(t, "unregister", old.Call(t, wire.UnregisterBroker, b.header(), nil), wire.Success)
+	b, old, fresh := registeredTwice(t)
+	old.MustCall(t, wire.UnregisterBroker, b.header(), nil)
 	suite.Differs(t, "cases/late-unregister", b.staysRouted(t), "the route is gone after the late unregister")
 
 	b.register(t, fresh)
-	wantCode(t, "unregister", fresh.Call(t, wire.UnregisterBroker, b.header(), nil), wire.Success)
-	suite.Eventually(t, wire.Timeout, "the connection that registered can unregister", func() bool {
-		_, answer := dialNameServer(t).Route(t, b.topic)
-		return answer.Code == wire.TopicNotExist
-	})
+	fresh.MustCall(t, wire.UnregisterBroker, b.header(), nil)
+	suite.Eventually(t, wire.Timeout, "the connection that registered can unregister", func() bool { return b.gone(t) })
+}
+
+// registeredTwice registers a new broker on one connection, and then on another.
+func registeredTwice(t *testing.T) (b fakeBroker, old, fresh *wire.Conn) {
+	t.Parallel()
+	b, old = newBroker(t), dialNameServer(t)
+	b.register(t, old)
+	fresh = dialNameServer(t)
+	b.register(t, fresh)
+	return b, old, fresh
 }
 
 // fakeBroker registers itself as a broker with one topic.
@@ -105,7 +98,7 @@ func (b fakeBroker) registerAt(t *testing.T, c *wire.Conn, version dataVersion) 
 		"filterServerList": []string{},
 	})
 	require.NoError(t, err)
-	wantCode(t, "register", c.Call(t, wire.RegisterBroker, b.header(), body), wire.Success)
+	c.MustCall(t, wire.RegisterBroker, b.header(), body)
 	require.True(t, b.routed(t), "no route after a registration")
 }
 
@@ -115,100 +108,36 @@ func (b fakeBroker) routed(t *testing.T) bool {
 	return answer.Code == wire.Success && len(route.Brokers) == 1
 }
 
+func (b fakeBroker) gone(t *testing.T) bool {
+	_, answer := dialNameServer(t).Route(t, b.topic)
+	return answer.Code == wire.TopicNotExist
+}
+
 // staysRouted watches for as long as the name server could need to notice the
 // end of a connection or to work off a queued unregister.
 func (b fakeBroker) staysRouted(t *testing.T) bool {
 	t.Helper()
-	for end := time.Now().Add(2 * time.Second); time.Now().Before(end); time.Sleep(50 * time.Millisecond) {
-		if !b.routed(t) {
-			return false
-		}
-	}
-	return true
+	return !waited(2*time.Second, func() bool { return !b.routed(t) })
 }
 
 // TestNameServerRestart_BrokerRegistersAgain covers a report: routes were gone after a restart of the name server. A
 // name server of the test's own is the second one of the broker, and loses everything in between.
 func TestNameServerRestart_BrokerRegistersAgain(t *testing.T) {
-	t.Parallel()
-	registered := newRegistrations()
-	second := wire.Listen(t, freeport.Addr(t), registered.handle)
-	broker := startWithNameServer(t, second.Addr)
-	c := wire.Dial(t, broker)
-
+	var registered atomic.Bool
+	second := wire.Listen(t, freeport.Addr(t), func(f *wire.Frame) *wire.Frame {
+		if f.Code == wire.RegisterBroker && f.Ext["brokerName"] == "broker-a" {
+			registered.Store(true)
+		}
+		return &wire.Frame{Code: wire.Success, Ext: map[string]string{"changed": "true"}}
+	})
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"namesrvAddr": second.Addr, "registerNameServerPeriod": "10000"})
 	newTopic(t, c, 1)
-	registered.wait(t)
+	await.Until(t, "the broker registers", registered.Load)
 	second.Pause()
-	registered.forget()
+	registered.Store(false)
 	second.Resume(t)
 	// The shortest period that both servers allow is 10 s.
-	registered.wait(t)
-}
-
-// startWithNameServer starts a broker that also registers with a name server of
-// the test, and returns the broker's address.
-func startWithNameServer(t *testing.T, addr string) string {
-	t.Helper()
-	conf := map[string]string{"namesrvAddr": addr, "registerNameServerPeriod": "10000"}
-	if peer.TargetKind() == peer.Ours {
-		return peer.StartTarget(t, conf).BrokerAddr
-	}
-	// The real broker's own name server must be in the list too, and is known by
-	// its port only.
-	port := require.Value(peer.FreePort())(t)
-	conf["namesrvAddr"] = peer.Address(port) + ";" + addr
-	p := require.Value(peer.Start(context.WithoutCancel(t.Context()), peer.Options{NamesrvPort: port, Broker: conf}))(t)
-	t.Cleanup(func() {
-		p.Kill()
-		assert.NoError(t, p.Stop())
-	})
-	return p.BrokerAddr
-}
-
-// registrations is the memory of the test's name server.
-type registrations struct {
-	mu    sync.Mutex
-	names map[string]int
-	some  chan struct{}
-}
-
-func newRegistrations() *registrations {
-	return &registrations{names: make(map[string]int), some: make(chan struct{}, 1)}
-}
-
-func (r *registrations) handle(f *wire.Frame) *wire.Frame {
-	if f.Code == wire.RegisterBroker {
-		r.mu.Lock()
-		r.names[f.Ext["brokerName"]]++
-		r.mu.Unlock()
-		select {
-		case r.some <- struct{}{}:
-		default:
-		}
-	}
-	return &wire.Frame{Code: wire.Success, Ext: map[string]string{"changed": strconv.FormatBool(true)}}
-}
-
-func (r *registrations) forget() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	clear(r.names)
-	select {
-	case <-r.some:
-	default:
-	}
-}
-
-func (r *registrations) wait(t *testing.T) {
-	t.Helper()
-	select {
-	case <-r.some:
-	case <-time.After(slow):
-		t.Fatal("no broker registered")
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	assert.True(t, r.names["broker-a"] != 0, "registered: %v, want broker-a", r.names)
+	await.Until(t, "the broker registers again", registered.Load)
 }
 
 // TestMemberGroup_ListsTheBrokersOfAName asks for the members of a broker group (901).
@@ -217,19 +146,15 @@ func TestMemberGroup_ListsTheBrokersOfAName(t *testing.T) {
 	b := newBroker(t)
 	c := dialNameServer(t)
 	b.register(t, dialNameServer(t))
-	ask := func(cluster, name string) (*wire.Frame, string) {
-		answer := c.Call(t, wire.GetBrokerMemberGroup, map[string]string{"clusterName": cluster, "brokerName": name}, nil)
+	ask := func(cluster, name string) string {
+		answer := c.MustCall(t, wire.GetBrokerMemberGroup, map[string]string{"clusterName": cluster, "brokerName": name}, nil)
 		// The real name server does not quote the id.
-		return answer, strings.Replace(string(answer.Body), "{0:", `{"0":`, 1)
+		return strings.Replace(string(answer.Body), "{0:", `{"0":`, 1)
 	}
-	answer, got := ask("other", b.name)
-	wantCode(t, "members of a registered broker", answer, wire.Success)
 	want := `{"brokerMemberGroup":{"brokerAddrs":{"0":"` + b.addr + `"},"brokerName":"` + b.name + `","cluster":"other"}}`
-	assert.Equal(t, got, want, "members")
-	answer, got = ask("DefaultCluster", "no-such-broker")
-	wantCode(t, "members of an unknown broker", answer, wire.Success)
+	assert.Equal(t, ask("other", b.name), want, "members of a registered broker")
 	want = `{"brokerMemberGroup":{"brokerAddrs":{},"brokerName":"no-such-broker","cluster":"DefaultCluster"}}`
-	assert.Equal(t, got, want, "members")
+	assert.Equal(t, ask("DefaultCluster", "no-such-broker"), want, "members of an unknown broker")
 }
 
 // TestDataVersion_TellsWhetherToRegisterAgain asks a name server whether it has a broker's topics
@@ -238,28 +163,19 @@ func TestDataVersion_TellsWhetherToRegisterAgain(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t)
 	c := dialNameServer(t)
-	ask := func(version dataVersion) (changed string, known *dataVersion) {
-		body := require.Value(json.Marshal(version))(t)
-		answer := c.Call(t, wire.QueryDataVersion, b.header(), body)
-		wantCode(t, "query of the data version", answer, wire.Success)
+	ask := func(version dataVersion) string {
+		answer := c.MustCall(t, wire.QueryDataVersion, b.header(), require.Value(json.Marshal(version))(t))
+		var known *dataVersion
 		if len(answer.Body) != 0 {
-			known = new(dataVersion)
-			require.NoError(t, json.Unmarshal(answer.Body, known), "data version %q", answer.Body)
+			answer.Decode(t, &known)
 		}
-		return answer.Ext["changed"], known
+		return fmt.Sprint("changed ", answer.Ext["changed"], ", known ", known)
 	}
 	mine := dataVersion{Counter: 1, Timestamp: time.Now().UnixMilli()}
-	if changed, known := ask(mine); changed != "true" || known != nil {
-		t.Errorf("of a broker that is not registered: changed %q, version %v; want true and none", changed, known)
-	}
+	assert.Equal(t, ask(mine), "changed true, known <nil>", "a broker that is not registered")
 	b.registerAt(t, dialNameServer(t), mine)
-	if changed, known := ask(mine); changed != "false" || known == nil || *known != mine {
-		t.Errorf("of the version that is registered: changed %q, version %v; want false and %v", changed, known, mine)
-	}
-	newer := dataVersion{Counter: 2, Timestamp: mine.Timestamp}
-	if changed, known := ask(newer); changed != "true" || known == nil || *known != mine {
-		t.Errorf("of a newer version: changed %q, version %v; want true and %v", changed, known, mine)
-	}
+	assert.Equal(t, ask(mine), fmt.Sprint("changed false, known ", &mine), "the version that is registered")
+	assert.Equal(t, ask(dataVersion{Counter: 2, Timestamp: mine.Timestamp}), fmt.Sprint("changed true, known ", &mine), "a newer version")
 }
 
 // TestRegisterTopic_AddsToTheBrokersThatAreThere adds a topic to a broker that is registered, and to one
@@ -270,25 +186,18 @@ func TestRegisterTopic_AddsToTheBrokersThatAreThere(t *testing.T) {
 	c := dialNameServer(t)
 	b.register(t, dialNameServer(t))
 	topic := suite.Name(t, "added")
-	queue := func(broker string) map[string]any {
-		return map[string]any{"brokerName": broker, "readQueueNums": 3, "writeQueueNums": 2, "perm": wire.ReadWrite, "topicSysFlag": 0}
+	add := func(topic, broker string) {
+		c.MustCall(t, wire.RegisterTopicInNameServer, map[string]string{"topic": topic}, fmt.Appendf(nil, `{"brokerDatas":[],"filterServerTable":{},`+
+			`"queueDatas":[{"brokerName":%q,"perm":6,"readQueueNums":3,"topicSysFlag":0,"writeQueueNums":2}]}`, broker))
 	}
-	add := func(topic string, brokers ...string) *wire.Frame {
-		route := map[string]any{"brokerDatas": []any{}, "filterServerTable": map[string]any{}, "queueDatas": []any{}}
-		for _, name := range brokers {
-			route["queueDatas"] = append(route["queueDatas"].([]any), queue(name))
-		}
-		body := require.Value(json.Marshal(route))(t)
-		return c.Call(t, wire.RegisterTopicInNameServer, map[string]string{"topic": topic}, body)
-	}
-	wantCode(t, "add to a registered broker", add(topic, b.name), wire.Success)
+	add(topic, b.name)
 	route, answer := c.Route(t, topic)
 	wantCode(t, "route of the added topic", answer, wire.Success)
 	if len(route.Queues) != 1 || route.Queues[0].BrokerName != b.name || route.Queues[0].ReadQueues != 3 || route.Queues[0].WriteQueues != 2 {
 		t.Errorf("the route is %+v, want 3 queues to read and 2 to write on %s", route, b.name)
 	}
 	nowhere := suite.Name(t, "nowhere")
-	wantCode(t, "add to a broker that is not registered", add(nowhere, absent.name), wire.Success)
+	add(nowhere, absent.name)
 	_, answer = c.Route(t, nowhere)
 	wantCode(t, "route of a topic that no broker has", answer, wire.TopicNotExist)
 }
@@ -298,8 +207,7 @@ func TestQueueNumbersThatDiffer_AreAllShown(t *testing.T) {
 	c := parallelConn(t)
 	topic := suite.Name(t, "topic")
 	wantCode(t, "create", c.CreateTopic(t, wire.Topic{Name: topic, Read: 8, Write: 4, Perm: wire.ReadWrite}), wire.Success)
-	answer := c.Call(t, wire.GetTopicStatsInfo, map[string]string{"topic": topic}, nil)
-	wantCode(t, "statistics", answer, wire.Success)
+	answer := c.MustCall(t, wire.GetTopicStatsInfo, map[string]string{"topic": topic}, nil)
 	stats := string(answer.Body)
 	// The keys of the table are objects, which is no JSON: counted as text.
 	n := strings.Count(stats, `"maxOffset":0`)
@@ -313,21 +221,17 @@ func TestQueueNumbersThatDiffer_AreAllShown(t *testing.T) {
 // TestUnknownStatistics_SayWhich covers a report: logs filled with errors about statistics that do not exist.
 func TestUnknownStatistics_SayWhich(t *testing.T) {
 	answer := parallelConn(t).Call(t, wire.ViewBrokerStatsData, map[string]string{"statsName": "TOPIC_PUT_NUMS", "statsKey": "nosuch"}, nil)
-	wantCode(t, "statistics", answer, wire.SystemError)
-	assert.Equal(t, answer.Remark, "The stats <TOPIC_PUT_NUMS> <nosuch> not exist", "remark")
+	wantAnswer(t, "statistics", answer, wire.SystemError, "The stats <TOPIC_PUT_NUMS> <nosuch> not exist")
 }
 
 // TestGroupWithoutProgress_HasEmptyStatistics covers a report: the statistics of a new group failed with "offset table
 // is empty".
 func TestGroupWithoutProgress_HasEmptyStatistics(t *testing.T) {
 	c := parallelConn(t)
-	group, topic := suite.Name(t, "group"), suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	wire.Introduce(t, suite.Server().BrokerAddr, group, topic)
-	answer := c.Call(t, wire.GetConsumeStats, map[string]string{"consumerGroup": group}, nil)
-	wantCode(t, "progress", answer, wire.Success)
+	answer := c.MustCall(t, wire.GetConsumeStats, map[string]string{"consumerGroup": group}, nil)
 	assert.Contains(t, string(answer.Body), `"offsetTable":{}`, "progress %s, want an empty table", answer.Body)
 	answer = c.Call(t, wire.GetConsumerConnectionList, map[string]string{"consumerGroup": group}, nil)
-	wantCode(t, "connections", answer, wire.ConsumerNotOnline)
-	assert.Equal(t, answer.Remark, "the consumer group["+group+"] not online", "remark")
+	wantAnswer(t, "connections", answer, wire.ConsumerNotOnline, "the consumer group["+group+"] not online")
 }

@@ -1,14 +1,13 @@
 package cases
 
 import (
-	"encoding/json"
 	"fmt"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -19,15 +18,9 @@ import (
 // first message is still at hand.
 func TestNewGroupOnYoungTopic_StartsAtZero(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	for range 3 {
-		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("history")})
-	}
-	c.Settle(t, topic, 0, 3)
-	answer := c.QueryOffset(t, group, topic, 0, nil)
-	wantCode(t, "query", answer, wire.Success)
-	assert.Equal(t, answer.Int64(t, "offset"), 0, "offset")
-	answer = c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
+	topic, group := filled(t, c, 1, 3)
+	assert.Equal(t, queried(t, c, group, topic, 0), 0, "offset")
+	answer := c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
 	wantCode(t, "query with setZeroIfNotFound=false", answer, wire.QueryNotFound)
 }
 
@@ -41,8 +34,7 @@ func TestNewGroupOnUnknownQueue_HasNoOffset(t *testing.T) {
 		"unknown topic": c.QueryOffset(t, group, suite.Name(t, "unknown"), 0, nil),
 		"queue 9 of 4":  c.QueryOffset(t, group, topic, 9, nil),
 	} {
-		wantCode(t, what, answer, wire.QueryNotFound)
-		assert.True(t, strings.HasPrefix(answer.Remark, "Not found"), "%s: remark %q, want it to begin with \"Not found\"", what, answer.Remark)
+		wantAnswerStart(t, what, answer, wire.QueryNotFound, "Not found")
 	}
 }
 
@@ -94,15 +86,13 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 
 	answer := c.Commit(t, group, topic, 0, 1)
-	wantCode(t, "commit of an unknown group", answer, wire.GroupNotExist)
-	assert.Equal(t, answer.Remark, "Group "+group+" not exist!", "remark")
+	wantAnswer(t, "commit of an unknown group", answer, wire.GroupNotExist, "Group "+group+" not exist!")
 	wantCode(t, "query after it", c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"}), wire.QueryNotFound)
 
 	join(t, c, group, topic)
 	unknown := suite.Name(t, "unknown")
 	answer = c.Commit(t, group, unknown, 0, 1)
-	wantCode(t, "commit on an unknown topic", answer, wire.TopicNotExist)
-	assert.Equal(t, answer.Remark, "Topic "+unknown+" not exist!", "remark")
+	wantAnswer(t, "commit on an unknown topic", answer, wire.TopicNotExist, "Topic "+unknown+" not exist!")
 }
 
 // TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, a negative one is 0, going
@@ -114,17 +104,13 @@ func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 	join(t, c, group, topic)
 	for _, tc := range []struct{ commit, want int64 }{{999, 999}, {-5, 0}, {3, 3}, {1, 1}} {
 		wantCode(t, "commit", c.Commit(t, group, topic, 0, tc.commit), wire.Success)
-		answer := c.QueryOffset(t, group, topic, 0, nil)
-		wantCode(t, "query", answer, wire.Success)
-		assert.Equal(t, answer.Int64(t, "offset"), tc.want, "after a commit of %d the offset", tc.commit)
+		assert.Equal(t, queried(t, c, group, topic, 0), tc.want, "after a commit of %d the offset", tc.commit)
 	}
 }
 
 // TestCommittedOffset_SurvivesACleanRestart covers a report: consumed messages came again after a restart.
 func TestCommittedOffset_SurvivesACleanRestart(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTarget, nil)
 	topic, group := newTopic(t, c, 2), suite.Name(t, "group")
 	for i := range 10 {
 		c.MustSend(t, wire.Send{Topic: topic, QueueID: i % 2, Body: []byte("x")})
@@ -136,11 +122,15 @@ func TestCommittedOffset_SurvivesACleanRestart(t *testing.T) {
 	target.Restart()
 	c = wire.Dial(t, target.BrokerAddr)
 	for queue, want := range []int64{3, 4} {
-		answer := c.QueryOffset(t, group, topic, queue, nil)
-		wantCode(t, "query after the restart", answer, wire.Success)
-		assert.Equal(t, answer.Int64(t, "offset"), want, "offset of queue %d", queue)
+		assert.Equal(t, queried(t, c, group, topic, queue), want, "offset of queue %d", queue)
 		assert.Equal(t, c.MaxOffset(t, topic, queue), 5, "queue %d ends at", queue)
 	}
+}
+
+// queried is the offset that a member of the group is told.
+func queried(t *testing.T, c *wire.Conn, group, topic string, queueID int) int64 {
+	t.Helper()
+	return c.MustCall(t, wire.QueryConsumerOffset, wire.Fields("consumerGroup=%s topic=%s queueId=%d", group, topic, queueID), nil).Int64(t, "offset")
 }
 
 // join makes the group known to the broker, as a consumer's first heartbeat does.
@@ -165,28 +155,22 @@ func TestOffsetByTime(t *testing.T) {
 		time.Sleep(5 * time.Millisecond) // they shall be stored at different instants
 	}
 	c.Settle(t, topic, 0, messages)
-	var stored []int64
-	for _, m := range c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}) {
-		stored = append(stored, m.StoreTimestamp)
-	}
+	all := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic})
+	stored := lists.Map(all, func(m wire.Message) int64 { return m.StoreTimestamp })
 	require.True(t, len(stored) == messages && stored[0]+1 < stored[1], "stored at %v", stored)
 	search := func(at int64, boundary string, queue int) int64 {
 		fields := map[string]string{"topic": topic, "queueId": strconv.Itoa(queue), "timestamp": strconv.FormatInt(at, 10)}
 		if boundary != "" {
 			fields["boundaryType"] = boundary
 		}
-		answer := c.Call(t, codeOffsetByTime, fields, nil)
-		wantCode(t, "search", answer, wire.Success)
-		return answer.Int64(t, "offset")
+		return c.MustCall(t, codeOffsetByTime, fields, nil).Int64(t, "offset")
 	}
 	for _, tc := range []struct{ at, lower, upper int64 }{
 		{0, 0, 0}, {stored[0] - 1, 0, 0}, {stored[0], 0, 0}, {stored[0] + 1, 1, 0}, {stored[1], 1, 1},
 		{stored[4], 4, 4}, {stored[4] + 1, 5, 4}, {stored[4] + 3_600_000, 5, 4},
 	} {
 		for boundary, want := range map[string]int64{"": tc.lower, "lower": tc.lower, "upper": tc.upper} {
-			if got := search(tc.at, boundary, 0); got != want {
-				t.Errorf("boundary %q, %d ms after the first: %d, want %d", boundary, tc.at-stored[0], got, want)
-			}
+			assert.Equal(t, search(tc.at, boundary, 0), want, "boundary %q, %d ms after the first", boundary, tc.at-stored[0])
 		}
 	}
 	assert.Equal(t, search(stored[0], "", 1), 0, "an empty queue")
@@ -198,19 +182,15 @@ const codeTimeSpan = 303
 // TestConsumeTimeSpan tells how far a group is, by the instants at which messages were stored.
 func TestConsumeTimeSpan(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 3)
+	topic, group := filled(t, c, 1, 3)
 	stored := c.PullAll(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: topic})
 	join(t, c, group, topic)
 	type span struct{ ConsumeTimeStamp, DelayTime, MaxTimeStamp, MinTimeStamp int64 }
 	ask := func() span {
 		t.Helper()
-		answer := c.Call(t, codeTimeSpan, map[string]string{"topic": topic, "group": group}, nil)
-		wantCode(t, "time span", answer, wire.Success)
 		var body struct{ ConsumeTimeSpanSet []span }
-		if err := json.Unmarshal(answer.Body, &body); err != nil || len(body.ConsumeTimeSpanSet) != 1 {
-			t.Fatalf("time span: %s, %v", answer.Body, err)
-		}
+		c.MustCall(t, codeTimeSpan, map[string]string{"topic": topic, "group": group}, nil).Decode(t, &body)
+		require.Len(t, body.ConsumeTimeSpanSet, 1)
 		return body.ConsumeTimeSpanSet[0]
 	}
 	first, last := stored[0].StoreTimestamp, stored[2].StoreTimestamp

@@ -1,13 +1,13 @@
 package cases
 
 import (
+	"context"
 	"fmt"
 	"regexp"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -49,7 +49,8 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 			p := wire.Pop{Group: group, Topic: topic, QueueID: tc.queueID, Invisible: time.Hour, Order: tc.order}
 			wantPopped(t, "first", c.MustPop(t, p), "0", "1")
 			p.Poll = time.Hour
-			held := waitsInOrder(t, dialBroker(t), p, "")
+			other := dialBroker(t)
+			held := meanwhile(t, func(ctx context.Context) (wire.Popped, error) { return other.Pop(ctx, p) })
 			polling := func() string { return c.Call(t, wire.PollingInfo, p.Header(), nil).Ext["pollingNum"] }
 			suite.Eventually(t, slow, "the pop is held", func() bool { return polling() == "1" })
 
@@ -57,9 +58,7 @@ func TestPop_MovedOffsetWakesAHeldPop(t *testing.T) {
 			left := polling()
 			suite.Differs(t, "cases/reset-wakes-pops", left == "0", left+" pop is still held")
 			if left == "0" {
-				answer := <-held
-				require.NoError(t, answer.err)
-				wantPopped(t, "woken", answer.got, "0", "1")
+				wantPopped(t, "woken", held(), "0", "1")
 			}
 		})
 	}
@@ -92,8 +91,7 @@ func TestPop_ProgressAndTheEndOfATopic(t *testing.T) {
 	retry := "%RETRY%" + group + "_" + topic
 	stats := func(group, topic, want string) {
 		t.Helper()
-		answer := c.Call(t, wire.GetConsumeStats, map[string]string{"consumerGroup": group, "topic": topic}, nil)
-		wantCode(t, "consume stats", answer, wire.Success)
+		answer := c.MustCall(t, wire.GetConsumeStats, map[string]string{"consumerGroup": group, "topic": topic}, nil)
 		row := regexp.MustCompile(`"brokerOffset":(\d+),"consumerOffset":(\d+),"lastTimestamp":\d+,"pullOffset":(\d+)`).FindSubmatch(answer.Body)
 		assert.Equal(t, fmt.Sprintf("%s", row[min(1, len(row)):]), want, "progress of %s in %s", group, topic)
 	}
@@ -110,15 +108,13 @@ func TestPop_ProgressAndTheEndOfATopic(t *testing.T) {
 	stats(group+"-order", topic, "[3 1 1]")
 	suite.Eventually(t, slow, "both come back", func() bool { return c.MaxOffset(t, retry, 0) == 2 })
 	stats(group, retry, "[2 0 0]")
-	wantCode(t, "delete", c.Call(t, 215, map[string]string{"topic": topic}, nil), wire.Success)
+	c.MustCall(t, 215, map[string]string{"topic": topic}, nil)
 	wantCode(t, "the retry topic", c.Call(t, 351, map[string]string{"topic": retry}, nil), wire.TopicNotExist)
 }
 
 // TestPop_OffsetsSurviveARestart covers a report for pop: what was consumed does not come again.
 func TestPop_OffsetsSurviveARestart(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTarget, nil)
 	topic, group := filled(t, c, 1, 5)
 	p := wire.Pop{Group: group, Topic: topic, MaxMsgNums: 3, Invisible: time.Hour}
 	got := c.MustPop(t, p)
@@ -137,9 +133,6 @@ func TestPop_Reset(t *testing.T) {
 	topic, group := filled(t, c, 1, 4)
 	p := wire.Pop{Group: group, Topic: topic}
 	wantPopped(t, "pop", c.MustPop(t, p), "0", "1", "2", "3")
-	answer := c.Call(t, 222, map[string]string{
-		"topic": topic, "group": group, "queueId": "0", "offset": "2", "timestamp": "0", "isForce": "true",
-	}, nil)
-	wantCode(t, "reset", answer, wire.Success)
+	c.MustCall(t, codeResetOffset, wire.Fields("topic=%s group=%s queueId=0 offset=2 timestamp=0 isForce=true", topic, group), nil)
 	wantPopped(t, "after the reset", c.MustPop(t, p), "2", "3")
 }

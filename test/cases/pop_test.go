@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -35,8 +35,7 @@ func wantPopped(t *testing.T, what string, got wire.Popped, want ...string) {
 // filled makes a topic of queues with n messages 0, 1, … in each; a tag stands behind each when given.
 func filled(t *testing.T, c *wire.Conn, queues, n int, tags ...string) (topic, group string) {
 	t.Helper()
-	topic, group = suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, queues)
+	topic, group = newTopic(t, c, queues), suite.Name(t, "group")
 	for q := range queues {
 		for i := range n {
 			s := wire.Send{Topic: topic, QueueID: q, Body: []byte(strconv.Itoa(i))}
@@ -53,9 +52,7 @@ func filled(t *testing.T, c *wire.Conn, queues, n int, tags ...string) (topic, g
 // TestPop_HandsOutAndTakesBack is the way of a message that is popped: it is in flight, is
 // acknowledged, or comes back through the retry topic.
 func TestPop_HandsOutAndTakesBack(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTimed(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTimed, nil)
 	topic, group := filled(t, c, 1, 5)
 	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, MaxMsgNums: 3, Invisible: target.Lead()}
 	got := c.MustPop(t, p)
@@ -78,11 +75,9 @@ func TestPop_HandsOutAndTakesBack(t *testing.T) {
 func wantHandedOut(t *testing.T, got wire.Popped, invisible time.Duration) {
 	t.Helper()
 	wantPopped(t, "pop", got, "0", "1", "2")
-	for name, want := range map[string]string{
+	wantFields(t, got.Ext, map[string]string{
 		"startOffsetInfo": "0 0 0", "msgOffsetInfo": "0 0 0,1,2", "invisibleTime": strconv.FormatInt(invisible.Milliseconds(), 10), "restNum": "2",
-	} {
-		assert.Equal(t, got.Ext[name], want, name)
-	}
+	})
 	if _, there := got.Ext["orderCountInfo"]; there || got.Remark != "FOUND" || got.PopTime == 0 || got.ReviveQid < 0 || got.ReviveQid > 7 {
 		t.Errorf("the answer: %v", got.Frame)
 	}
@@ -99,8 +94,7 @@ func wantBack(t *testing.T, got, back wire.Popped, p wire.Pop) {
 	if back.Ext["startOffsetInfo"] != "1 0 0" || back.Ext["msgOffsetInfo"] != "1 0 0" || len(m.Fields()) != 8 {
 		t.Errorf("its offsets: %v, its handle %q", back.Ext, m.Handle)
 	}
-	after, want := back.PopTime-got.PopTime, p.Invisible.Milliseconds()
-	assert.AtLeast(t, after, want, "it came back %d ms after it was popped, want %d at least", after, want)
+	assert.AtLeast(t, back.PopTime-got.PopTime, p.Invisible.Milliseconds(), "it came back this many ms after it was popped")
 }
 
 // TestPop_ChangedInvisibleTime covers a report: a message whose invisible time is changed is visible at its new time,
@@ -145,8 +139,7 @@ func TestPop_Filters(t *testing.T) {
 		if len(f.want) > 0 {
 			wantCode(t, "ack", c.BatchAck(t, topic, got.Messages...), wire.Success)
 		}
-		after := c.MustPop(t, p)
-		assert.Equal(t, after.Code, wire.PollingTimeout, "%s again: %v", f.expression, after.Frame)
+		wantPopped(t, f.expression+" again", c.MustPop(t, p))
 	}
 }
 
@@ -186,8 +179,7 @@ func TestPop_NewGroups(t *testing.T) {
 	topic, group := filled(t, c, 1, 3)
 	// The first message is in memory still, so that the queue counts as young.
 	wantPopped(t, "from the end of a young queue", c.MustPop(t, wire.Pop{Group: group, Topic: topic, FromMax: true}), "0", "1", "2")
-	at := c.QueryOffset(t, group, topic, 0, nil)
-	assert.True(t, at.Ext["offset"] == "3", "the group is at %v, want 3", at)
+	assert.Equal(t, queried(t, c, group, topic, 0), 3, "the group is at")
 }
 
 // TestPop_DeadLetters covers a report: after the group's retry maximum a message goes to the group's dead letters. The
@@ -210,9 +202,7 @@ func TestPop_DeadLetters(t *testing.T) {
 
 // TestPop_WithoutTimers pops from a broker whose timers are switched off.
 func TestPop_WithoutTimers(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"timerWheelEnable": "false"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"timerWheelEnable": "false"})
 	topic, group := filled(t, c, 1, 1)
 	got := c.MustPop(t, wire.Pop{Group: group, Topic: topic})
 	suite.Differs(t, "cases/pop-without-timers", got.Code == wire.Success, got.Frame.String())
@@ -220,9 +210,7 @@ func TestPop_WithoutTimers(t *testing.T) {
 
 // TestPop_RetryTopicsOfVersion2 are used when enableRetryTopicV2 is set.
 func TestPop_RetryTopicsOfVersion2(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"enableRetryTopicV2": "true"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"enableRetryTopicV2": "true"})
 	topic, group := filled(t, c, 1, 1)
 	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, Invisible: time.Second, Poll: 5 * time.Second}
 	wantPopped(t, "pop", c.MustPop(t, p), "0")
@@ -241,9 +229,7 @@ func TestPop_RetryTopicsOfVersion2(t *testing.T) {
 
 // TestPop_NoMoreThanTheThreshold: enablePopMessageThreshold keeps from a group what it would not get to.
 func TestPop_NoMoreThanTheThreshold(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"enablePopMessageThreshold": "true", "popInflightMessageThreshold": "2"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"enablePopMessageThreshold": "true", "popInflightMessageThreshold": "2"})
 	topic, group := filled(t, c, 1, 5)
 	p := wire.Pop{Group: group, Topic: topic, MaxMsgNums: 3}
 	got := c.MustPop(t, p)
@@ -262,86 +248,63 @@ func TestPop_WaitsForMessages(t *testing.T) {
 	c, other := parallelConn(t), dialBroker(t)
 	topic, group := filled(t, c, 2, 0)
 	// Nobody waits for so long: what is answered was woken.
-	const poll = 2 * time.Minute
+	poll := 2 * await.Patience
 	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, Poll: poll}
-	wait := func(do func(ctx context.Context) (*wire.Frame, error)) <-chan *wire.Frame {
-		done := make(chan *wire.Frame, 1)
-		go func() {
-			ctx, cancel := context.WithTimeout(t.Context(), wire.Timeout)
-			defer cancel()
-			answer, err := do(ctx)
-			assert.NoError(t, err)
-			done <- answer
-		}()
-		return done
-	}
-	pop := wait(func(ctx context.Context) (*wire.Frame, error) {
-		got, err := other.Pop(ctx, p)
-		return got.Frame, err
-	})
+	pop := meanwhile(t, func(ctx context.Context) (wire.Popped, error) { return other.Pop(ctx, p) })
 	polling := func() string {
 		return c.Call(t, wire.PollingInfo, map[string]string{"consumerGroup": group, "topic": topic, "queueId": "-1"}, nil).Ext["pollingNum"]
 	}
 	suite.Eventually(t, slow, "a pop is held", func() bool { return polling() == "1" })
 	c.MustSend(t, wire.Send{Topic: topic, QueueID: 1, Body: []byte("a")})
-	if answer := <-pop; answer == nil || answer.Code != wire.Success || answer.Ext["msgOffsetInfo"] != "0 1 0" {
-		t.Errorf("the pop: %v", answer)
-	}
-	notified := wait(func(ctx context.Context) (*wire.Frame, error) { return other.Notify(ctx, p) })
+	woken := pop()
+	wantPopped(t, "the pop", woken, "a")
+	assert.Equal(t, woken.Ext["msgOffsetInfo"], "0 1 0", "the pop")
+	notified := meanwhile(t, func(ctx context.Context) (*wire.Frame, error) { return other.Notify(ctx, p) })
 	time.Sleep(300 * time.Millisecond)
 	c.MustSend(t, wire.Send{Topic: topic, QueueID: 0, Body: []byte("b")})
-	if answer := <-notified; answer == nil || answer.Code != wire.Success || answer.Ext["hasMsg"] != "true" || answer.Ext["pollingFull"] != "false" {
+	if answer := notified(); answer.Code != wire.Success || answer.Ext["hasMsg"] != "true" || answer.Ext["pollingFull"] != "false" {
 		t.Errorf("the notification: %v", answer)
 	}
 	peeked := c.Peek(t, wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue})
-	wantCode(t, "peek", peeked.Frame, wire.Success)
-	if bodies := popped(peeked); !slices.Equal(bodies, []string{"b"}) || peeked.RestNum != 1 {
-		t.Errorf("peek: %q, %v", bodies, peeked.Frame)
-	}
+	wantPopped(t, "peek", peeked, "b")
+	assert.Equal(t, peeked.RestNum, 1, "peek")
 	p.Poll = time.Second
 	wantPopped(t, "after a peek", c.MustPop(t, p), "b")
 	begin := time.Now()
 	empty := c.MustPop(t, p)
 	wantPopped(t, "nothing", empty)
-	took := time.Since(begin)
-	assert.AtLeast(t, took, 900*time.Millisecond, "answered after %v, want after a second", took)
+	assert.AtLeast(t, time.Since(begin), 900*time.Millisecond, "answered after")
 	for name, want := range map[string]string{"startOffsetInfo": "", "msgOffsetInfo": "", "invisibleTime": "60000", "restNum": "0"} {
 		got, there := empty.Ext[name]
 		assert.True(t, there && got == want, "nothing: %s is %q %v, want %q", name, got, there, want)
 	}
 }
 
-// popRefusals are requests that must be refused, with code and the beginning of the remark.
-func popRefusals(topic, group string) []struct {
-	name   string
-	code   int
-	header map[string]string
-	want   int
-	remark string
-} {
-	pop := func(change ...string) map[string]string {
-		header := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue}.Header()
-		for i := 0; i < len(change); i += 2 {
-			header[change[i]] = change[i+1]
+// TestPop_Refusals sees the answers to pops and handles that are wrong.
+func TestPop_Refusals(t *testing.T) {
+	c := parallelConn(t)
+	topic, group := filled(t, c, 1, 1)
+	changed := func(header map[string]string, change []string) map[string]string {
+		for pair := range slices.Chunk(change, 2) {
+			header[pair[0]] = pair[1]
 		}
 		return header
+	}
+	pop := func(change ...string) map[string]string {
+		return changed(wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue}.Header(), change)
 	}
 	const good = "0 1796003290480 15000 4 0 broker-a 0 0"
 	handle := func(change ...string) map[string]string {
-		header := map[string]string{
+		return changed(map[string]string{
 			"consumerGroup": group, "topic": topic, "queueId": "0", "offset": "0", "extraInfo": good, "invisibleTime": "1000",
-		}
-		for i := 0; i < len(change); i += 2 {
-			header[change[i]] = change[i+1]
-		}
-		return header
+		}, change)
 	}
-	return []struct {
+	for _, r := range []struct {
 		name   string
 		code   int
 		header map[string]string
 		want   int
-		remark string
+		remark string // its beginning
 	}{
 		{"late", wire.PopMessage, pop("bornTime", "1000"), wire.PollingTimeout, "the broker["},
 		{"33 messages", wire.PopMessage, pop("maxMsgNums", "33"), wire.InvalidParameter, "the broker["},
@@ -365,18 +328,9 @@ func popRefusals(topic, group string) []struct {
 		{"a foreign ack", wire.AckMessage, handle("consumerGroup", "foreign"), wire.Success, ""},
 		{"a stale change", wire.ChangeInvisibleTime, handle(), wire.Success, ""},
 		{"a batch of nothing", wire.BatchAckMessage, nil, wire.NoMessage, ""},
-	}
-}
-
-// TestPop_Refusals sees the answers to pops and handles that are wrong.
-func TestPop_Refusals(t *testing.T) {
-	c := parallelConn(t)
-	topic, group := filled(t, c, 1, 1)
-	for _, r := range popRefusals(topic, group) {
+	} {
 		answer := c.Call(t, r.code, r.header, nil)
-		if answer.Code != r.want || !strings.HasPrefix(answer.Remark, r.remark) {
-			t.Errorf("%s: %v, want code %d, %s…", r.name, answer, r.want, r.remark)
-		}
+		wantAnswerStart(t, r.name, answer, r.want, r.remark)
 		if r.code == wire.PopMessage && r.want != wire.Success {
 			for _, name := range []string{"popTime", "invisibleTime", "reviveQid", "restNum"} {
 				assert.Equal(t, answer.Ext[name], "0", "%s: %s", r.name, name)
@@ -386,8 +340,7 @@ func TestPop_Refusals(t *testing.T) {
 	writeOnly := suite.Name(t, "write-only")
 	c.CreateTopic(t, wire.Topic{Name: writeOnly, Read: 1, Write: 1, Perm: 2})
 	answer := c.Call(t, wire.PopMessage, wire.Pop{Group: group, Topic: writeOnly}.Header(), nil)
-	wantCode(t, "write only", answer, wire.NoPermission)
-	assert.Equal(t, answer.Remark, "the topic["+writeOnly+"] peeking message is forbidden", "write only")
+	wantAnswer(t, "write only", answer, wire.NoPermission, "the topic["+writeOnly+"] peeking message is forbidden")
 }
 
 // Clients derive the retry flag from a message's topic and look its queue up under that flag.
@@ -396,7 +349,7 @@ func TestPop_OfARetryTopicItself(t *testing.T) {
 	group := suite.Name(t, "g")[20:]
 	topic := "%RETRY%" + group
 	join(t, c, group, topic)
-	fill(t, c, topic, 2)
+	c.Fill(t, topic, 2)
 	got := c.MustPop(t, wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue})
 	wantPopped(t, "pop", got, "x", "x")
 	assert.Equal(t, got.Ext["startOffsetInfo"], "1 0 0", got.Ext)
@@ -408,9 +361,7 @@ func TestPop_OfARetryTopicItself(t *testing.T) {
 }
 
 func TestPop_SeparateRetryQueuesKeepPriorities(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"useSeparateRetryQueue": "true"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"useSeparateRetryQueue": "true"})
 	const topic, group, retry = "jobs", "workers", "%RETRY%workers_jobs"
 	p := wire.Pop{Group: group, Topic: topic, QueueID: wire.AnyQueue, Invisible: time.Hour}
 	// failAndRetry gives a message of each queue back, and pops the retries.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -31,16 +31,9 @@ func TestPriority_IsTheQueue(t *testing.T) {
 		{"delay of none", []string{priority, "2", "DELAY", "0"}, 1, ""},
 	} {
 		sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 1, Body: []byte(tc.name), Properties: wire.Properties(tc.props...)})
-		if sent.QueueID != tc.queue {
-			t.Errorf("%s: the answer names queue %d, want %d", tc.name, sent.QueueID, tc.queue)
-			continue
-		}
-		got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: topic, QueueID: tc.queue, Offset: sent.QueueOffset, Suspend: wire.Timeout})
-		if len(got.Messages) != 1 || string(got.Messages[0].Body) != tc.name {
-			t.Errorf("%s: queue %d has %v", tc.name, tc.queue, got.Frame)
-			continue
-		}
-		m := got.Messages[0]
+		require.Equal(t, sent.QueueID, tc.queue, "%s: the answer names queue", tc.name)
+		m := pullOne(t, c, topic, tc.queue, sent.QueueOffset)
+		assert.Equal(t, string(m.Body), tc.name)
 		assert.Equal(t, m.Properties[priority], tc.kept, "%s: stored with priority", tc.name)
 	}
 	random := c.MustSend(t, wire.Send{Topic: topic, QueueID: -1, Body: []byte("x"), Properties: wire.Properties(priority, strconv.Itoa(3))})

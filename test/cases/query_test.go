@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -26,7 +27,7 @@ func TestQueryByKey(t *testing.T) {
 		if len(messages) == 0 {
 			return strconv.Itoa(answer.Code)
 		}
-		return strings.Join(bodies(messages), " ")
+		return strings.Join(wire.Bodies(messages), " ")
 	}
 	// The real broker builds its index a little later.
 	suite.Eventually(t, wire.Timeout, "the last message is found", func() bool {
@@ -53,23 +54,15 @@ func TestQueryByKey(t *testing.T) {
 		{"in the far future", wire.Query{Key: "order-1", Begin: 4102444800000}, "22"},
 		{"another topic", wire.Query{Topic: topic + "x", Key: "order-1"}, "22"},
 	} {
-		if tc.q.Topic == "" {
-			tc.q.Topic = topic
-		}
+		tc.q.Topic = cmp.Or(tc.q.Topic, topic)
 		assert.Equal(t, found(tc.q), tc.want, tc.what)
 	}
 	_, answer := c.Query(t, wire.Query{Topic: topic, Key: "none-such"})
-	wantCode(t, "absent key", answer, wire.QueryNotFound)
-	const remark = "can not find message, maybe time range not correct"
-	if answer.Remark != remark || answer.Int64(t, "indexLastUpdateTimestamp") != 0 || answer.Int64(t, "indexLastUpdatePhyoffset") != 0 {
-		t.Errorf("absent key: %v, want %q and zeros", answer, remark)
-	}
+	wantAnswer(t, "absent key", answer, wire.QueryNotFound, "can not find message, maybe time range not correct")
+	wantFields(t, answer.Ext, map[string]string{"indexLastUpdateTimestamp": "0", "indexLastUpdatePhyoffset": "0"})
 	messages, answer := c.Query(t, wire.Query{Topic: topic, Key: "order-2"})
-	at := answer.Int64(t, "indexLastUpdatePhyoffset")
-	assert.AtLeast(t, at, last.CommitLogOffset, "the index ends at %d, before the message at %d", at, last.CommitLogOffset)
-	if at := answer.Int64(t, "indexLastUpdateTimestamp"); at < messages[0].StoreTimestamp {
-		t.Errorf("the index ends at %d, before the message stored at %d", at, messages[0].StoreTimestamp)
-	}
+	assert.AtLeast(t, answer.Int64(t, "indexLastUpdatePhyoffset"), last.CommitLogOffset, "the index ends at the offset")
+	assert.AtLeast(t, answer.Int64(t, "indexLastUpdateTimestamp"), messages[0].StoreTimestamp, "the index ends at the time")
 }
 
 // TestQueryByKey_IsBounded asks for more than one answer may hold: the newest come, up to
@@ -86,7 +79,7 @@ func TestQueryByKey_IsBounded(t *testing.T) {
 	}
 	suite.Eventually(t, wire.Timeout, "the last message is found", func() bool {
 		messages, _ := c.Query(t, wire.Query{Topic: topic, Key: "same", MaxNum: 1})
-		return slices.Equal(bodies(messages), want[n-1:])
+		return slices.Equal(wire.Bodies(messages), want[n-1:])
 	})
 	for _, tc := range []struct {
 		q    wire.Query
@@ -100,8 +93,7 @@ func TestQueryByKey_IsBounded(t *testing.T) {
 	} {
 		tc.q.Topic = topic
 		messages, answer := c.Query(t, tc.q)
-		got := bodies(messages)
-		assert.EqualSlices(t, got, want[n-tc.want:], "%+v: %v %v, want the newest %d", tc.q, answer, got, tc.want)
+		assert.EqualSlices(t, wire.Bodies(messages), want[n-tc.want:], "%+v: %v", tc.q, answer)
 	}
 }
 
@@ -117,7 +109,7 @@ func TestQueryByKey_OfABatch(t *testing.T) {
 	for i := range 5 {
 		suite.Eventually(t, wire.Timeout, fmt.Sprintf("message %d of the batch is found", i), func() bool {
 			messages, _ := c.Query(t, wire.Query{Topic: topic, Key: fmt.Sprint("batch-", i)})
-			return slices.Equal(bodies(messages), []string{fmt.Sprint("b", i)})
+			return slices.Equal(wire.Bodies(messages), []string{fmt.Sprint("b", i)})
 		})
 	}
 }
@@ -149,10 +141,10 @@ func TestQueryByKey_OfAnotherKeyWithItsHash(t *testing.T) {
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("foreign"), Properties: wire.Properties("KEYS", "BBBB")})
 	suite.Eventually(t, wire.Timeout, "both are found", func() bool {
 		messages, _ := c.Query(t, wire.Query{Topic: topic, Key: "BBBB"})
-		return slices.Contains(bodies(messages), "foreign")
+		return slices.Contains(wire.Bodies(messages), "foreign")
 	})
 	messages, _ := c.Query(t, wire.Query{Topic: topic, Key: "AaAa"})
-	got := strings.Join(bodies(messages), " ")
+	got := strings.Join(wire.Bodies(messages), " ")
 	suite.Differs(t, "cases/query-same-hash", got == "right", got)
 }
 

@@ -34,22 +34,17 @@ func TestRecall_Default(t *testing.T) {
 
 // TestRecall_Off has the handle all the same.
 func TestRecall_Off(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"recallMessageEnable": "false"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"recallMessageEnable": "false"})
 	topic := suite.Name(t, "topic")
 	answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600")
 	mustWait(t, "send", answer)
-	got := recall(t, c, topic, answer.Ext["recallHandle"])
-	assert.True(t, got.Code == wire.NoPermission && got.Remark == "recall failed, operation is forbidden", "got %v, want code 16", got)
+	wantAnswer(t, "recall", recall(t, c, topic, answer.Ext["recallHandle"]), wire.NoPermission, "recall failed, operation is forbidden")
 }
 
 // TestRecall is about handles, about cancels by property, and about which messages do not come.
 func TestRecall(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"recallMessageEnable": "true"})
-	c := wire.Dial(t, target.BrokerAddr)
-	topic, other := twoTopics(t, c)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"recallMessageEnable": "true"})
+	topic, other := newTopic(t, c, 1), newTopic(t, c, 1)
 	t.Run("handle", func(t *testing.T) {
 		answer := timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "3600", "UNIQ_KEY", "KEY1")
 		stored, _ := c.View(t, offsetOf(t, answer))
@@ -62,28 +57,17 @@ func TestRecall(t *testing.T) {
 				t.Errorf("%s: got %v, want code 0 and the message's key", what, got)
 			}
 		}
-		if got := recall(t, c, other, answer.Ext["recallHandle"]); got.Code != wire.IllegalOperation || got.Remark != "recall failed, topic not match" {
-			t.Errorf("for another topic: got %v", got)
-		}
+		wantAnswer(t, "another topic", recall(t, c, other, answer.Ext["recallHandle"]), wire.IllegalOperation, "recall failed, topic not match")
 	})
 	t.Run("refusals", func(t *testing.T) { refusedRecalls(t, c, topic) })
 	t.Run("delivery", func(t *testing.T) {
 		target := peer.StartTimed(t, map[string]string{"recallMessageEnable": "true"})
 		c := wire.Dial(t, target.BrokerAddr)
-		topic, other := twoTopics(t, c)
+		topic, other := newTopic(t, c, 1), newTopic(t, c, 1)
 		sendAndCancel(t, c, topic, other, target.Lead())
 		target.Advance(t, 2*target.Lead())
 		wantRecalled(t, c, topic, other)
 	})
-}
-
-func twoTopics(t *testing.T, c *wire.Conn) (topic, other string) {
-	t.Helper()
-	topic, other = suite.Name(t, "topic"), suite.Name(t, "other")
-	for _, name := range []string{topic, other} {
-		c.MustCreateTopic(t, name, 1)
-	}
-	return topic, other
 }
 
 func offsetOf(t *testing.T, answer *wire.Frame) int64 {
@@ -109,8 +93,7 @@ func refusedRecalls(t *testing.T, c *wire.Conn, topic string) {
 		"no instant":      {topic, handleOf(fmt.Sprintf("v1 %s broker-a x K", topic)), wire.IllegalOperation, "recall failed, timestamp invalid"},
 		"too far":         {topic, handleOf(fmt.Sprintf("v1 %s broker-a %d K", topic, far)), wire.IllegalOperation, "recall failed, timestamp invalid"},
 	} {
-		got := recall(t, c, tc.topic, tc.handle)
-		assert.True(t, got.Code == tc.code && got.Remark == tc.remark, "%s: got %v, want code %d, %q", name, got, tc.code, tc.remark)
+		wantAnswer(t, name, recall(t, c, tc.topic, tc.handle), tc.code, tc.remark)
 	}
 	late := timerOf(t, c, topic, "never", "TIMER_DELIVER_MS", "1", "TIMER_DEL_UNIQKEY", "K")
 	wantCode(t, "a cancel that is late", late, wire.MessageIllegal)
@@ -151,7 +134,7 @@ func wantRecalled(t *testing.T, c *wire.Conn, topic, other string) {
 	t.Helper()
 	var got []string
 	suite.Eventually(t, slow, "the message behind all", func() bool {
-		got = bodies(c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}))
+		got = wire.Bodies(c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic}))
 		return len(got) > 0 && got[len(got)-1] == "behind"
 	})
 	came := make(map[string]bool)

@@ -26,9 +26,7 @@ const (
 // TestKillWhileDelayedMessagesWait covers a report: after a kill, pending messages were lost or the delay queue was
 // replayed. What became due while the server was down comes at once; what did not waits as long as it would have.
 func TestKillWhileDelayedMessagesWait(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTarget, nil)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	sentAt := make(map[string]time.Time)
 	send := func(body, properties string) {
@@ -52,9 +50,7 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	target.Launch()
 
 	c = wire.Dial(t, target.BrokerAddr)
-	answer := c.QueryOffset(t, group, topic, 0, nil)
-	wantCode(t, "query after the restart", answer, wire.Success)
-	assert.Equal(t, answer.Int64(t, "offset"), 3, "the committed offset")
+	assert.Equal(t, queried(t, c, group, topic, 0), 3, "the committed offset")
 	got := make(map[string]int)
 	for p := (wire.Pull{Group: group, Topic: topic, Suspend: slow}); len(got) < len(sentAt); {
 		answer := c.MustPull(t, p)
@@ -88,9 +84,7 @@ func awaitSaved(t *testing.T, target *peer.Target, group, topic string, offset i
 // TestStoreFromTheFuture covers a report: the wall clock was set back, and the broker did not start because its store
 // was newer than now.
 func TestStoreFromTheFuture(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTarget, nil)
 	topic := newTopic(t, c, 1)
 	last := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("before")})
 	for round, leave := range []func(){target.Stop, target.Kill} {
@@ -99,26 +93,20 @@ func TestStoreFromTheFuture(t *testing.T) {
 		target.Launch()
 
 		c = wire.Dial(t, target.BrokerAddr)
-		old, answer := c.View(t, last.CommitLogOffset)
-		wantCode(t, "view", answer, wire.Success)
-		if ahead := time.Until(time.UnixMilli(old.StoreTimestamp)); ahead < 30*time.Minute {
-			t.Fatalf("the last message is %v ahead, the test did not set it", ahead)
-		}
+		old := c.MustView(t, last.CommitLogOffset)
+		require.AtLeast(t, time.Until(time.UnixMilli(old.StoreTimestamp)), 30*time.Minute, "the test has set the last message ahead by")
 		begin := time.Now()
 		late := fmt.Sprintf("in 1 s, round %d", round)
 		c.MustSend(t, wire.Send{Topic: topic, Body: []byte(late), Properties: wire.Properties("DELAY", "1")})
 		plain := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("at once")})
-		stored, answer := c.View(t, plain.CommitLogOffset)
-		wantCode(t, "view", answer, wire.Success)
-		if at := time.UnixMilli(stored.StoreTimestamp); at.After(time.Now()) {
-			t.Errorf("the store time is %v ahead of the wall clock", time.Until(at))
-		}
+		stored := c.MustView(t, plain.CommitLogOffset)
+		assert.AtMost(t, stored.StoreTimestamp, time.Now().UnixMilli(), "the store time is ahead of the wall clock")
 		// After a stall of a second the delayed message lies before the plain one.
 		p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Offset: last.QueueOffset, Suspend: slow}
 		for arrived := false; !arrived; {
 			got := c.MustPull(t, p)
 			require.Equal(t, got.Code, wire.Success, "pull at %d: %v", p.Offset, got.Frame)
-			arrived = slices.Contains(bodies(got.Messages), late)
+			arrived = slices.Contains(wire.Bodies(got.Messages), late)
 			p.Offset = got.NextBeginOffset
 		}
 		assert.AtLeast(t, time.Since(begin), time.Second, "a delay of 1 s ended after")

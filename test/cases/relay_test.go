@@ -36,9 +36,7 @@ const history = 10
 
 func consumeHistory(t *testing.T, target *peer.Target, c *wire.Conn) *online {
 	t.Helper()
-	goclient.Quiet()
-	o := &online{topic: suite.Name(t, "topic"), group: suite.Name(t, "group")}
-	c.MustCreateTopic(t, o.topic, 1)
+	o := &online{topic: newTopic(t, c, 1), group: suite.Name(t, "group")}
 	for range history {
 		o.lastID = c.MustSend(t, wire.Send{Topic: o.topic, Body: []byte("x")}).MsgID
 	}
@@ -46,10 +44,7 @@ func consumeHistory(t *testing.T, target *peer.Target, c *wire.Conn) *online {
 		o.consumed.Add(1)
 		return consumer.ConsumeSuccess
 	})
-	suite.Eventually(t, slow, "the messages are consumed and committed", func() bool {
-		answer := c.QueryOffset(t, o.group, o.topic, 0, map[string]string{"setZeroIfNotFound": "false"})
-		return answer.Code == wire.Success && answer.Int64(t, "offset") == history
-	})
+	suite.Eventually(t, slow, "the messages are consumed and committed", func() bool { return c.Committed(t, o.group, o.topic, 1) == history })
 	ids, _ := c.ConsumerIDs(t, o.group)
 	require.Len(t, ids, 1, "members")
 	o.clientID = ids[0]
@@ -62,33 +57,26 @@ func TestRelays(t *testing.T) {
 	c := parallelConn(t)
 	o := consumeHistory(t, suite.Server(), c)
 	who := map[string]string{"consumerGroup": o.group, "clientId": o.clientID, "jstackEnable": "false"}
-	answer := c.Call(t, codeRunningInfo, who, nil)
-	wantCode(t, "running info", answer, wire.Success)
+	answer := c.MustCall(t, codeRunningInfo, who, nil)
 	// The Go client cannot spell a rate of no messages, and says so.
 	if !strings.Contains(string(answer.Body), `"mqTable":`) && answer.Remark != "json marshal error: json: unsupported value: NaN" {
 		t.Errorf("the running info is %s %q", answer.Body, answer.Remark)
 	}
 
 	before := o.consumed.Load()
-	answer = c.Call(t, codeConsumeDirectly, map[string]string{
+	answer = c.MustCall(t, codeConsumeDirectly, map[string]string{
 		"consumerGroup": o.group, "clientId": o.clientID, "msgId": o.lastID, "topic": o.topic,
 	}, nil)
-	wantCode(t, "consume directly", answer, wire.Success)
-	if got := o.consumed.Load() - before; got != 1 || !strings.Contains(string(answer.Body), `"consumeResult"`) {
-		t.Errorf("%d messages were consumed, answered %s", got, answer.Body)
-	}
+	assert.Equal(t, o.consumed.Load()-before, 1, "messages consumed directly")
+	wantInBody(t, "consume directly", answer, `"consumeResult"`)
 
-	answer = c.Call(t, codeConsumerStatus, map[string]string{"group": o.group, "topic": o.topic}, nil)
-	wantCode(t, "status", answer, wire.Success)
+	answer = c.MustCall(t, codeConsumerStatus, map[string]string{"group": o.group, "topic": o.topic}, nil)
 	want := fmt.Sprintf(`{"consumerTable":{"%s":{{"brokerName":"broker-a","queueId":0,"topic":"%s"}:%d}},"messageQueueTable":{}}`, o.clientID, o.topic, history)
 	assert.Equal(t, string(answer.Body), want, "status")
 
 	who["clientId"] = "nobody"
 	answer = c.Call(t, codeRunningInfo, who, nil)
-	wantCode(t, "of a client that is not there", answer, wire.SystemError)
-	if want := fmt.Sprintf("The Consumer <%s> <nobody> not online", o.group); answer.Remark != want {
-		t.Errorf("remark %q, want %q", answer.Remark, want)
-	}
+	wantAnswer(t, "of a client that is not there", answer, wire.SystemError, fmt.Sprintf("The Consumer <%s> <nobody> not online", o.group))
 }
 
 // TestRelay_OfASilentClient waits for the time that a client has to answer.
@@ -105,9 +93,7 @@ func TestRelay_OfASilentClient(t *testing.T) {
 // TestPushedReset is a reset as it was before RocketMQ 5.1: the offsets are pushed to the clients,
 // which go on from there after 10 s.
 func TestPushedReset(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"useServerSideResetOffset": "false"})
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTarget, map[string]string{"useServerSideResetOffset": "false"})
 	o := consumeHistory(t, target, c)
 	answer := reset(t, c, o.group, o.topic, 0)
 	wantCode(t, "reset", answer, wire.Success)
@@ -117,8 +103,7 @@ func TestPushedReset(t *testing.T) {
 	suite.Eventually(t, slow, "the messages are consumed again", func() bool { return o.consumed.Load() == 2*history })
 
 	answer = reset(t, c, "nobody", o.topic, 0)
-	wantCode(t, "reset of a group without offsets", answer, wire.SystemError)
-	assert.Equal(t, answer.Remark, "THe consumer group <nobody> not exist", "remark")
+	wantAnswer(t, "reset of a group without offsets", answer, wire.SystemError, "THe consumer group <nobody> not exist")
 	offline := suite.Name(t, "offline")
 	wire.Introduce(t, target.BrokerAddr, offline, o.topic)
 	wantCode(t, "commit", c.Commit(t, offline, o.topic, 0, 3), wire.Success)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -45,12 +46,18 @@ func (r replier) start(properties, body string) <-chan *wire.Frame {
 
 func (r replier) wait(answer <-chan *wire.Frame) *wire.Frame {
 	r.t.Helper()
+	return await.Receive(r.t, "the answer to the reply", answer)
+}
+
+// replyTo sends a reply, which the requester takes if it is pushed there, and returns the broker's answer.
+func (r replier) replyTo(to requester) *wire.Frame {
+	answer := r.start(toClient(to.id), "x")
 	select {
-	case f := <-answer:
-		return f
-	case <-time.After(wire.Timeout):
-		r.t.Fatal("the reply is not answered")
-		return nil
+	case push := <-to.Requests():
+		to.Answer(r.t, push, wire.Success, "")
+		return r.wait(answer)
+	case got := <-answer:
+		return got
 	}
 }
 
@@ -69,14 +76,9 @@ func newRequester(t *testing.T) requester {
 
 func (r requester) pushed(t *testing.T) *wire.Frame {
 	t.Helper()
-	select {
-	case f := <-r.Requests():
-		require.True(t, f.Code == wire.PushReplyMessage, "the broker sent %v, want a pushed reply (326)", f)
-		return f
-	case <-time.After(wire.Timeout):
-		t.Fatal("no reply is pushed")
-		return nil
-	}
+	f := await.Receive(t, "a pushed reply", r.Requests())
+	require.Equal(t, f.Code, wire.PushReplyMessage, f)
+	return f
 }
 
 func toClient(id string) string {
@@ -102,11 +104,9 @@ func TestReply_IsPushedToItsRequester(t *testing.T) {
 	if got.Ext["queueId"] != "0" || got.Ext["queueOffset"] != fmt.Sprint(before) || len(got.Ext["msgId"]) != 32 {
 		t.Errorf("the answer is %v", got.Ext)
 	}
-	stored := from.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: replyTopic, Offset: before})
-	require.True(t, len(stored.Messages) == 1 && string(stored.Messages[0].Body) == "the answer", "stored: %v", stored.Frame)
-	t.Logf("stored properties: %v", stored.Messages[0].Properties)
-	p := stored.Messages[0].Properties
-	assert.True(t, p["CORRELATION_ID"] == "c-1" && p["REPLY_TO_CLIENT"] == to.id, "stored with %v", p)
+	stored := pullOne(t, from.Conn, replyTopic, 0, before)
+	assert.Equal(t, string(stored.Body), "the answer", "stored")
+	wantFields(t, stored.Properties, map[string]string{"CORRELATION_ID": "c-1", "REPLY_TO_CLIENT": to.id})
 }
 
 // wantPush checks the request that carries a reply to its requester.
@@ -124,11 +124,7 @@ func wantPush(t *testing.T, push *wire.Frame) {
 		}
 		delete(fields, name)
 	}
-	properties := map[string]string{}
-	for entry := range strings.SplitSeq(strings.TrimSuffix(fields["properties"], "\x02"), "\x02") {
-		name, value, _ := strings.Cut(entry, "\x01")
-		properties[name] = value
-	}
+	properties := wire.ParseProperties(fields["properties"])
 	delete(fields, "properties")
 	assert.Equal(t, len(properties["PUSH_REPLY_TIME"]), 13, "PUSH_REPLY_TIME is %q, want ms", properties["PUSH_REPLY_TIME"])
 	delete(properties, "PUSH_REPLY_TIME")
@@ -162,9 +158,7 @@ func TestReplyThatNobodyGets_SaysSo(t *testing.T) {
 		}
 		got := from.wait(answer)
 		wantCode(t, tc.name, got, wire.SystemError)
-		if tc.remark != "" && got.Remark != tc.remark {
-			t.Errorf("%s: remark %q, want %q", tc.name, got.Remark, tc.remark)
-		}
+		assert.True(t, tc.remark == "" || got.Remark == tc.remark, "%s: remark %q, want %q", tc.name, got.Remark, tc.remark)
 		suite.Eventually(t, wire.Timeout, tc.name+": the reply is stored", func() bool { return from.MaxOffset(t, replyTopic, 0) == before+1 })
 	}
 }
@@ -179,13 +173,8 @@ func TestReplyWithoutABody(t *testing.T) {
 		"defaultTopicQueueNums": "4",
 	}, nil)
 	suite.Differs(t, "cases/reply-without-a-body", got.Code == wire.MessageIllegal && strings.Contains(got.Remark, "no body"), got.String())
-	n := from.MaxOffset(t, replyTopic, 0)
-	assert.Equal(t, n, before, "%d replies are stored", n-before)
-	select {
-	case f := <-to.Requests():
-		t.Errorf("pushed: %v", f)
-	default:
-	}
+	assert.Equal(t, from.MaxOffset(t, replyTopic, 0), before, "stored replies")
+	assert.Equal(t, len(to.Requests()), 0, "pushed replies")
 }
 
 // TestReply_GoesToTheLivingConnection: a requester that has come back is not looked for where it was.
@@ -195,14 +184,7 @@ func TestReply_GoesToTheLivingConnection(t *testing.T) {
 	is.HeartbeatProducer(t, is.id, suite.Name(t, "requesters"))
 	was.Close()
 	time.Sleep(100 * time.Millisecond)
-	answer := from.start(toClient(is.id), "x")
-	var got *wire.Frame
-	select {
-	case push := <-is.Requests():
-		is.Answer(t, push, wire.Success, "")
-		got = from.wait(answer)
-	case got = <-answer:
-	}
+	got := from.replyTo(is)
 	suite.Differs(t, "cases/reply-to-the-living-connection", got.Code == wire.Success, got.String())
 }
 
@@ -220,16 +202,8 @@ func TestReplyToAClientThatDiesWithIt(t *testing.T) {
 func TestReplyBeforeTheHeartbeat(t *testing.T) {
 	from := replier{dialBroker(t), t}
 	to := requester{dialBroker(t), suite.Name(t, "client")}
-	topic := suite.Name(t, "topic")
-	to.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, to.Conn, 1)
 	to.MustSend(t, wire.Send{Topic: topic, Body: []byte("x"), Properties: wire.Properties("CORRELATION_ID", "c-1", "REPLY_TO_CLIENT", to.id)})
-	answer := from.start(toClient(to.id), "x")
-	var got *wire.Frame
-	select {
-	case push := <-to.Requests():
-		to.Answer(t, push, wire.Success, "")
-		got = from.wait(answer)
-	case got = <-answer:
-	}
+	got := from.replyTo(to)
 	suite.Differs(t, "cases/reply-before-heartbeat", got.Code == wire.Success, got.String())
 }

@@ -1,18 +1,13 @@
 package cases
 
 import (
+	"context"
 	"fmt"
 	"strconv"
-	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/apache/rocketmq-client-go/v2/consumer"
-	"github.com/apache/rocketmq-client-go/v2/primitive"
-
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -42,8 +37,7 @@ func wantOffset(t *testing.T, c *wire.Conn, what, group, topic string, want int6
 // TestResetOffset_EndsWhereItSays covers a report: a reset to "now" ended one short.
 func TestResetOffset_EndsWhereItSays(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 2)
+	topic, group := filled(t, c, 1, 2)
 	wantCode(t, "reset of an unknown group", reset(t, c, group, topic, -1), wire.GroupNotExist)
 	join(t, c, group, topic)
 	for _, tc := range []struct{ timestamp, want int64 }{{-1, 2}, {0, 0}, {time.Now().Add(time.Hour).UnixMilli(), 2}} {
@@ -60,14 +54,12 @@ func TestResetOffset_EndsWhereItSays(t *testing.T) {
 // TestResetOffset_IsNotOverwritten covers a report: a running consumer overwrote the reset offset with its old one.
 func TestResetOffset_IsNotOverwritten(t *testing.T) {
 	c := parallelConn(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 3)
+	topic, group := filled(t, c, 1, 3)
 	join(t, c, group, topic)
 	wantCode(t, "commit", c.Commit(t, group, topic, 0, 3), wire.Success)
 	wantCode(t, "reset", reset(t, c, group, topic, 0), wire.Success)
 	answer := c.Commit(t, group, topic, 0, 999)
-	wantCode(t, "commit after the reset", answer, wire.Success)
-	assert.Equal(t, answer.Remark, "Offset has been previously reset", "remark")
+	wantAnswer(t, "commit after the reset", answer, wire.Success, "Offset has been previously reset")
 	wantOffset(t, c, "after it", group, topic, 0)
 	for _, step := range []struct {
 		at, next int64
@@ -75,10 +67,8 @@ func TestResetOffset_IsNotOverwritten(t *testing.T) {
 		remark   string
 	}{{3, 0, wire.PullOffsetMoved, "OFFSET_RESET"}, {0, 3, wire.Success, "FOUND"}, {3, 3, wire.PullNotFound, "OFFSET_OVERFLOW_ONE"}} {
 		got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: step.at})
-		wantCode(t, "pull", got.Frame, step.code)
-		if got.Frame.Remark != step.remark || got.NextBeginOffset != step.next || got.MinOffset != 0 || got.MaxOffset != 3 {
-			t.Errorf("pull at %d: %q, next %d, of %d to %d", step.at, got.Frame.Remark, got.NextBeginOffset, got.MinOffset, got.MaxOffset)
-		}
+		wantAnswer(t, "pull", got.Frame, step.code, step.remark)
+		wantFields(t, got.Ext, wire.Fields("nextBeginOffset=%d minOffset=0 maxOffset=3", step.next))
 	}
 	wantCode(t, "commit", c.Commit(t, group, topic, 0, 2), wire.Success)
 	wantOffset(t, c, "a commit after the pull", group, topic, 2)
@@ -88,60 +78,31 @@ func TestResetOffset_IsNotOverwritten(t *testing.T) {
 // for 10 s when it is sent to another offset, and, told nothing, takes its queue again when it next divides the queues,
 // up to 20 s later.
 func TestResetOffset_ReachesAGoConsumer(t *testing.T) {
-	t.Parallel()
-	goclient.Quiet()
-	server := suite.Server()
-	c := dialBroker(t)
-	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
-	const messages = 10
-	for range messages {
-		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
-	}
-	var consumed atomic.Int64
-	goclient.Consumer(t, server.NameServerAddr, group, topic, func(*primitive.MessageExt) consumer.ConsumeResult {
-		consumed.Add(1)
-		return consumer.ConsumeSuccess
-	})
-	suite.Eventually(t, slow, "the messages are consumed", func() bool { return consumed.Load() == messages })
-	suite.Eventually(t, slow, "the consumer commits", func() bool {
-		answer := c.QueryOffset(t, group, topic, 0, map[string]string{"setZeroIfNotFound": "false"})
-		return answer.Code == wire.Success && answer.Int64(t, "offset") == messages
-	})
+	c := parallelConn(t)
+	o := consumeHistory(t, suite.Server(), c)
 	began := time.Now()
-	wantCode(t, "reset", reset(t, c, group, topic, 0), wire.Success)
-	suite.Eventually(t, slow, "the messages are consumed again", func() bool { return consumed.Load() == 2*messages })
+	wantCode(t, "reset", reset(t, c, o.group, o.topic, 0), wire.Success)
+	suite.Eventually(t, slow, "the messages are consumed again", func() bool { return o.consumed.Load() == 2*history })
 	t.Logf("%s: consumed again %v after the reset", peer.TargetKind(), time.Since(began).Round(100*time.Millisecond))
-	suite.Eventually(t, slow, "the consumer commits again", func() bool {
-		return c.QueryOffset(t, group, topic, 0, nil).Int64(t, "offset") == messages
-	})
+	suite.Eventually(t, slow, "the consumer commits again", func() bool { return queried(t, c, o.group, o.topic, 0) == history })
 }
 
 // TestResetOffset_WakesAPull that waits at the end of its queue.
 func TestResetOffset_WakesAPull(t *testing.T) {
 	c, puller := parallelConn(t), dialBroker(t)
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	fill(t, c, topic, 3)
+	topic, group := filled(t, c, 1, 3)
 	join(t, c, group, topic)
 	// A pull that comes after the reset is answered at once by both.
-	suspend, lead := 90*time.Second, 500*time.Millisecond
-	if peer.TargetKind() == peer.Real {
-		suspend, lead = 20*time.Second, 5*time.Second
-	}
+	suspend, lead := perServer(90*time.Second, 20*time.Second), perServer(500*time.Millisecond, 5*time.Second)
 	begun := time.Now()
-	var got wire.Pulled
-	var err error
-	done := make(chan struct{})
-	go func() {
-		defer close(done)
-		got, err = puller.Pull(t.Context(), wire.Pull{Group: group, Topic: topic, Offset: 3, Suspend: suspend})
-	}()
+	woken := meanwhile(t, func(ctx context.Context) (wire.Pulled, error) {
+		return puller.Pull(ctx, wire.Pull{Group: group, Topic: topic, Offset: 3, Suspend: suspend})
+	})
 	time.Sleep(lead)
 	wantCode(t, "reset", reset(t, c, group, topic, 0), wire.Success)
-	<-done
-	require.NoError(t, err)
+	got := woken()
 	took := time.Since(begun)
-	wantCode(t, "pull", got.Frame, wire.PullOffsetMoved)
-	assert.Equal(t, got.Frame.Remark, "OFFSET_RESET", got.Frame)
+	wantAnswer(t, "pull", got.Frame, wire.PullOffsetMoved, "OFFSET_RESET")
 	assert.Equal(t, got.NextBeginOffset, 0, got.Frame)
 	suite.Differs(t, "cases/reset-wakes-pulls", took < suspend, fmt.Sprintf("answered after %v of %v", took.Round(time.Second), suspend))
 }
@@ -170,6 +131,6 @@ func cloneGroup(t *testing.T, c *wire.Conn, topic string, fields map[string]stri
 	join(t, c, from, topic)
 	wantCode(t, "commit", c.Commit(t, from, topic, 0, 7), wire.Success)
 	fields["srcGroup"], fields["destGroup"], fields["offline"] = from, to, "false"
-	wantCode(t, "clone", c.Call(t, codeCloneOffset, fields, nil), wire.Success)
+	c.MustCall(t, codeCloneOffset, fields, nil)
 	return to
 }

@@ -1,6 +1,7 @@
 package cases
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -64,7 +65,7 @@ func TestSQLExpressions_SelectAsMeasured(t *testing.T) {
 			code = wire.PullRetryImmediately
 		}
 		wantCode(t, expression, got.Frame, code)
-		assert.EqualSlices(t, bodies(got.Messages), want, "%s: pulled", expression)
+		assert.EqualSlices(t, wire.Bodies(got.Messages), want, "%s: pulled", expression)
 		assert.Equal(t, got.NextBeginOffset, 8, "%s: next offset %d, want 8: what does not match is passed", expression, got.NextBeginOffset)
 	}
 }
@@ -143,37 +144,27 @@ func checkClient(t *testing.T, c *wire.Conn, topic, expression, expressionType s
 // TestHeldPullBySQL_WakesForWhatItWants holds a pull while messages come that it does not want.
 func TestHeldPullBySQL_WakesForWhatItWants(t *testing.T) {
 	producer := parallelConn(t)
-	topic := suite.Name(t, "topic")
-	producer.MustCreateTopic(t, topic, 1)
+	topic := newTopic(t, producer, 1)
 	p := wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Subscription: "a > 5", ExpressionType: sql92, Suspend: wire.Timeout}
-	found := make(chan wire.Pulled, 1)
-	go func() {
-		waiting, err := wire.Open(suite.Server().BrokerAddr)
-		if err != nil {
-			t.Error(err)
-			close(found)
-			return
-		}
-		defer waiting.Close()
+	waiting := dialBroker(t)
+	found := meanwhile(t, func(ctx context.Context) (wire.Pulled, error) {
 		// A pull that comes later than what is not wanted is told to go on behind it.
-		got := wire.Pulled{Frame: &wire.Frame{Code: wire.PullRetryImmediately}}
-		for err == nil && got.Code == wire.PullRetryImmediately {
+		for {
+			got, err := waiting.Pull(ctx, p)
+			if err != nil || got.Code != wire.PullRetryImmediately {
+				return got, err
+			}
 			p.Offset = got.NextBeginOffset
-			got, err = waiting.Pull(t.Context(), p)
 		}
-		assert.NoError(t, err)
-		found <- got
-	}()
+	})
 	for _, a := range []string{"1", "5", "abc", ""} {
 		producer.MustSend(t, wire.Send{Topic: topic, Body: []byte(a + "."), Properties: wire.Properties("b", "x", "a", a)})
 	}
 	producer.MustSend(t, wire.Send{Topic: topic, Body: []byte("6"), Properties: wire.Properties("a", "6")})
-	got := <-found
-	require.True(t, got.Frame != nil, "no answer")
+	got := found()
 	wantCode(t, "held pull", got.Frame, wire.Success)
-	if found := bodies(got.Messages); !slices.Equal(found, []string{"6"}) || got.NextBeginOffset != 5 {
-		t.Errorf("pulled %q and goes on at %d, want 6 and 5", found, got.NextBeginOffset)
-	}
+	assert.EqualSlices(t, wire.Bodies(got.Messages), []string{"6"})
+	assert.Equal(t, got.NextBeginOffset, 5)
 }
 
 const switchedOff = "The broker does not support consumer to filter message by SQL92"
@@ -181,12 +172,10 @@ const switchedOff = "The broker does not support consumer to filter message by S
 // TestSQLSwitchedOff covers a report: a consumer failed with "The broker does not support consumer to filter message by
 // SQL92".
 func TestSQLSwitchedOff(t *testing.T) {
-	t.Parallel()
-	c := wire.Dial(t, peer.StartTarget(t, map[string]string{"enablePropertyFilter": "false"}).BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"enablePropertyFilter": "false"})
 	pulled, checked := askForSQL(t, c)
 	for what, answer := range map[string]*wire.Frame{"pull": pulled, "check": checked} {
-		wantCode(t, what, answer, wire.SystemError)
-		assert.Equal(t, answer.Remark, switchedOff, "%s: remark", what)
+		wantAnswer(t, what, answer, wire.SystemError, switchedOff)
 	}
 	wantCode(t, "check of tags", checkClient(t, c, "T", "a", "TAG"), wire.Success)
 }
@@ -201,8 +190,7 @@ func TestSQLWithoutConfiguration(t *testing.T) {
 // askForSQL pulls from an empty queue by an expression, and asks whether it could.
 func askForSQL(t *testing.T, c *wire.Conn) (pulled, checked *wire.Frame) {
 	t.Helper()
-	topic, group := suite.Name(t, "topic"), suite.Name(t, "group")
-	c.MustCreateTopic(t, topic, 1)
+	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Subscription: "a > 1", ExpressionType: sql92})
 	return got.Frame, checkClient(t, c, topic, "a > 1", sql92)
 }

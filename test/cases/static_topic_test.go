@@ -20,7 +20,7 @@ func putStatic(t *testing.T, c *wire.Conn, epoch int, offsets ...int) *wire.Fram
 	for i, offset := range offsets {
 		segments = append(segments, fmt.Sprintf(`{"bname":"broker-a","gen":%d,"queueId":%[1]d,"logicOffset":%d,"endOffset":-1}`, i, offset))
 	}
-	return c.Call(t, 513, header("topic=T readQueueNums=2 writeQueueNums=2 perm=6 topicFilterType=SINGLE_TAG"), fmt.Appendf(nil,
+	return c.Call(t, 513, wire.Fields("topic=T readQueueNums=2 writeQueueNums=2 perm=6 topicFilterType=SINGLE_TAG"), fmt.Appendf(nil,
 		`{"bname":"broker-a","topic":"T","epoch":%d,"totalQueues":8,"hostedQueues":{7:[%s]}}`, epoch, strings.Join(segments, ",")))
 }
 
@@ -41,7 +41,7 @@ func TestStaticTopic(t *testing.T) {
 	wantCode(t, "new leader in the same epoch", putStatic(t, c, 1, 0, -1), wire.SystemError)
 	wantCode(t, "start the remapping", putStatic(t, c, 2, 0, -1), wire.Success)
 	send("during", 7, -1)
-	assert.Len(t, bodies(c.PullAll(t, pull)), 1, "during the remapping")
+	assert.Len(t, wire.Bodies(c.PullAll(t, pull)), 1, "during the remapping")
 	wantCode(t, "overlapping segments", putStatic(t, c, 2, 0, 0), wire.SystemError)
 	wantCode(t, "finish the remapping", putStatic(t, c, 2, 0, 100), wire.Success)
 	wantCode(t, "stale epoch", putStatic(t, c, 1, 0), wire.SystemError)
@@ -51,7 +51,7 @@ func TestStaticTopic(t *testing.T) {
 	send("after", 7, 101)
 	c.Settle(t, "T", 7, 102)
 	all := c.PullAll(t, pull)
-	require.Equal(t, fmt.Sprint(bodies(all)), "[before during after]", "after the remapping")
+	require.Equal(t, fmt.Sprint(wire.Bodies(all)), "[before during after]", "after the remapping")
 	pull.Offset, pull.Suspend = 102, 50*time.Millisecond
 	held := c.MustPull(t, pull)
 	assert.True(t, held.NextBeginOffset == 102 && held.Ext["offsetDelta"] == "100", "held pull: %v", held.Frame)
@@ -59,10 +59,10 @@ func TestStaticTopic(t *testing.T) {
 		c.Commit(t, "G", "T", 7, offset)
 		assert.Equal(t, c.QueryOffset(t, "G", "T", 7, nil).Int64(t, "offset"), offset)
 	}
-	found := c.Call(t, 29, header("topic=T queueId=7 timestamp=%d", all[2].StoreTimestamp), nil).Int64(t, "offset")
+	found := c.Call(t, 29, wire.Fields("topic=T queueId=7 timestamp=%d", all[2].StoreTimestamp), nil).Int64(t, "offset")
 	suite.Differs(t, "cases/static-topic-search", found == 101, fmt.Sprint("offset ", found))
-	wantInBody(t, "route", wire.Dial(t, target.NameServerAddr).Call(t, wire.GetRouteByTopic, header("topic=T"), nil), `"currIdMap":{"7":1}`)
+	wantInBody(t, "route", wire.Dial(t, target.NameServerAddr).Call(t, wire.GetRouteByTopic, wire.Fields("topic=T"), nil), `"currIdMap":{"7":1}`)
 
-	wantCode(t, "delete", c.Call(t, 215, header("topic=T"), nil), wire.Success)
-	fill(t, c, "T", 1) // an ordinary topic again
+	c.MustCall(t, 215, wire.Fields("topic=T"), nil)
+	c.Fill(t, "T", 1) // an ordinary topic again
 }

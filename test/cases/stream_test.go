@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -25,9 +24,7 @@ func TestManyConnections_DoNotMixTheirFrames(t *testing.T) {
 		size        = 20_000
 		queues      = 4
 	)
-	topic := suite.Name(t, "topic")
-	c := dialBroker(t)
-	c.MustCreateTopic(t, topic, queues)
+	topic := newTopic(t, dialBroker(t), queues)
 	var wg sync.WaitGroup
 	for i := range connections {
 		conn := dialBroker(t)
@@ -64,9 +61,7 @@ func TestManyConnections_DoNotMixTheirFrames(t *testing.T) {
 	wg.Wait()
 	assert.Equal(t, len(seen), connections*each, "different messages")
 	for id, n := range seen {
-		if n != 1 {
-			t.Errorf("message %d of connection %d is there %d times", id[1], id[0], n)
-		}
+		assert.Equal(t, n, 1, "copies of message %d of connection %d", id[1], id[0])
 	}
 }
 

@@ -2,7 +2,6 @@ package cases
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,12 +16,7 @@ import (
 )
 
 // ahead is a time that a test has before a message is due: the real broker takes as long to start.
-func ahead(ours time.Duration) time.Duration {
-	if peer.TargetKind() == peer.Real {
-		return max(ours, 45*time.Second)
-	}
-	return ours
-}
+func ahead(ours time.Duration) time.Duration { return perServer(ours, max(ours, 45*time.Second)) }
 
 // awaitStored waits until a queue has so many messages and returns them.
 func awaitStored(t *testing.T, c *wire.Conn, topic string, queueID int, n int64) []wire.Message {
@@ -73,17 +67,14 @@ func TestKillWithPending_LosesNothing(t *testing.T) {
 		delete(due, string(m.Body))
 	}
 	assert.Equal(t, len(due), 0, "lost: %v", due)
-	offset := l.dial().QueryOffset(t, "kill-with-pending", l.topic, 0, nil)
-	assert.Equal(t, offset.Code, wire.Success, offset)
-	assert.Equal(t, offset.Ext["offset"], "3", offset)
+	assert.Equal(t, queried(t, l.dial(), "kill-with-pending", l.topic, 0), 3, "the committed offset")
 }
 
 // TestTimersOfOneSecond_AllArrive covers a report: delivery drifted by tens of seconds.
 func TestTimersOfOneSecond_AllArrive(t *testing.T) {
-	t.Parallel()
 	const many = 500
-	c, topic := dialBroker(t), suite.Name(t, "topic")
-	c.MustCreateTopic(t, topic, 1)
+	c := parallelConn(t)
+	topic := newTopic(t, c, 1)
 	second := time.Now().Add(ahead(8 * time.Second)).Truncate(time.Second)
 	due := make(map[string]int64, many)
 	for i := range many {
@@ -146,8 +137,7 @@ func TestTimerInRetryTopic_MeansNothing(t *testing.T) {
 	group := suite.Name(t, "group")
 	wire.Introduce(t, suite.Server().BrokerAddr, group, suite.Name(t, "topic"))
 	sent := c.MustSend(t, wire.Send{Topic: "%RETRY%" + group, Body: []byte("again"), Properties: wire.Properties("TIMER_DELAY_SEC", "3600")})
-	stored, answer := c.View(t, sent.CommitLogOffset)
-	wantCode(t, "view", answer, wire.Success)
+	stored := c.MustView(t, sent.CommitLogOffset)
 	suite.Differs(t, "cases/timer-not-on-retries", stored.Topic == "%RETRY%"+group, "stored in "+stored.Topic)
 }
 
@@ -160,18 +150,15 @@ func TestTimerSentBack_WaitsItsLevelOnly(t *testing.T) {
 	got := awaitStored(t, c, topic, 0, 1)[0]
 	wantCode(t, "send back", c.SendBack(t, group, topic, got.CommitLogOffset, 1), wire.Success)
 	again := awaitStored(t, c, "%RETRY%"+group, 0, 1)[0]
-	if waited := again.StoreTimestamp - got.StoreTimestamp; string(again.Body) != "retried" || waited < 1000 {
-		t.Errorf("%q came back after %d ms", again.Body, waited)
-	}
+	assert.Equal(t, string(again.Body), "retried")
+	assert.AtLeast(t, again.StoreTimestamp-got.StoreTimestamp, 1000, "it came back after this many ms")
 	wantCode(t, "dead letter", c.SendBack(t, group, topic, got.CommitLogOffset, -1), wire.Success)
 	assert.Equal(t, string(awaitStored(t, c, "%DLQ%"+group, 0, 1)[0].Body), "retried", "dead letter")
 }
 
 // TestTimerAdmin is about what tools and replicas ask: codes 60 and 61.
 func TestTimerAdmin(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, nil)
 	topic := suite.Name(t, "topic")
 	for i := range 3 {
 		mustWait(t, "send", timerOf(t, c, topic, fmt.Sprint(i), "TIMER_DELAY_SEC", "3600"))
@@ -183,15 +170,12 @@ func TestTimerAdmin(t *testing.T) {
 		} `json:"timingCount"`
 	}
 	suite.Eventually(t, slow, "three messages are counted", func() bool {
-		answer := c.Call(t, wire.GetTimerMetrics, nil, nil)
-		wantCode(t, "metrics", answer, wire.Success)
 		var m metrics
-		require.NoError(t, json.Unmarshal(answer.Body, &m), "metrics %s", answer.Body)
+		c.MustCall(t, wire.GetTimerMetrics, nil, nil).Decode(t, &m)
 		return m.TimingCount[topic].Count == 3
 	})
 	suite.Eventually(t, slow, "the checkpoint has taken three messages in", func() bool {
-		answer := c.Call(t, wire.GetTimerCheckPoint, nil, nil)
-		wantCode(t, "checkpoint", answer, wire.Success)
+		answer := c.MustCall(t, wire.GetTimerCheckPoint, nil, nil)
 		require.Equal(t, len(answer.Body), 56, "the checkpoint: bytes")
 		return binary.BigEndian.Uint64(answer.Body[16:]) == 3
 	})
@@ -201,9 +185,7 @@ func TestTimerAdmin(t *testing.T) {
 // chose for the key. Messages of one instant come in the order they were sent in; the real broker
 // shuffles those of one second.
 func TestTimersOfOneQueue_KeepIt(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTimed(t, nil)
-	c := wire.Dial(t, target.BrokerAddr)
+	target, c := ownServer(t, peer.StartTimed, nil)
 	topic := newTopic(t, c, 3)
 	born := time.Now()
 	at := born.Add(target.Lead())
@@ -216,7 +198,7 @@ func TestTimersOfOneQueue_KeepIt(t *testing.T) {
 		want = append(want, body)
 	}
 	target.Advance(t, target.Lead())
-	got := bodies(awaitStored(t, c, topic, 1, 20))
+	got := wire.Bodies(awaitStored(t, c, topic, 1, 20))
 	if peer.TargetKind() == peer.Real {
 		slices.Sort(got)
 	}

@@ -26,9 +26,7 @@ func timerOf(t *testing.T, c *wire.Conn, topic, body string, properties ...strin
 // mustWait fails the test unless the answer is that of a message that waits for its instant.
 func mustWait(t *testing.T, what string, answer *wire.Frame) {
 	t.Helper()
-	if answer.Code != wire.Success || answer.Ext["recallHandle"] == "" {
-		t.Fatalf("%s: got %v, want code 0 and a recall handle", what, answer)
-	}
+	require.True(t, answer.Code == wire.Success && answer.Ext["recallHandle"] != "", "%s: got %v, want code 0 and a recall handle", what, answer)
 }
 
 // TestTimer_LimitIsInclusive covers a report: three days are the limit, and a message that is taken can be recalled.
@@ -45,9 +43,7 @@ func TestTimer_LimitIsInclusive(t *testing.T) {
 		{"TIMER_DELAY_SEC", "259201"}, {"TIMER_DELAY_MS", "259200001"}, {"TIMER_DELIVER_MS", farther}, {"TIMER_DELIVER_MS", "9223372036854775807"},
 	} {
 		answer := timerOf(t, c, topic, "never", tc.name, tc.value)
-		if want := fmt.Sprintf(timerIllegal, 259200000); answer.Code != wire.MessageIllegal || answer.Remark != want {
-			t.Errorf("%s=%s: got %v, want code 13, %q", tc.name, tc.value, answer, want)
-		}
+		wantAnswer(t, tc.name+"="+tc.value, answer, wire.MessageIllegal, fmt.Sprintf(timerIllegal, 259200000))
 	}
 	assert.Equal(t, c.MaxOffset(t, topic, 0), 0, "messages are visible")
 }
@@ -71,11 +67,9 @@ func TestTimer_PastIsDeliveredAtOnce(t *testing.T) {
 			answer := timerOf(t, c, topic, "now", tc.name, tc.value)
 			wantCode(t, "send", answer, wire.Success)
 			assert.Equal(t, answer.Ext["recallHandle"], "", "a message that does not wait has the recall handle")
-			got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-			require.Len(t, got.Messages, 1, got.Frame)
-			require.Equal(t, string(got.Messages[0].Body), "now", got.Frame)
-			kept := got.Messages[0].Properties[tc.name]
-			assert.Equal(t, kept, tc.value, "%s is %q on the message, want it kept", tc.name, kept)
+			m := pullOne(t, c, topic, 0, 0)
+			assert.Equal(t, string(m.Body), "now")
+			assert.Equal(t, m.Properties[tc.name], tc.value, "the message keeps %s", tc.name)
 		})
 	}
 }
@@ -96,15 +90,11 @@ func TestTimer_NotANumber_IsRefused(t *testing.T) {
 
 // TestTimer_LimitOfThirtyDays covers a report: the limit in ms does not fit 32 bits.
 func TestTimer_LimitOfThirtyDays(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"timerMaxDelaySec": "2592000"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"timerMaxDelaySec": "2592000"})
 	topic := suite.Name(t, "topic")
 	mustWait(t, "ten days", timerOf(t, c, topic, "later", "TIMER_DELAY_SEC", "864000"))
 	answer := timerOf(t, c, topic, "never", "TIMER_DELAY_SEC", "2592001")
-	if want := fmt.Sprintf(timerIllegal, 2592000000); answer.Code != wire.MessageIllegal || answer.Remark != want {
-		t.Errorf("30 days and a second: got %v, want code 13, %q", answer, want)
-	}
+	wantAnswer(t, "30 days and a second", answer, wire.MessageIllegal, fmt.Sprintf(timerIllegal, 2592000000))
 }
 
 // TestTimer_LevelWins covers a report: a message with both is delivered once, after its level's delay.
@@ -115,12 +105,10 @@ func TestTimer_LevelWins(t *testing.T) {
 	answer := timerOf(t, c, topic, "once", "DELAY", "1", "TIMER_DELAY_SEC", "3600")
 	wantCode(t, "send", answer, wire.Success)
 	assert.Equal(t, answer.Ext["recallHandle"], "", "a message of a level has the recall handle")
-	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, Suspend: wire.Timeout})
-	require.Len(t, got.Messages, 1, got.Frame)
-	require.Equal(t, string(got.Messages[0].Body), "once", got.Frame)
-	waited := time.Since(begin)
-	assert.AtLeast(t, waited, time.Second, "delivered after %v, before its level's second", waited)
-	sec, kept := got.Messages[0].Properties["TIMER_DELAY_SEC"]
+	m := pullOne(t, c, topic, 0, 0)
+	assert.Equal(t, string(m.Body), "once")
+	assert.AtLeast(t, time.Since(begin), time.Second, "delivered after")
+	sec, kept := m.Properties["TIMER_DELAY_SEC"]
 	assert.False(t, kept, "TIMER_DELAY_SEC=%s is still on the message", sec)
 }
 
@@ -145,20 +133,15 @@ func TestBatchWithDelay_IsRefused(t *testing.T) {
 
 // TestTimerWheelOff_RefusesTimers covers a report: without timers a message with one must not come at once.
 func TestTimerWheelOff_RefusesTimers(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"timerWheelEnable": "false"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"timerWheelEnable": "false"})
 	topic := newTopic(t, c, 1)
 	const want = "accurate timer message is not enabled, timerWheelEnable is false"
 	for _, value := range []string{"60", "-60"} {
-		if answer := timerOf(t, c, topic, "never", "TIMER_DELAY_SEC", value); answer.Code != wire.SystemError || answer.Remark != want {
-			t.Errorf("TIMER_DELAY_SEC=%s: got %v, want code 1, %q", value, answer, want)
-		}
+		wantAnswer(t, "TIMER_DELAY_SEC="+value, timerOf(t, c, topic, "never", "TIMER_DELAY_SEC", value), wire.SystemError, want)
 	}
 	assert.Equal(t, c.MaxOffset(t, topic, 0), 0, "messages are visible")
 	for code, want := range map[int]string{wire.GetTimerCheckPoint: "The checkpoint is null", wire.GetTimerMetrics: "The timer message store is null"} {
-		answer := c.Call(t, code, nil, nil)
-		assert.True(t, answer.Code == wire.SystemError && answer.Remark == want, "code %d: got %v, want code 1, %q", code, answer, want)
+		wantAnswer(t, fmt.Sprint("code ", code), c.Call(t, code, nil, nil), wire.SystemError, want)
 	}
 	level := c.MustSend(t, wire.Send{Topic: topic, Body: []byte("of a level"), Properties: wire.Properties("DELAY", "1")})
 	stored, _ := c.View(t, level.CommitLogOffset)
@@ -181,9 +164,7 @@ func TestLightQueues_WaitForTheDelay(t *testing.T) {
 // TestTimer_StartDeliverTime is the cloud's property behind its key.
 func TestTimer_StartDeliverTime(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("RocketMQ 5.5.0 has no such key")
-	}
+	peer.OnlyOurs(t, "RocketMQ 5.5.0 has no such key")
 	target := peer.StartTimed(t, map[string]string{"startDeliverTimeEnable": "true"})
 	on, off := wire.Dial(t, target.BrokerAddr), dialBroker(t)
 	topic := suite.Name(t, "topic")
@@ -192,18 +173,15 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 	at := strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10)
 	mustWait(t, "an instant", timerOf(t, on, topic, "later", "__STARTDELIVERTIME", at))
 	mustWait(t, "an instant and a delay", timerOf(t, on, topic, "later", "__STARTDELIVERTIME", "1", "TIMER_DELAY_SEC", "3600"))
-	answer := timerOf(t, on, topic, "never", "__STARTDELIVERTIME", "soon")
-	assert.True(t, answer.Code == wire.MessageIllegal, "no number: got %v, want code 13", answer)
+	wantCode(t, "no number", timerOf(t, on, topic, "never", "__STARTDELIVERTIME", "soon"), wire.MessageIllegal)
 	for name, answer := range map[string]*wire.Frame{
 		"a past instant": timerOf(t, on, topic, "at once", "__STARTDELIVERTIME", "1"),
 		"the key is off": timerOf(t, off, topic, "at once", "__STARTDELIVERTIME", at),
 	} {
-		if answer.Code != wire.Success || answer.Ext["recallHandle"] != "" {
-			t.Errorf("%s: got %v, want code 0 and no recall handle", name, answer)
-		}
+		wantCode(t, name, answer, wire.Success)
+		assert.Equal(t, answer.Ext["recallHandle"], "", name)
 	}
-	n := on.MaxOffset(t, topic, 0)
-	assert.Equal(t, n, 1, "%d messages where the key is on, want the one at once", n)
+	assert.Equal(t, on.MaxOffset(t, topic, 0), 1, "messages where the key is on")
 	assert.Equal(t, off.MaxOffset(t, topic, 0), 1, "messages where the key is off")
 	target.Advance(t, time.Hour)
 	awaitStored(t, on, topic, 0, 3)
@@ -211,9 +189,7 @@ func TestTimer_StartDeliverTime(t *testing.T) {
 
 // TestTimer_CongestedSecond refuses more than twice timerCongestNumEachSlot messages of one second.
 func TestTimer_CongestedSecond(t *testing.T) {
-	t.Parallel()
-	target := peer.StartTarget(t, map[string]string{"timerCongestNumEachSlot": "2"})
-	c := wire.Dial(t, target.BrokerAddr)
+	_, c := ownServer(t, peer.StartTarget, map[string]string{"timerCongestNumEachSlot": "2"})
 	topic := suite.Name(t, "topic")
 	at := strconv.FormatInt(time.Now().Add(time.Hour).UnixMilli(), 10)
 	const want = "timer message is under flow control, max num limit is 4 or the current value is greater than 2 and less than 4, trigger random flow control"
@@ -232,9 +208,8 @@ func TestTimer_CongestedSecond(t *testing.T) {
 			time.Sleep(300 * time.Millisecond) // it counts what is in its wheel
 		}
 	}
-	if taken < 2 || refused < 4 {
-		t.Errorf("%d taken and %d refused, want at least the limit, and none beyond twice the limit", taken, refused)
-	}
+	assert.AtLeast(t, taken, 2, "taken within the limit")
+	assert.AtLeast(t, refused, 4, "refused beyond twice the limit")
 }
 
 // TestTimer_IsWhereToolsLook tells where and how a message waits.
@@ -247,30 +222,24 @@ func TestTimer_IsWhereToolsLook(t *testing.T) {
 		sent := c.MustSend(t, wire.Send{Topic: topic, QueueID: 2, Body: []byte("later"), Properties: wire.Properties(
 			"TIMER_DELIVER_MS", deliver, "TAGS", "A")})
 		assert.Equal(t, sent.QueueID, 2, "the answer names queue %d, want the real queue 2", sent.QueueID)
-		stored, answer := c.View(t, sent.CommitLogOffset)
-		wantCode(t, "view", answer, wire.Success)
+		stored := c.MustView(t, sent.CommitLogOffset)
 		if stored.Topic != wire.TimerTopic || stored.QueueID != 0 || stored.QueueOffset != sent.QueueOffset {
 			t.Errorf("stored at %s@%d:%d, answered %d", stored.Topic, stored.QueueID, stored.QueueOffset, sent.QueueOffset)
 		}
-		for name, want := range map[string]string{
+		wantFields(t, stored.Properties, map[string]string{
 			"TIMER_OUT_MS": strconv.FormatInt(tc.out, 10), "TIMER_DELIVER_MS": deliver, "REAL_TOPIC": topic, "REAL_QID": "2", "TAGS": "A",
-		} {
-			assert.Equal(t, stored.Properties[name], want, "property %s", name)
-		}
+		})
 	}
-	n := c.MaxOffset(t, topic, 2)
-	assert.Equal(t, n, 0, "the real queue holds %d messages, want none before the time", n)
+	assert.Equal(t, c.MaxOffset(t, topic, 2), 0, "messages in the real queue before the time")
 }
 
 // TestTimerTopic_IsClosed to clients: a foreign record there stopped every timer.
 func TestTimerTopic_IsClosed(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		target := peer.StartTarget(t, nil) // its timers stop
-		answer := timerOf(t, wire.Dial(t, target.BrokerAddr), wire.TimerTopic, "poison")
-		suite.Differs(t, "cases/timer-topic-closed", answer.Code == wire.NoPermission, answer.String())
-		return
+	target := suite.Server()
+	if target.Kind == peer.Real {
+		target = peer.StartTarget(t, nil) // its timers stop
 	}
-	answer := timerOf(t, dialBroker(t), wire.TimerTopic, "poison")
+	answer := timerOf(t, wire.Dial(t, target.BrokerAddr), wire.TimerTopic, "poison")
 	suite.Differs(t, "cases/timer-topic-closed", answer.Code == wire.NoPermission, answer.String())
 }

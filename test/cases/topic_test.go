@@ -7,12 +7,13 @@ import (
 	"testing"
 	"time"
 
-	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -42,9 +43,7 @@ func TestBadTopicName_IsRefused(t *testing.T) {
 // TestQueueIDOutOfRange_IsRefused covers a report: a send named a queue that the topic does not have.
 func TestQueueIDOutOfRange_IsRefused(t *testing.T) {
 	c := parallelConn(t)
-	four, one := suite.Name(t, "four"), suite.Name(t, "one")
-	c.MustCreateTopic(t, four, 4)
-	c.MustCreateTopic(t, one, 1)
+	four, one := newTopic(t, c, 4), newTopic(t, c, 1)
 	wantCode(t, "send to queue 99 of 4", c.Send(t, wire.Send{Topic: four, QueueID: 99, Body: []byte("x")}), wire.InvalidParameter)
 	got := c.MustPull(t, wire.Pull{Group: suite.Name(t, "group"), Topic: one, QueueID: 5})
 	wantCode(t, "pull of queue 5 of 1", got.Frame, wire.InvalidParameter)
@@ -70,39 +69,16 @@ func TestTopicPermissions_AreObeyed(t *testing.T) {
 		t.Run(fmt.Sprintf("perm %d", tc.perm), func(t *testing.T) {
 			topic := suite.Name(t, "topic")
 			wantCode(t, "create", c.CreateTopic(t, wire.Topic{Name: topic, Read: 2, Write: 2, Perm: tc.perm}), wire.Success)
-			suite.Eventually(t, wire.Timeout, "the topic has a route", func() bool {
-				_, answer := ns.Route(t, topic)
-				return answer.Code == wire.Success
-			})
-			route, _ := ns.Route(t, topic)
-			if len(route.Queues) != 1 || route.Queues[0].Perm != tc.perm {
-				t.Errorf("route %+v, want one broker with perm %d", route, tc.perm)
-			}
+			route := ns.AwaitRoute(t, topic)
+			assert.True(t, len(route.Queues) == 1 && route.Queues[0].Perm == tc.perm, "route %+v, want one broker with perm %d", route, tc.perm)
 			wantCode(t, "pull", c.MustPull(t, wire.Pull{Group: group, Topic: topic}).Frame, tc.pull)
 			if tc.perm == 4 || tc.perm == 0 {
-				err := sendWithClient(t, topic)
+				p := goclient.Producer(t, suite.Server().NameServerAddr, producer.WithRetry(0))
+				_, err := p.SendSync(await.Deadline(t), primitive.NewMessage(topic, []byte("x")))
 				assert.ErrorContains(t, err, "route info not found", "a producer got %v, want it to find no queue to write to", err)
 			}
 		})
 	}
-}
-
-// sendWithClient sends one message with the Go client.
-func sendWithClient(t *testing.T, topic string) error {
-	t.Helper()
-	p, err := rocketmq.NewProducer(
-		producer.WithNameServer(primitive.NamesrvAddr{suite.Server().NameServerAddr}),
-		producer.WithGroupName(suite.Name(t, "producer")),
-		producer.WithInstanceName(topic),
-		producer.WithRetry(0),
-	)
-	require.NoError(t, err)
-	require.NoError(t, p.Start())
-	defer func() { _ = p.Shutdown() }()
-	ctx, cancel := context.WithTimeout(t.Context(), wire.Timeout)
-	defer cancel()
-	_, err = p.SendSync(ctx, primitive.NewMessage(topic, []byte("x")))
-	return err
 }
 
 // TestSendWithoutDefaultQueueNumber_MakesAUsableTopic covers a report: a client leaves out defaultTopicQueueNums, and
@@ -115,21 +91,15 @@ func TestSendWithoutDefaultQueueNumber_MakesAUsableTopic(t *testing.T) {
 	answer := c.Call(t, wire.SendMessageV2, header, []byte("x"))
 	queues := 0
 	if answer.Code == wire.Success {
-		suite.Eventually(t, wire.Timeout, "the new topic has a route", func() bool {
-			route, _ := ns.Route(t, topic)
-			if len(route.Queues) == 1 {
-				queues = route.Queues[0].WriteQueues
-			}
-			return len(route.Queues) == 1
-		})
+		route := ns.AwaitRoute(t, topic)
+		require.Len(t, route.Queues, 1)
+		queues = route.Queues[0].WriteQueues
 	}
 	suite.Differs(t, "cases/send-without-default-queue-number", answer.Code == wire.Success && queues == 8,
 		fmt.Sprintf("%v, %d queues", answer, queues))
 
-	existing := suite.Name(t, "existing")
-	c.MustCreateTopic(t, existing, 4)
-	header["b"] = existing
-	wantCode(t, "send to an existing topic", c.Call(t, wire.SendMessageV2, header, []byte("x")), wire.Success)
+	header["b"] = newTopic(t, c, 4)
+	c.MustCall(t, wire.SendMessageV2, header, []byte("x"))
 }
 
 // TestDefaultQueueNumber_IsCapped covers a report: a client cannot make more queues than the broker's default.
@@ -149,26 +119,18 @@ func TestBatchToUnknownTopic_CreatesIt(t *testing.T) {
 		wire.BatchItem{Body: []byte("one")}, wire.BatchItem{Body: []byte("two")}, wire.BatchItem{Body: []byte("three")})
 	wantCode(t, "batch", answer, wire.Success)
 	ids := strings.Split(answer.Ext["msgId"], ",")
-	if len(ids) != 3 {
-		t.Fatalf("msgId %q, want three ids", answer.Ext["msgId"])
-	}
+	require.Len(t, ids, 3, "message ids")
 	for i, id := range ids {
 		_, offset, err := wire.ParseMsgID(id)
 		require.NoError(t, err)
-		m, view := c.View(t, offset)
-		wantCode(t, "view", view, wire.Success)
-		if m.QueueOffset != int64(i) || m.QueueID != 1 {
-			t.Errorf("message %d is at %d of queue %d, want %d of queue 1", i, m.QueueOffset, m.QueueID, i)
-		}
+		m := c.MustView(t, offset)
+		assert.Equal(t, m.QueueOffset, int64(i))
+		assert.Equal(t, m.QueueID, 1)
 	}
 	c.Settle(t, topic, 1, 3)
 	got := c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, QueueID: 1})
-	found := strings.Join(bodies(got), " ")
-	assert.Equal(t, found, "one two three", "pulled %q, want the three in order", found)
-	suite.Eventually(t, wire.Timeout, "the topic has a route", func() bool {
-		_, route := ns.Route(t, topic)
-		return route.Code == wire.Success
-	})
+	assert.EqualSlices(t, wire.Bodies(got), []string{"one", "two", "three"})
+	ns.AwaitRoute(t, topic)
 }
 
 // TestUnknownTopic_HasNoRoute covers a report: clients logged "No topic route info".
@@ -189,18 +151,14 @@ func TestAutoCreationSwitchedOff_HidesTheTemplate(t *testing.T) {
 	wantNoRoute(t, "TBW102", answer)
 	topic := suite.Name(t, "topic")
 	answer = c.Send(t, wire.Send{Topic: topic, Body: []byte("x")})
-	wantCode(t, "send to an unknown topic", answer, wire.TopicNotExist)
-	want := "topic[" + topic + "] not exist, apply first please!"
-	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
+	wantAnswerStart(t, "send to an unknown topic", answer, wire.TopicNotExist, "topic["+topic+"] not exist, apply first please!")
 	c.MustCreateTopic(t, topic, 1)
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 }
 
 func wantNoRoute(t *testing.T, topic string, answer *wire.Frame) {
 	t.Helper()
-	wantCode(t, "route of "+topic, answer, wire.TopicNotExist)
-	want := "No topic route info in name server for the topic: " + topic
-	assert.True(t, strings.HasPrefix(answer.Remark, want), "remark %q, want it to begin with %q", answer.Remark, want)
+	wantAnswerStart(t, "route of "+topic, answer, wire.TopicNotExist, "No topic route info in name server for the topic: "+topic)
 }
 
 // TestRetryTopicOfNewGroup_IsRoutedAtOnce covers a report: a consumer could not start because %RETRY%group had no route
@@ -214,12 +172,7 @@ func TestRetryTopicOfNewGroup_IsRoutedAtOnce(t *testing.T) {
 	for range groups {
 		group := suite.Name(t, "group")
 		join(t, c, group, topic)
-		var route wire.Route
-		suite.Eventually(t, wire.Timeout, "the retry topic has a route", func() bool {
-			var answer *wire.Frame
-			route, answer = ns.Route(t, "%RETRY%"+group)
-			return answer.Code == wire.Success
-		})
+		route := ns.AwaitRoute(t, "%RETRY%"+group)
 		if len(route.Queues) != 1 || route.Queues[0].ReadQueues != 1 || route.Queues[0].WriteQueues != 1 || route.Queues[0].Perm != wire.ReadWrite {
 			t.Errorf("route %+v, want one queue with perm 6", route)
 		}
@@ -235,7 +188,7 @@ const codeDeleteTopic = 215
 func TestTopicThatIsCreatedAgain_IsReadFromItsBeginning(t *testing.T) {
 	c := parallelConn(t)
 	o := consumeHistory(t, suite.Server(), c)
-	wantCode(t, "delete", c.Call(t, codeDeleteTopic, map[string]string{"topic": o.topic}, nil), wire.Success)
+	c.MustCall(t, codeDeleteTopic, map[string]string{"topic": o.topic}, nil)
 	wantCode(t, "offset of the deleted topic",
 		c.QueryOffset(t, o.group, o.topic, 0, map[string]string{"setZeroIfNotFound": "false"}), wire.QueryNotFound)
 	c.MustCreateTopic(t, o.topic, 1)

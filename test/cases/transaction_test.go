@@ -2,6 +2,7 @@ package cases
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -26,8 +27,7 @@ func TestTransaction(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			d := &dealer{Conn: wire.Dial(t, server.BrokerAddr), group: suite.Name(t, "producers"), topic: suite.Name(t, "topic")}
-			d.MustCreateTopic(t, d.topic, 1)
+			d := newDealer(t, server)
 			d.HeartbeatProducer(t, suite.Name(t, "client"), d.group)
 			test(t, d)
 		})
@@ -38,6 +38,11 @@ func TestTransaction(t *testing.T) {
 type dealer struct {
 	*wire.Conn
 	group, topic string
+}
+
+func newDealer(t *testing.T, server *peer.Target) *dealer {
+	c := wire.Dial(t, server.BrokerAddr)
+	return &dealer{Conn: c, group: suite.Name(t, "producers"), topic: newTopic(t, c, 1)}
 }
 
 func (d *dealer) prepare(t *testing.T, key string, properties ...string) wire.Half {
@@ -88,14 +93,12 @@ func checkedAndGivenUp(t *testing.T, d *dealer) {
 		}
 	}
 	m := d.givenUp(t, h.UniqKey)
-	if m.Properties["TRANSACTION_CHECK_TIMES"] != "2" || m.Properties["REAL_TOPIC"] != d.topic || m.Properties["REAL_QID"] != "0" {
-		t.Errorf("given up with %q", m.RawProperties)
-	}
+	wantFields(t, m.Properties, map[string]string{"TRANSACTION_CHECK_TIMES": "2", "REAL_TOPIC": d.topic, "REAL_QID": "0"})
 	if q, ok := d.Question(t, d.group, 4*time.Second); ok {
 		t.Errorf("asked again about %s", q.Half.UniqKey)
 	}
 	assert.Equal(t, d.MaxOffset(t, d.topic, 0), 0, "messages are in the topic")
-	wantCode(t, "resume", d.Call(t, wire.ResumeCheckHalfMessage, map[string]string{"msgId": offsetID(t, d.Conn, m)}, nil), wire.Success)
+	d.MustCall(t, wire.ResumeCheckHalfMessage, map[string]string{"msgId": offsetID(m)}, nil)
 	q := d.asked(t)
 	assert.Equal(t, q.Message.Properties["TRANSACTION_CHECK_TIMES"], "1", "after it is taken up again: question")
 	wantCode(t, "commit", d.End(t, q.Half, wire.CommitTransaction, true), wire.Success)
@@ -103,11 +106,8 @@ func checkedAndGivenUp(t *testing.T, d *dealer) {
 }
 
 // offsetID is the offset message id of a stored message.
-func offsetID(t *testing.T, c *wire.Conn, m wire.Message) string {
-	t.Helper()
-	port := m.StoreHost.Port()
-	ip := m.StoreHost.Addr().As4()
-	return fmt.Sprintf("%02X%02X%02X%02X%08X%016X", ip[0], ip[1], ip[2], ip[3], port, m.CommitLogOffset)
+func offsetID(m wire.Message) string {
+	return fmt.Sprintf("%X%08X%016X", m.StoreHost.Addr().As4(), m.StoreHost.Port(), m.CommitLogOffset)
 }
 
 // immunityFirst covers a report: no check within the time that the producer asks for, and none of the checks that are
@@ -136,32 +136,20 @@ func transactionFields(t *testing.T, d *dealer) {
 		t.Errorf("the half message is %+v, %v", m, answer)
 	}
 	q := d.asked(t)
-	for name, want := range map[string]string{
+	wantFields(t, q.Header, map[string]string{
 		"topic": wire.HalfTopic, "msgId": h.UniqKey, "transactionId": h.UniqKey, "bname": "broker-a",
-	} {
-		assert.Equal(t, q.Header[name], want, "header field %s", name)
-	}
+	})
 	if m := q.Message; m.Topic != d.topic || m.QueueID != 0 || m.QueueOffset != q.Half.QueueOffset || m.CommitLogOffset != q.Half.CommitLogOffset || string(m.Body) != h.UniqKey {
 		t.Errorf("asked about %+v", m)
 	}
 	wantCode(t, "commit", d.End(t, q.Half, wire.CommitTransaction, true), wire.Success)
 	d.Settle(t, d.topic, 0, 1)
 	m := d.PullAll(t, wire.Pull{Group: "G", Topic: d.topic})[0]
-	if m.SysFlag != wire.CommitTransaction || m.PreparedOffset != q.Half.CommitLogOffset {
-		t.Errorf("committed with sysFlag %d, prepared at %d, want %d and %d", m.SysFlag, m.PreparedOffset, wire.CommitTransaction, q.Half.CommitLogOffset)
-	}
-	var names []string
-	for name := range m.Properties {
-		names = append(names, name)
-	}
-	slices.Sort(names)
+	assert.Equal(t, m.SysFlag, wire.CommitTransaction)
+	assert.Equal(t, m.PreparedOffset, q.Half.CommitLogOffset)
+	delete(m.Properties, "WAIT") // the real broker adds it when it writes a message again
 	want := []string{"CLUSTER", "KEYS", "MSG_REGION", "PGROUP", "TAGS", "TRACE_ON", "TRANSACTION_CHECK_TIMES", "TRAN_MSG", "UNIQ_KEY", "__transactionId__"}
-	assert.True(t, slices.Equal(without(names, "WAIT"), want), "properties %q, want %q", names, want)
-}
-
-// without is a list less one name: the real broker adds WAIT when it writes a message again.
-func without(names []string, name string) []string {
-	return slices.DeleteFunc(names, func(n string) bool { return n == name })
+	assert.EqualSlices(t, slices.Sorted(maps.Keys(m.Properties)), want, "properties")
 }
 
 // transactionRefused names a half message wrongly in every way.
@@ -173,8 +161,7 @@ func transactionRefused(t *testing.T, d *dealer) {
 		"The producer group wrong": group, "The transaction state table offset wrong": offset, "Find prepared transaction message failed": log,
 	} {
 		for _, how := range []int{wire.CommitTransaction, wire.RollbackTransaction} {
-			answer := d.End(t, wrong, how, false)
-			assert.True(t, answer.Code == wire.SystemError && answer.Remark == remark, "got %v, want code 1, %q", answer, remark)
+			wantAnswer(t, "end", d.End(t, wrong, how, false), wire.SystemError, remark)
 		}
 	}
 	wantCode(t, "roll back", d.End(t, h, wire.RollbackTransaction, false), wire.Success)
@@ -196,12 +183,10 @@ func committedTwice(t *testing.T, d *dealer) {
 func unknownHasNoAnswer(t *testing.T, d *dealer) {
 	h := d.prepare(t, "K")
 	for _, checked := range []string{"false", "true"} {
-		if err := d.Oneway(wire.EndTransaction, map[string]string{
+		require.NoError(t, d.Oneway(wire.EndTransaction, map[string]string{
 			"producerGroup": h.Group, "tranStateTableOffset": fmt.Sprint(h.QueueOffset), "commitLogOffset": fmt.Sprint(h.CommitLogOffset),
 			"commitOrRollback": "0", "fromTransactionCheck": checked,
-		}, nil); err != nil {
-			t.Fatal(err)
-		}
+		}, nil))
 	}
 	q := d.asked(t)
 	wantCode(t, "roll back", d.End(t, q.Half, wire.RollbackTransaction, true), wire.Success)
@@ -211,11 +196,7 @@ func unknownHasNoAnswer(t *testing.T, d *dealer) {
 func delayedTransaction(t *testing.T, d *dealer) {
 	h := d.prepare(t, "K", "DELAY", "1")
 	wantCode(t, "commit", d.End(t, h, wire.CommitTransaction, false), wire.Success)
-	patience := slow
-	if peer.TargetKind() == peer.Real {
-		patience = 5 * time.Second
-	}
-	n := d.arrived(t, 1, patience)
+	n := d.arrived(t, 1, perServer(slow, 5*time.Second))
 	suite.Differs(t, "cases/transaction-delayed", n == 1, fmt.Sprintf("%d messages", n))
 }
 
@@ -234,11 +215,7 @@ func (d *dealer) arrived(t *testing.T, want int64, patience time.Duration) (n in
 func timerTransaction(t *testing.T, d *dealer) {
 	h := d.prepare(t, "K", "TIMER_DELAY_SEC", "1")
 	answer := d.End(t, h, wire.CommitTransaction, false)
-	patience := slow
-	if peer.TargetKind() == peer.Real {
-		patience = 5 * time.Second
-	}
-	n := d.arrived(t, 1, patience)
+	n := d.arrived(t, 1, perServer(slow, 5*time.Second))
 	suite.Differs(t, "cases/transaction-timer", answer.Code == wire.Success && n == 1, fmt.Sprintf("%v, %d messages", answer, n))
 }
 
@@ -247,11 +224,7 @@ func nobodyToAsk(t *testing.T, d *dealer) {
 	d.group = suite.Name(t, "nobody")
 	h := d.prepare(t, "K")
 	const checks = 15 * time.Second // longer than transactionCheckMax intervals of the real broker's
-	patience := checks
-	if peer.TargetKind() == peer.Real {
-		patience = slow
-	}
-	gone := waited(patience, func() bool { _, gone := d.isGivenUp(t, h.UniqKey); return gone })
+	gone := waited(perServer(checks, slow), func() bool { _, gone := d.isGivenUp(t, h.UniqKey); return gone })
 	suite.Differs(t, "cases/checks-need-a-producer", !gone, "the message is in TRANS_CHECK_MAX_TIME_TOPIC")
 	if gone {
 		return
@@ -267,8 +240,7 @@ func nobodyToAsk(t *testing.T, d *dealer) {
 func TestTransaction_OverARestart(t *testing.T) {
 	t.Parallel()
 	server := peer.StartTarget(t, map[string]string{"transactionTimeOut": "1000", "transactionCheckInterval": "3000"})
-	d := &dealer{Conn: wire.Dial(t, server.BrokerAddr), group: suite.Name(t, "producers"), topic: suite.Name(t, "topic")}
-	d.MustCreateTopic(t, d.topic, 1)
+	d := newDealer(t, server)
 	open := d.prepare(t, "open")
 	d.Close()
 	server.Restart()

@@ -44,9 +44,7 @@ func TestChaos(t *testing.T) {
 	for left, next := *rounds, first; left > 0; next++ {
 		s := shapeOf(next)
 		faults := plan(s, *only, min(left, roundsPerCluster))
-		if next-first > 1000 && left == *rounds {
-			t.Fatalf("no fault has %q in its name", *only)
-		}
+		require.False(t, next-first > 1000 && left == *rounds, "no fault has %q in its name", *only)
 		if len(faults) == 0 {
 			continue
 		}

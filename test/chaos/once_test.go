@@ -52,8 +52,7 @@ func (r *run) startRepeaters() {
 		c := wire.Dial(r.t, g.AwaitInSync().Addr)
 		for name, attributes := range onceTopics {
 			topic := wire.Topic{Name: name, Read: 1, Write: 1, Perm: wire.ReadWrite, Attributes: attributes}
-			answer := c.CreateTopic(r.t, topic)
-			require.Equal(r.t, answer.Code, wire.Success, "create topic %s: %v", name, answer)
+			c.CreateTopic(r.t, topic).Must(r.t)
 		}
 		c.Close()
 	}

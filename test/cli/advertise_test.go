@@ -68,9 +68,7 @@ func (m *mappedPort) pass(ctx context.Context, from net.Conn) {
 
 // TestAdvertise: a client behind mapped ports sends and receives through them, and the doctor goes the same way.
 func TestAdvertise(t *testing.T) {
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker has no advertise")
-	}
+	peer.OnlyOurs(t, "the real broker has no advertise")
 	t.Parallel()
 	for name, rule := range map[string]string{"everybody": "%s", "a network": outside + "=%s"} {
 		t.Run(name, func(t *testing.T) {
@@ -97,13 +95,13 @@ func TestAdvertise(t *testing.T) {
 			suite.Eventually(t, 2*patience, "the message arrives", func() bool { return got.Load() != nil })
 			assert.AtLeast(t, broker.passed.Load(), 2, "connections through the broker's mapped port")
 			o := runOn(t, names.Addr().String(), "", "doctor", topic)
-			assert.True(t, o.code == 0 && strings.Contains(o.stdout, "broker-a answers at "+told), "%+v", o)
+			assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "broker-a answers at "+told), "%+v", o)
 			broker.Close()
-			if o := runOn(t, names.Addr().String(), "", "doctor", topic); o.code != exitNobody || !strings.Contains(o.stderr, "clients are told that broker-a is at "+told) {
+			if o := runOn(t, names.Addr().String(), "", "doctor", topic); o.Code != exitNobody || !strings.Contains(o.Stderr, "clients are told that broker-a is at "+told) {
 				t.Errorf("when the port is not mapped any more: %+v", o)
 			}
 			if name == "a network" {
-				if o := runOn(t, server.NameServerAddr, "", "doctor", topic); o.code != 0 || !strings.Contains(o.stdout, "broker-a answers at "+server.BrokerAddr) {
+				if o := runOn(t, server.NameServerAddr, "", "doctor", topic); o.Code != 0 || !strings.Contains(o.Stdout, "broker-a answers at "+server.BrokerAddr) {
 					t.Errorf("from elsewhere: %+v", o)
 				}
 			}

@@ -42,9 +42,7 @@ func begin(t *testing.T, args ...string) *goingOn {
 
 func (g *goingOn) line() string {
 	g.t.Helper()
-	if !g.lines.Scan() {
-		g.t.Fatalf("no more lines: %v", g.lines.Err())
-	}
+	require.True(g.t, g.lines.Scan(), "no more lines: %v", g.lines.Err())
 	return g.lines.Text()
 }
 
@@ -64,7 +62,7 @@ func TestTail_Follow(t *testing.T) {
 	c.MustCreateTopic(t, name, 2)
 	c.MustSend(t, wire.Send{Topic: name, Body: []byte("before")})
 	c.Settle(t, name, 0, 1)
-	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).code == 0 })
+	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).Code == 0 })
 	g := begin(t, "tail", name, "--follow")
 	line := g.line()
 	assert.True(t, strings.HasSuffix(line, "  before"), "first %q", line)
@@ -80,10 +78,8 @@ func TestLag_Watch(t *testing.T) {
 	t.Parallel()
 	name, group := suite.Name(t, "topic"), suite.Name(t, "group")
 	c := dial(t)
-	c.MustCreateTopic(t, name, 1)
+	c.Fill(t, name, 1)
 	wire.Introduce(t, suite.Server().BrokerAddr, group, name)
-	c.MustSend(t, wire.Send{Topic: name, Body: []byte("x")})
-	c.Settle(t, name, 0, 1)
 	c.Commit(t, group, name, 0, 0)
 	g := begin(t, "lag", group, "--watch=50ms", "--json")
 	for _, want := range []int64{1, 0} {

@@ -1,10 +1,7 @@
 package cli
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
-	"os/exec"
 	"strings"
 	"testing"
 	"time"
@@ -34,46 +31,32 @@ func TestMain(m *testing.M) {
 	suite.Main(m, map[string]string{"enablePropertyFilter": "true", "recallMessageEnable": "true", "sharePorts": "false"})
 }
 
-// outcome is what a command has printed, and how it ended.
-type outcome struct {
-	stdout, stderr string
-	code           int
-}
-
 // run runs a command against the common server.
-func run(t *testing.T, args ...string) outcome {
+func run(t *testing.T, args ...string) peer.Outcome {
 	t.Helper()
 	return runOn(t, suite.Server().NameServerAddr, "", args...)
 }
 
-func runOn(t *testing.T, nameServer, stdin string, args ...string) outcome {
+func runOn(t *testing.T, nameServer, stdin string, args ...string) peer.Outcome {
 	t.Helper()
-	bin := require.Value(peer.Binary())(t)
-	var out, errs bytes.Buffer
 	// A busy machine is no reason to fail.
-	cmd := exec.Command(bin, append(args, "--namesrv", nameServer, "--timeout", await.Request.String())...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
-	var exit *exec.ExitError
-	err := cmd.Run()
-	require.False(t, err != nil && !errors.As(err, &exit), err)
-	return outcome{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
+	return peer.Run(t, stdin, append(args, "--namesrv", nameServer, "--timeout", await.Request.String())...)
 }
 
 // must is run of a command that is to succeed and prints JSON, which is read into got.
 func must(t *testing.T, got any, args ...string) {
 	t.Helper()
 	o := run(t, append(args, "--json")...)
-	require.Equal(t, o.code, 0, "%v: exit code %d, %s", args, o.code, o.stderr)
-	err := json.Unmarshal([]byte(o.stdout), got)
-	require.NoError(t, err, "%v: %v: %s", args, err, o.stdout)
+	require.Equal(t, o.Code, 0, "%v: exit code %d, %s", args, o.Code, o.Stderr)
+	require.NoError(t, json.Unmarshal([]byte(o.Stdout), got), "%v: %s", args, o.Stdout)
 }
 
 // fails runs a command that is to fail with an exit code and one line.
 func fails(t *testing.T, code int, says string, args ...string) {
 	t.Helper()
 	o := run(t, args...)
-	if o.code != code || !strings.Contains(o.stderr, says) || strings.Count(o.stderr, "\n") != 1 {
-		t.Errorf("%v: exit code %d, %q; want %d and one line with %q", args, o.code, o.stderr, code, says)
+	if o.Code != code || !strings.Contains(o.Stderr, says) || strings.Count(o.Stderr, "\n") != 1 {
+		t.Errorf("%v: exit code %d, %q; want %d and one line with %q", args, o.Code, o.Stderr, code, says)
 	}
 }
 

@@ -26,8 +26,8 @@ type sent struct{ MsgID, OffsetMsgID, Status string }
 func lines(t *testing.T, args ...string) (list []shown) {
 	t.Helper()
 	o := run(t, append([]string{"tail", "--json"}, args...)...)
-	require.Equal(t, o.code, 0, "tail %v: %+v", args, o)
-	for line := range strings.Lines(o.stdout) {
+	require.Equal(t, o.Code, 0, "tail %v: %+v", args, o)
+	for line := range strings.Lines(o.Stdout) {
 		var m shown
 		require.NoError(t, json.Unmarshal([]byte(line), &m), line)
 		list = append(list, m)
@@ -48,14 +48,14 @@ func TestSendAndLookAtAMessage(t *testing.T) {
 	assert.Equal(t, s.Status, "SEND_OK", "status")
 	for _, by := range [][]string{{s.MsgID}, {s.OffsetMsgID}, {s.MsgID, "--topic", name}, {"k2", "--key", "--topic", name}} {
 		var got []shown
-		suite.Eventually(t, patience, fmt.Sprint(by, " finds it"), func() bool { return run(t, append([]string{"msg"}, by...)...).code == 0 })
+		suite.Eventually(t, patience, fmt.Sprint(by, " finds it"), func() bool { return run(t, append([]string{"msg"}, by...)...).Code == 0 })
 		must(t, &got, append([]string{"msg"}, by...)...)
 		if len(got) != 1 || got[0].Text != "hello" || got[0].MsgID != s.MsgID || got[0].OffsetMsgID != s.OffsetMsgID ||
 			got[0].Tags != "red" || got[0].Keys != "k1 k2" || got[0].Properties["shop"] != "north" {
 			t.Errorf("msg %v: got %+v", by, got)
 		}
 	}
-	assert.Equal(t, run(t, "msg", s.MsgID, "--body").stdout, "hello", "the body")
+	assert.Equal(t, run(t, "msg", s.MsgID, "--body").Stdout, "hello", "the body")
 	unknown := s.MsgID[:20] + "00000000" + "FFFF"
 	fails(t, exitNotFound, "not found", "msg", unknown)
 	fails(t, exitNotFound, "no record", "msg", s.OffsetMsgID[:16]+"00000000FFFFFFFF")
@@ -71,9 +71,9 @@ func TestMsg_ClientsIDThatLooksLikeOneOfARecord(t *testing.T) {
 	id := s.OffsetMsgID[:16] + "00000000FFFFFFFE"
 	dial(t).MustSend(t, wire.Send{Topic: name, Body: []byte("second"), Properties: wire.Properties("UNIQ_KEY", id)})
 	for _, command := range []string{"msg", "why"} {
-		suite.Eventually(t, patience, command+" finds it", func() bool { return run(t, command, id).code == 0 })
+		suite.Eventually(t, patience, command+" finds it", func() bool { return run(t, command, id).Code == 0 })
 	}
-	assert.Equal(t, run(t, "msg", id, "--body").stdout, "second", "the body")
+	assert.Equal(t, run(t, "msg", id, "--body").Stdout, "second", "the body")
 }
 
 func TestTail(t *testing.T) {
@@ -83,16 +83,13 @@ func TestTail(t *testing.T) {
 	c := dial(t)
 	c.MustCreateTopic(t, name, 2)
 	for i := range 6 {
-		tags := "even"
-		if i%2 == 1 {
-			tags = "odd"
-		}
+		tags := []string{"even", "odd"}[i%2]
 		c.MustSend(t, wire.Send{Topic: name, QueueID: i % 2, Body: fmt.Append(nil, i),
 			Properties: wire.Properties("TAGS", tags, "n", fmt.Sprint(i))})
 		// Their order over the queues is that of their store times.
 		c.Settle(t, name, i%2, int64(i/2+1))
 	}
-	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).code == 0 })
+	suite.Eventually(t, patience, "the topic has a route", func() bool { return run(t, "topics", name).Code == 0 })
 	for _, c := range []struct {
 		want string
 		args []string
@@ -117,10 +114,10 @@ func TestSend_ManyAndDelayed(t *testing.T) {
 	t.Parallel()
 	name := suite.Name(t, "topic")
 	o := runOn(t, suite.Server().NameServerAddr, "a\nb\nc\n", "send", name, "--lines", "--count", "2", "--json")
-	require.Equal(t, o.code, 0, o)
-	require.Equal(t, strings.Count(o.stdout, "SEND_OK"), 6, o)
+	require.Equal(t, o.Code, 0, o)
+	require.Equal(t, strings.Count(o.Stdout, "SEND_OK"), 6, o)
 	for _, args := range [][]string{{"--in", "1s"}, {"--level", "1"}} {
-		if o := run(t, append([]string{"send", name, "later"}, args...)...); o.code != 0 {
+		if o := run(t, append([]string{"send", name, "later"}, args...)...); o.Code != 0 {
 			t.Errorf("%v: %+v", args, o)
 		}
 	}
@@ -134,7 +131,7 @@ func TestSend_ManyAndDelayed(t *testing.T) {
 
 func TestNobodyAnswers(t *testing.T) {
 	t.Parallel()
-	if o := runOn(t, "127.0.0.1:1", "", "topics"); o.code != exitNobody || !strings.Contains(o.stderr, "127.0.0.1:1 does not answer") || !strings.Contains(o.stderr, "wheelmq doctor") {
+	if o := runOn(t, "127.0.0.1:1", "", "topics"); o.Code != exitNobody || !strings.Contains(o.Stderr, "127.0.0.1:1 does not answer") || !strings.Contains(o.Stderr, "wheelmq doctor") {
 		t.Errorf("%+v", o)
 	}
 }

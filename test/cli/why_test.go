@@ -57,7 +57,7 @@ func (s *story) why(id, state, says string) explanation {
 	var e explanation
 	suite.Eventually(s.t, patience, fmt.Sprintf("%s is %s and %q is said", id, state, says), func() bool {
 		o := run(s.t, "why", id, "--topic", s.topic)
-		if o.code == exitNotFound {
+		if o.Code == exitNotFound {
 			return false // the index is not that far
 		}
 		must(s.t, &e, "why", id, "--topic", s.topic)
@@ -148,8 +148,7 @@ func TestWhy_Recalled(t *testing.T) {
 	s := newStory(t)
 	var sent struct{ MsgID, RecallHandle string }
 	must(t, &sent, "send", s.topic, "x", "--in", "90s")
-	answer := s.c.Call(t, wire.RecallMessage, map[string]string{"topic": s.topic, "recallHandle": sent.RecallHandle, "producerGroup": "p"}, nil)
-	require.Equal(t, answer.Code, wire.Success, "recall: %v", answer)
+	s.c.Call(t, wire.RecallMessage, map[string]string{"topic": s.topic, "recallHandle": sent.RecallHandle, "producerGroup": "p"}, nil).Must(t)
 	s.why(sent.MsgID, "cancelled", "was cancelled at ")
 }
 
@@ -169,13 +168,11 @@ func TestWhy_RetriedThenDead(t *testing.T) {
 	s := newStory(t)
 	id, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 1)
-	answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 5)
-	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
+	s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 5).Must(t)
 	s.why(id, "retried", "failed to consume it once and will retry: level 5, queue 4, due ")
 	dead, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 2)
-	answer = s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, -1)
-	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
+	s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, -1).Must(t)
 	s.why(dead, "dead", "dead-lettered it at ")
 }
 
@@ -183,8 +180,7 @@ func TestWhy_RetriedAndConsumed(t *testing.T) {
 	s := newStory(t)
 	id, at := s.send()
 	s.c.Commit(t, s.group, s.topic, 0, 1)
-	answer := s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 1)
-	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
+	s.c.SendBack(t, s.group, s.topic, at.CommitLogOffset, 1).Must(t)
 	s.why(id, "retried", "the next attempt is in its retry topic")
 	s.c.Commit(t, s.group, "%RETRY%"+s.group, 0, 1)
 	s.why(id, "consumed", "after 1 retry")
@@ -211,9 +207,7 @@ func TestWhy_FilteredBySQL(t *testing.T) {
 
 // The real broker does not tell what is in flight.
 func TestWhy_InFlight(t *testing.T) {
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker does not tell")
-	}
+	peer.OnlyOurs(t, "the real broker does not tell")
 	s := newStory(t)
 	id, _ := s.send()
 	popped := s.c.MustPop(t, wire.Pop{Group: s.group, Topic: s.topic, QueueID: wire.AnyQueue, Poll: patience})
@@ -231,18 +225,16 @@ func TestWhy_InFlight(t *testing.T) {
 
 // The real broker tries a target that is gone for ever, out of sight.
 func TestWhy_Parked(t *testing.T) {
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker parks nothing")
-	}
+	peer.OnlyOurs(t, "the real broker parks nothing")
 	t.Parallel()
 	target := peer.StartTimed(t, nil)
 	s := &story{t: t, c: wire.Dial(t, target.BrokerAddr), topic: "orders"}
 	id, _ := s.send("DELAY", "2")
-	require.Equal(t, runOn(t, target.NameServerAddr, "", "topics", "delete", s.topic, "--yes").code, 0, "exit code")
+	require.Equal(t, runOn(t, target.NameServerAddr, "", "topics", "delete", s.topic, "--yes").Code, 0, "exit code")
 	target.Advance(t, time.Minute)
 	o := runOn(t, target.NameServerAddr, "", "why", id, "--topic", s.topic, "--json")
 	var e explanation
-	require.NoError(t, json.Unmarshal([]byte(o.stdout), &e), o)
+	require.NoError(t, json.Unmarshal([]byte(o.Stdout), &e), o)
 	assert.True(t, e.State == "parked" && e.Topic == s.topic && strings.Contains(e.Sentence, "unless it was dropped"), "got %+v", e)
 }
 
@@ -252,11 +244,11 @@ func TestWhy_ForPeople(t *testing.T) {
 	s.c.Commit(t, s.group, s.topic, 0, 0)
 	s.why(id, "stored", "")
 	o := run(t, "why", id)
-	lines := strings.Split(strings.TrimSpace(o.stdout), "\n")
+	lines := strings.Split(strings.TrimSpace(o.Stdout), "\n")
 	if len(lines) < 4 || !slices.ContainsFunc(lines, func(l string) bool { return strings.HasPrefix(l, "stored:") && strings.Contains(l, "offset 0") }) ||
 		!strings.HasPrefix(lines[1], "delivered:") || !strings.HasPrefix(lines[3], "group "+s.group+":") ||
 		!strings.HasPrefix(lines[len(lines)-1], "record:") {
-		t.Errorf("printed\n%s", o.stdout)
+		t.Errorf("printed\n%s", o.Stdout)
 	}
 }
 
@@ -266,9 +258,7 @@ const deleteExpired = 329
 // A clock that can be turned makes messages old; only this server has one.
 func TestWhy_Expired(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() == peer.Real {
-		t.Skip("the real broker has no clock to turn")
-	}
+	peer.OnlyOurs(t, "the real broker has no clock to turn")
 	target := peer.StartVirtual(t, peer.HomeDir(t), map[string]string{"maxMessageSize": "2048", "mappedFileSizeCommitLog": "131072", "fileReservedTime": "1", "flushCommitLogThoroughInterval": "50"})
 	c := wire.Dial(t, target.BrokerAddr)
 	c.MustCreateTopic(t, "orders", 1)
@@ -287,7 +277,7 @@ func TestWhy_Expired(t *testing.T) {
 	for _, id := range []string{first.MsgID, first.OffsetMsgID} {
 		o := runOn(t, target.NameServerAddr, "", "why", id, "--json")
 		var e explanation
-		if err := json.Unmarshal([]byte(o.stdout), &e); err != nil || e.State != "expired" || !strings.Contains(e.Sentence, "the oldest record that broker-a keeps is at ") {
+		if err := json.Unmarshal([]byte(o.Stdout), &e); err != nil || e.State != "expired" || !strings.Contains(e.Sentence, "the oldest record that broker-a keeps is at ") {
 			t.Errorf("%s: %+v, %v", id, o, err)
 		}
 	}
@@ -296,20 +286,20 @@ func TestWhy_Expired(t *testing.T) {
 func sendOld(t *testing.T, nameServer string) (s sent) {
 	t.Helper()
 	o := runOn(t, nameServer, "", "send", "orders", "old", "--json")
-	require.NoError(t, json.Unmarshal([]byte(o.stdout), &s), o)
+	require.NoError(t, json.Unmarshal([]byte(o.Stdout), &s), o)
 	return s
 }
 
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	o := run(t, "doctor")
-	assert.True(t, o.code == 0 && strings.Contains(o.stdout, "everything answers"), "%+v", o)
+	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "everything answers"), "%+v", o)
 	o = run(t, "doctor", "SELF_TEST_TOPIC")
-	assert.True(t, o.code == 0 && strings.Contains(o.stdout, "clients can use SELF_TEST_TOPIC"), "%+v", o)
+	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "clients can use SELF_TEST_TOPIC"), "%+v", o)
 	fails(t, exitNotFound, "does not exist", "doctor", suite.Name(t, "none"))
 	fails(t, exitNotFound, "does not exist", "doctor", "--topic", suite.Name(t, "none"))
 	o = runOn(t, suite.Server().BrokerAddr, "", "doctor")
-	assert.True(t, o.code == exitNobody && strings.Contains(o.stderr, "is the port of a broker"), "at the broker's port: %+v", o)
+	assert.True(t, o.Code == exitNobody && strings.Contains(o.Stderr, "is the port of a broker"), "at the broker's port: %+v", o)
 	o = runOn(t, "127.0.0.1:1", "", "doctor")
-	assert.True(t, o.code == exitNobody && strings.Contains(o.stderr, "nothing listens at 127.0.0.1:1"), "at a closed port: %+v", o)
+	assert.True(t, o.Code == exitNobody && strings.Contains(o.Stderr, "nothing listens at 127.0.0.1:1"), "at a closed port: %+v", o)
 }

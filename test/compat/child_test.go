@@ -64,7 +64,6 @@ func runChild(arguments string) error {
 // child is a consumer in a process of its own.
 type child struct {
 	cmd   *exec.Cmd
-	stdin io.Closer
 	ended sync.WaitGroup
 
 	mu     sync.Mutex
@@ -80,10 +79,10 @@ func (l *lab) startChildOf(t *testing.T, inOrder bool) *child {
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), childEnv+"="+strings.Join([]string{l.server.NameServerAddr, l.group, l.topic, goclient.InstanceName(), strconv.FormatBool(inOrder)}, " "))
 	cmd.Stderr = os.Stderr
-	stdin := require.Value(cmd.StdinPipe())(t)
+	require.Value(cmd.StdinPipe())(t) // cmd keeps it open
 	stdout := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
-	c := &child{cmd: cmd, stdin: stdin, bodies: make(map[string]int)}
+	c := &child{cmd: cmd, bodies: make(map[string]int)}
 	c.ended.Go(func() {
 		for lines := bufio.NewScanner(stdout); lines.Scan(); {
 			if body, ok := strings.CutPrefix(lines.Text(), "got "); ok {
@@ -101,9 +100,7 @@ func (l *lab) startChildOf(t *testing.T, inOrder bool) *child {
 func (c *child) counts() map[string]int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	counts := make(map[string]int, len(c.bodies))
-	maps.Copy(counts, c.bodies)
-	return counts
+	return maps.Clone(c.bodies)
 }
 
 // freeze stops the process from reading anything, its sockets included.

@@ -17,7 +17,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -52,11 +51,7 @@ func newLabOn(t *testing.T, server *peer.Target, queues int) *lab {
 		topic: suite.Name(t, "topic"), group: suite.Name(t, "group"), queues: queues,
 	}
 	l.wire.MustCreateTopic(t, l.topic, queues)
-	ns := wire.Dial(t, server.NameServerAddr)
-	suite.Eventually(t, wire.Timeout, "the topic has a route", func() bool {
-		_, answer := ns.Route(t, l.topic)
-		return answer.Code == wire.Success
-	})
+	wire.Dial(t, server.NameServerAddr).AwaitRoute(t, l.topic)
 	wire.Introduce(t, server.BrokerAddr, l.group, l.topic)
 	return l
 }
@@ -75,16 +70,7 @@ func (l *lab) nameServer() primitive.NamesrvAddr {
 // producer starts a producer.
 func (l *lab) producer(t *testing.T, options ...producer.Option) rocketmq.Producer {
 	t.Helper()
-	p, err := rocketmq.NewProducer(append([]producer.Option{
-		producer.WithNameServer(l.nameServer()),
-		producer.WithGroupName(suite.Name(t, "producer")),
-		producer.WithInstanceName(goclient.InstanceName()),
-		producer.WithSendMsgTimeout(wire.Timeout),
-	}, options...)...)
-	require.NoError(t, err)
-	require.NoError(t, p.Start())
-	t.Cleanup(func() { _ = p.Shutdown() })
-	return p
+	return goclient.Producer(t, l.server.NameServerAddr, append(options, producer.WithGroupName(suite.Name(t, "producer")))...)
 }
 
 // consume starts a push consumer of the lab's group that reads the topic from
@@ -136,31 +122,27 @@ func (l *lab) settle(t *testing.T, n int) {
 func (l *lab) committed(t *testing.T, n int) {
 	t.Helper()
 	suite.Eventually(t, limit, fmt.Sprintf("the group's offsets add up to %d", n), func() bool {
-		var sum int64
-		for queue := range l.queues {
-			if answer := l.wire.QueryOffset(t, l.group, l.topic, queue, nil); answer.Code == wire.Success {
-				sum += answer.Int64(t, "offset")
-			}
-		}
-		return sum == int64(n)
+		return l.wire.Committed(t, l.group, l.topic, l.queues) == int64(n)
 	})
 }
 
 // stored is the number of messages in the topic's queues.
-func (l *lab) stored(t *testing.T) (sum int64) {
+func (l *lab) stored(t *testing.T) int64 { return l.wire.Stored(t, l.topic, l.queues) }
+
+// sendNumbered sends n numbered messages, and returns their bodies.
+func (l *lab) sendNumbered(t *testing.T, prefix string, n int) []string {
 	t.Helper()
-	for queue := range l.queues {
-		sum += l.wire.MaxOffset(t, l.topic, queue)
+	p, bodies := l.producer(t), numbered(prefix, n)
+	for _, body := range bodies {
+		goclient.Send(t, p, l.message("%s", body))
 	}
-	return sum
+	return bodies
 }
 
-// send stores one message and ends the test when that fails.
-func send(t *testing.T, p rocketmq.Producer, m ...*primitive.Message) *primitive.SendResult {
-	t.Helper()
-	result := require.Value(p.SendSync(t.Context(), m...))(t)
-	require.Equal(t, result.Status, primitive.SendOK, "send: %v", result)
-	return result
+// members is the number of consumers in the lab's group.
+func (l *lab) members(t *testing.T) int {
+	ids, _ := l.wire.ConsumerIDs(t, l.group)
+	return len(ids)
 }
 
 // arrival is one message as the application saw it.
@@ -234,9 +216,7 @@ func (b *inbox) wantOnce(t *testing.T, want ...string) {
 		assert.Equal(t, got[body], 1, "%q arrived this many times", body)
 		delete(got, body)
 	}
-	if len(got) != 0 {
-		t.Errorf("arrived beyond what was sent: %q", slices.Sorted(maps.Keys(got)))
-	}
+	assert.Len(t, slices.Sorted(maps.Keys(got)), 0, "arrived beyond what was sent")
 }
 
 // numbered are the bodies "prefix 0" to "prefix n-1".

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,16 +34,12 @@ func TestPushConcurrently_RunsInParallelAndCommits(t *testing.T) {
 	const together = 5
 	var inHand sync.WaitGroup
 	inHand.Add(together)
-	var mu sync.Mutex
-	entered := 0
+	var entered atomic.Int64
 	box := newInbox()
 	box.decide = func(context.Context, *primitive.MessageExt) consumer.ConsumeResult {
-		mu.Lock()
-		entered++
-		if entered <= together {
+		if entered.Add(1) <= together {
 			inHand.Done()
 		}
-		mu.Unlock()
 		inHand.Wait()
 		return consumer.ConsumeSuccess
 	}
@@ -60,7 +57,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 	keys := []string{"anna", "bert", "cleo", "dora"}
 	for i := range each {
 		for _, key := range keys {
-			send(t, p, l.message("%s %d", key, i).WithShardingKey(key))
+			goclient.Send(t, p, l.message("%s %d", key, i).WithShardingKey(key))
 		}
 	}
 	const stubborn = "bert 7"
@@ -94,11 +91,7 @@ func TestPushOrderly_KeepsTheOrderOfEachKey(t *testing.T) {
 
 func TestPushBroadcast_EveryMemberGetsEverything(t *testing.T) {
 	l := parallelLab(t, 4)
-	p := l.producer(t)
-	want := numbered("broadcast", 20)
-	for _, body := range want {
-		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-	}
+	want := l.sendNumbered(t, "broadcast", 20)
 	for range 3 {
 		l.consume(t, goclient.Broadcasting(t)...).wantOnce(t, want...)
 	}
@@ -114,7 +107,7 @@ func TestPushWithTags_GetsOnlyThose(t *testing.T) {
 		if tag != "green" {
 			want = append(want, string(m.Body))
 		}
-		send(t, p, m)
+		goclient.Send(t, p, m)
 	}
 	box := l.push(t, newInbox(), consumer.MessageSelector{Type: consumer.TAG, Expression: "red || blue"})
 	box.wantOnce(t, want...)
@@ -122,15 +115,8 @@ func TestPushWithTags_GetsOnlyThose(t *testing.T) {
 
 func TestPullConsumer_PullsAndPolls(t *testing.T) {
 	l := parallelLab(t, 2)
-	p := l.producer(t)
-	want := numbered("pull", 40)
-	for _, body := range want {
-		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-	}
-	c, err := rocketmq.NewPullConsumer(
-		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group),
-		consumer.WithInstance(goclient.InstanceName()), consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
-	require.NoError(t, err)
+	want := l.sendNumbered(t, "pull", 40)
+	c := l.pullConsumer(t)
 	require.NoError(t, c.Subscribe(l.topic, consumer.MessageSelector{}))
 	require.NoError(t, c.Start())
 	// The client may panic if it stops while messages arrive, so this consumer takes them all first.
@@ -157,11 +143,7 @@ func TestConsumeFromWhere_ClusteringOnYoungTopic(t *testing.T) {
 	for name, where := range policies {
 		t.Run(name, func(t *testing.T) {
 			l := parallelLab(t, 1)
-			want := numbered("history", 10)
-			p := l.producer(t)
-			for _, body := range want {
-				send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-			}
+			want := l.sendNumbered(t, "history", 10)
 			l.settle(t, len(want))
 			l.consume(t, consumer.WithConsumeFromWhere(where)).wantOnce(t, want...)
 		})
@@ -191,11 +173,7 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := parallelLab(t, 1)
-			p := l.producer(t)
-			history := numbered("history", 10)
-			for _, body := range history {
-				send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-			}
+			p, history := l.producer(t), l.sendNumbered(t, "history", 10)
 			l.settle(t, len(history))
 			box := l.consume(t, append(goclient.Broadcasting(t), consumer.WithConsumeFromWhere(tc.where),
 				consumer.WithConsumeTimestamp(time.Now().Add(tc.stamp).UTC().Format(layout)))...)
@@ -206,7 +184,7 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 			// The start is taken in the background: new messages are sent until one comes.
 			sent := 0
 			suite.Eventually(t, limit, "a new message arrives", func() bool {
-				send(t, p, l.message("new %d", sent))
+				goclient.Send(t, p, l.message("new %d", sent))
 				sent++
 				return len(box.all()) > 0
 			})
@@ -223,13 +201,9 @@ func TestConsumeFromWhere_Broadcast(t *testing.T) {
 // the next without repetition.
 func TestNextMember_GoesOnWhereTheLastOneCommitted(t *testing.T) {
 	l := parallelLab(t, 2)
-	p := l.producer(t)
 	const each = 10
 	for round := range 3 {
-		want := numbered(fmt.Sprintf("round %d", round), each)
-		for _, body := range want {
-			send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-		}
+		want := l.sendNumbered(t, fmt.Sprintf("round %d", round), each)
 		box := l.consume(t)
 		box.wantOnce(t, want...)
 		l.committed(t, each*(round+1))
@@ -252,7 +226,7 @@ func TestPushWithSQL_GetsWhatTheExpressionTakes(t *testing.T) {
 			if i > 3 && i <= 8 && (i%2 == 0 || i == 5) {
 				want = append(want, string(m.Body))
 			}
-			send(t, p, m)
+			goclient.Send(t, p, m)
 		}
 	}
 	sendAll("before")
@@ -268,34 +242,30 @@ func TestPushWithSQL_GetsWhatTheExpressionTakes(t *testing.T) {
 // seeks, finds places by time, and keeps its offsets on the broker.
 func TestAssignedQueues_AreReadFromAnywhere(t *testing.T) {
 	l := parallelLab(t, 1)
-	p := l.producer(t)
-	all := numbered("seek", 20)
-	for _, body := range all {
-		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-	}
+	all := l.sendNumbered(t, "seek", 20)
 	l.settle(t, len(all))
-	c, err := rocketmq.NewPullConsumer(
-		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group), consumer.WithInstance(goclient.InstanceName()),
-		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
-	require.NoError(t, err)
+	c := l.pullConsumer(t)
 	queue := &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: 0}
 	require.NoError(t, c.Assign(l.topic, []*primitive.MessageQueue{queue}))
 	require.NoError(t, c.Start())
 	t.Cleanup(func() { _ = c.Shutdown() })
 
-	got := poll(t, c, len(all))
-	assert.EqualSlices(t, got, all, "polled %q, want all in order", got)
+	assert.EqualSlices(t, poll(t, c, len(all)), all, "polled")
 	c.SeekOffset(queue, 15)
-	got = poll(t, c, 5)
-	assert.EqualSlices(t, got, all[15:], "polled %q behind a seek to 15, want %q", got, all[15:])
+	assert.EqualSlices(t, poll(t, c, 5), all[15:], "polled behind a seek to 15")
 	for at, want := range map[int64]int64{1: 0, time.Now().Add(time.Hour).UnixMilli(): int64(len(all))} {
-		got, err := c.OffsetForTimestamp(queue, at)
-		require.NoError(t, err, "offset at %d", at)
-		assert.Equal(t, got, want, "offset at %d", at)
+		assert.Equal(t, require.Value(c.OffsetForTimestamp(queue, at))(t), want, "offset at %d", at)
 	}
 	require.NoError(t, c.UpdateOffset(queue, 7))
 	require.NoError(t, c.PersistOffset(t.Context(), l.topic))
 	l.committed(t, 7)
+}
+
+// pullConsumer makes a pull consumer of the lab's group, which the caller starts.
+func (l *lab) pullConsumer(t *testing.T) rocketmq.PullConsumer {
+	return require.Value(rocketmq.NewPullConsumer(
+		consumer.WithNameServer(l.nameServer()), consumer.WithGroupName(l.group),
+		consumer.WithInstance(goclient.InstanceName()), consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset)))(t)
 }
 
 // poll takes n messages and acknowledges them.

@@ -3,6 +3,8 @@ package compat
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -40,7 +43,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 	for level := 1; level <= len(levels); level++ {
 		m := l.message("level %d", level).WithDelayTimeLevel(level)
 		begin[level] = time.Now()
-		result := send(t, p, m)
+		result := goclient.Send(t, p, m)
 		_, offset, err := wire.ParseMsgID(result.OffsetMsgID)
 		require.NoError(t, err)
 		stored, answer := l.wire.View(t, offset)
@@ -59,8 +62,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 			t.Errorf("%q arrived with DELAY=%q", a.Body, a.GetProperty("DELAY"))
 			continue
 		}
-		waited := a.at.Sub(begin[level])
-		assert.AtLeast(t, waited, delayOf(level), "level %d arrived after %v, before its %v", level, waited, delayOf(level))
+		assert.AtLeast(t, a.at.Sub(begin[level]), delayOf(level), "level %d arrived after", level)
 		assert.Equal(t, a.Topic, l.topic, "level %d arrived in topic", level)
 	}
 	// The store says it for certain: a second copy would be in a queue by now or
@@ -80,18 +82,11 @@ func TestDelayedTags_AreFiltered(t *testing.T) {
 	l := parallelLab(t, 1)
 	p := l.producer(t)
 	for i := range 10 {
-		send(t, p, l.message("%s %d", []string{"even", "odd"}[i%2], i/2).WithDelayTimeLevel(1).WithTag([]string{"even", "odd"}[i%2]))
+		goclient.Send(t, p, l.message("%s %d", []string{"even", "odd"}[i%2], i/2).WithDelayTimeLevel(1).WithTag([]string{"even", "odd"}[i%2]))
 	}
 	suite.Eventually(t, limit, "all are delivered", func() bool { return l.stored(t) == 10 })
 	got := l.wire.PullAll(t, wire.Pull{Group: l.group, Topic: l.topic, Subscription: "odd"})
-	bodies := make(map[string]bool)
-	for _, m := range got {
-		bodies[string(m.Body)] = true
-	}
-	for _, body := range numbered("odd", 5) {
-		assert.True(t, bodies[body], "%q is not found by its tag", body)
-	}
-	assert.Equal(t, len(got), 5, "messages are found by the tag")
+	assert.EqualSlices(t, slices.Sorted(slices.Values(wire.Bodies(got))), numbered("odd", 5), "found by the tag")
 }
 
 // TestTimers_NeverEarly sends messages with every way of saying when, waits for them, and looks at
@@ -104,24 +99,20 @@ func TestTimers_NeverEarly(t *testing.T) {
 	at := func(body string, ahead time.Duration) {
 		m, instant := l.message("%s", body), time.Now().Add(ahead)
 		due[body] = instant.UnixMilli()
-		send(t, p, m.WithDelayTimestamp(instant))
+		goclient.Send(t, p, m.WithDelayTimestamp(instant))
 	}
 	after := func(body, property, value string, delay time.Duration) {
 		m := l.message("%s", body)
 		m.WithProperty(property, value)
 		due[body] = time.Now().Add(delay).UnixMilli()
-		send(t, p, m)
+		goclient.Send(t, p, m)
 	}
 	for _, ms := range []int{-5, 1, 250, 1000, 2001, 5500} {
 		at(fmt.Sprint("at ", ms), time.Duration(ms)*time.Millisecond)
 		after(fmt.Sprint("ms ", ms), "TIMER_DELAY_MS", fmt.Sprint(ms), time.Duration(ms)*time.Millisecond)
 	}
 	after("sec 3", "TIMER_DELAY_SEC", "3", 3*time.Second)
-	want := make([]string, 0, len(due))
-	for body := range due {
-		want = append(want, body)
-	}
-	box.wantOnce(t, want...)
+	box.wantOnce(t, slices.Collect(maps.Keys(due))...)
 	latest := int64(0)
 	for _, a := range box.all() {
 		late := a.StoreTimestamp - due[string(a.Body)]
@@ -130,8 +121,7 @@ func TestTimers_NeverEarly(t *testing.T) {
 		assert.Equal(t, a.Topic, l.topic, "%q arrived in topic", a.Body)
 	}
 	t.Logf("at most %d ms late", latest)
-	n := l.stored(t)
-	assert.True(t, int(n) == len(due), "%d messages are in the topic, want %d", n, len(due))
+	assert.Equal(t, l.stored(t), int64(len(due)), "messages in the topic")
 }
 
 // TestTimers_Limits are those that the client itself does not check.
@@ -139,7 +129,7 @@ func TestTimers_Limits(t *testing.T) {
 	l := parallelLab(t, 1)
 	p := l.producer(t)
 	const day = 24 * time.Hour
-	send(t, p, l.message("later").WithDelayTimestamp(time.Now().Add(3*day-time.Minute)))
+	goclient.Send(t, p, l.message("later").WithDelayTimestamp(time.Now().Add(3*day-time.Minute)))
 	refused(t, p, l.message("never").WithDelayTimestamp(time.Now().Add(3*day+time.Minute)))
 	for _, sec := range []string{"259201", "soon", "9223372036854775808"} {
 		m := l.message("never")
@@ -166,12 +156,12 @@ func TestTimers_CancelByProperty(t *testing.T) {
 	lead := l.server.Lead()
 	box, p := l.consume(t), l.producer(t)
 	at := time.Now().Add(lead)
-	send(t, p, l.message("stays").WithDelayTimestamp(at))
-	result := send(t, p, l.message("cancelled").WithDelayTimestamp(at))
+	goclient.Send(t, p, l.message("stays").WithDelayTimestamp(at))
+	result := goclient.Send(t, p, l.message("cancelled").WithDelayTimestamp(at))
 	cancel := l.message("cancel").WithDelayTimestamp(at)
 	cancel.WithProperty("TIMER_DEL_UNIQKEY", result.MsgID)
-	send(t, p, cancel)
-	send(t, p, l.message("behind").WithDelayTimestamp(at.Add(lead)))
+	goclient.Send(t, p, cancel)
+	goclient.Send(t, p, l.message("behind").WithDelayTimestamp(at.Add(lead)))
 	l.server.Advance(t, 2*lead)
 	box.wantOnce(t, "stays", "behind")
 	suite.Eventually(t, limit, "both are stored", func() bool { return l.stored(t) >= 2 })

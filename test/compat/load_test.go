@@ -2,7 +2,6 @@ package compat
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -36,7 +34,7 @@ func (m *loadMessage) due() time.Time { return m.ack.Add(delayOf(m.level)) }
 // sleeper is late, the machine is.
 func TestDelayLevelsUnderLoad(t *testing.T) {
 	t.Parallel()
-	rate, seconds := setting(t, "WHEELMQ_LOAD_RATE", 200), setting(t, "WHEELMQ_LOAD_SECONDS", 5)
+	rate, seconds := suite.Setting(t, "WHEELMQ_LOAD_RATE", 200, 1), suite.Setting(t, "WHEELMQ_LOAD_SECONDS", 5, 1)
 	l := newLab(t, 4)
 	messages := lists.Of(rate*seconds, func(i int) *loadMessage { return &loadMessage{level: 1 + i%3} })
 	box := l.push(t, newInbox(), consumer.MessageSelector{}, consumer.WithPullBatchSize(32), consumer.WithPullInterval(0))
@@ -122,16 +120,4 @@ func quantiles(d []time.Duration) string {
 		return float64(d[int(q*float64(len(d)-1))].Microseconds()) / 1000
 	}
 	return fmt.Sprintf("%.1f/%.1f ms", at(0.5), at(0.99))
-}
-
-func setting(t *testing.T, name string, standard int) int {
-	t.Helper()
-	text, ok := os.LookupEnv(name)
-	if !ok {
-		return standard
-	}
-	n, err := strconv.Atoi(text)
-	require.NoError(t, err, "%s=%q", name, text)
-	require.AtLeast(t, n, 1, "%s=%q", name, text)
-	return n
 }

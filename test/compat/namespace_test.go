@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -27,12 +28,10 @@ func TestNamespaces_AreApart(t *testing.T) {
 			if m.ReconsumeTimes > 0 {
 				return consumer.ConsumeSuccess
 			}
-			concurrently, _ := primitive.GetConcurrentlyCtx(ctx)
-			concurrently.DelayLevelWhenNextConsume = 1
-			return consumer.ConsumeRetryLater
+			return alwaysFails(ctx, m)
 		}
 		boxes[instance] = l.push(t, box, consumer.MessageSelector{}, consumer.WithNamespace(instance))
-		send(t, l.producer(t, producer.WithNamespace(instance)), l.message("of %s", instance))
+		goclient.Send(t, l.producer(t, producer.WithNamespace(instance)), l.message("of %s", instance))
 	}
 	for instance, box := range boxes {
 		// The Go client shows the whole name of a topic to the application.

@@ -22,9 +22,7 @@ import (
 
 func TestOnePort_IsEnough(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("RocketMQ has no shared ports")
-	}
+	peer.OnlyOurs(t, "RocketMQ has no shared ports")
 	s := peer.StartTarget(t, nil)
 	s.Set("advertise", s.NameServerAddr)
 	s.Restart()
@@ -32,14 +30,7 @@ func TestOnePort_IsEnough(t *testing.T) {
 	c.MustCreateTopic(t, "orders", 1)
 	_, route := c.Route(t, "orders")
 	require.True(t, bytes.Contains(route.Body, []byte(s.NameServerAddr)), "the route names another port: %s", route.Body)
-	var received atomic.Bool
-	goclient.Consumer(t, s.NameServerAddr, suite.Name(t, "group"), "orders", func(*primitive.MessageExt) consumer.ConsumeResult {
-		received.Store(true)
-		return consumer.ConsumeSuccess
-	})
-	delayed := primitive.NewMessage("orders", []byte("hello")).WithDelayTimeLevel(1)
-	require.Value(goclient.Producer(t, s.NameServerAddr).SendSync(t.Context(), delayed))(t)
-	suite.Eventually(t, limit, "the delayed message", received.Load)
+	wantRoundTrip(t, s.NameServerAddr, suite.Name(t, "group"), "orders")
 }
 
 func TestRemotingListenPort_OfAProxy_IsEnough(t *testing.T) {
@@ -51,12 +42,17 @@ func TestRemotingListenPort_OfAProxy_IsEnough(t *testing.T) {
 	cfg.RemotingListenPort = port
 	proxy := require.Value(wheelmq.Start(t.Context(), cfg))(t)
 	t.Cleanup(func() { _ = proxy.Close(context.Background()) })
-	addr := freeport.Address(cfg.RemotingListenPort)
+	wantRoundTrip(t, freeport.Address(port), l.group, l.topic)
+}
+
+// wantRoundTrip sends and consumes a delayed message with clients that know one address.
+func wantRoundTrip(t *testing.T, addr, group, topic string) {
+	t.Helper()
 	var received atomic.Bool
-	goclient.Consumer(t, addr, l.group, l.topic, func(*primitive.MessageExt) consumer.ConsumeResult {
+	goclient.Consumer(t, addr, group, topic, func(*primitive.MessageExt) consumer.ConsumeResult {
 		received.Store(true)
 		return consumer.ConsumeSuccess
 	})
-	send(t, goclient.Producer(t, addr), l.message("hello").WithDelayTimeLevel(1))
+	goclient.Send(t, goclient.Producer(t, addr), primitive.NewMessage(topic, []byte("hello")).WithDelayTimeLevel(1))
 	suite.Eventually(t, limit, "the delayed message", received.Load)
 }

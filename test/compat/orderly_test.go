@@ -66,9 +66,7 @@ func TestOrderlyMemberIsKilled_TheOtherTakesOver(t *testing.T) {
 	victim.kill()
 	killed := time.Now()
 	last := sent(round + 1)
-	suite.Eventually(t, lockLife, "the survivor consumes from all queues", func() bool {
-		return consumedOf(last, survivor.counts()) == len(last)
-	})
+	awaitConsumed(t, lockLife, "the survivor consumes from all queues", last, survivor.counts)
 	t.Logf("taken over after %v", time.Since(killed).Round(time.Millisecond))
 	assert.Equal(t, consumedOf(all, survivor.counts(), victim.counts()), len(all))
 	inOrder(t, "survivor", survivor.all())
@@ -88,13 +86,8 @@ func TestSilentMember_LosesItsQueues(t *testing.T) {
 	victim.freeze(t)
 	frozen := time.Now()
 	// The real broker looks every 10 s.
-	suite.Eventually(t, limit, "the broker notices", func() bool {
-		ids, _ := l.wire.ConsumerIDs(t, l.group)
-		return len(ids) == 1
-	})
+	suite.Eventually(t, limit, "the broker notices", func() bool { return l.members(t) == 1 })
 	t.Logf("noticed after %v", time.Since(frozen).Round(time.Millisecond))
 	after := l.fill(t, "after")
-	suite.Eventually(t, takeover, "the survivor consumes from all queues", func() bool {
-		return consumedOf(after, survivor.counts()) == len(after)
-	})
+	awaitConsumed(t, takeover, "the survivor consumes from all queues", after, survivor.counts)
 }

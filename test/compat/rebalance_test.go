@@ -3,6 +3,7 @@ package compat
 import (
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,7 +11,9 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -57,9 +60,7 @@ func TestMemberIsReset_TheOtherTakesOver(t *testing.T) {
 		return consumedOf(unread, survivor.counts()) >= len(unread)/2
 	})
 	l.takeOver(t, survivor, victim.kill, victim.counts)
-	suite.Eventually(t, takeover, "the survivor consumes what the victim left unread", func() bool {
-		return consumedOf(unread, survivor.counts(), victim.counts()) == len(unread)
-	})
+	awaitConsumed(t, takeover, "the survivor consumes what the victim left unread", unread, survivor.counts, victim.counts)
 }
 
 // fill sends one message to each queue and returns the bodies.
@@ -73,16 +74,19 @@ func (l *lab) fill(t *testing.T, prefix string) []string {
 }
 
 // consumedOf counts how many of the bodies are in one of the maps.
-func consumedOf(bodies []string, received ...map[string]int) (n int) {
-	for _, body := range bodies {
-		for _, counts := range received {
-			if counts[body] > 0 {
-				n++
-				break
-			}
-		}
-	}
-	return n
+func consumedOf(bodies []string, received ...map[string]int) int {
+	return lists.Count(bodies, func(body string) bool {
+		return slices.ContainsFunc(received, func(counts map[string]int) bool { return counts[body] > 0 })
+	})
+}
+
+// awaitConsumed waits until each body has reached one of the members.
+func awaitConsumed(t *testing.T, limit time.Duration, what string, bodies []string, members ...func() map[string]int) {
+	t.Helper()
+	suite.Eventually(t, limit, what, func() bool {
+		received := lists.Map(members, func(counts func() map[string]int) map[string]int { return counts() })
+		return consumedOf(bodies, received...) == len(bodies)
+	})
 }
 
 // balance waits until each of two members gets half of the queues.
@@ -90,9 +94,7 @@ func (l *lab) balance(t *testing.T, first, second func() map[string]int) {
 	t.Helper()
 	for deadline := time.Now().Add(limit); ; {
 		round := l.fill(t, fmt.Sprintf("balance at %d ns:", time.Now().UnixNano()))
-		suite.Eventually(t, limit, "a round arrives", func() bool {
-			return consumedOf(round, first(), second()) == len(round)
-		})
+		awaitConsumed(t, limit, "a round arrives", round, first, second)
 		a, b := consumedOf(round, first()), consumedOf(round, second())
 		if a == len(round)/2 && b == len(round)/2 {
 			return
@@ -106,21 +108,15 @@ func (l *lab) balance(t *testing.T, first, second func() map[string]int) {
 // survivor to consume from all queues.
 func (l *lab) takeOver(t *testing.T, survivor *inbox, end func(), left func() map[string]int) {
 	t.Helper()
-	members, _ := l.wire.ConsumerIDs(t, l.group)
-	require.Len(t, members, 2, "members")
+	require.Equal(t, l.members(t), 2, "members")
 	begin := time.Now()
 	end()
 	gone := time.Now()
-	suite.Eventually(t, noticed, "the broker notices that the member has gone", func() bool {
-		ids, _ := l.wire.ConsumerIDs(t, l.group)
-		return len(ids) == 1
-	})
+	suite.Eventually(t, noticed, "the broker notices that the member has gone", func() bool { return l.members(t) == 1 })
 	t.Logf("ended in %v, noticed after %v", gone.Sub(begin).Round(time.Millisecond), time.Since(gone).Round(time.Millisecond))
 	before := left()
 	after := l.fill(t, "after")
-	suite.Eventually(t, takeover, "the survivor consumes from all queues", func() bool {
-		return consumedOf(after, survivor.counts()) == len(after)
-	})
+	awaitConsumed(t, takeover, "the survivor consumes from all queues", after, survivor.counts)
 	t.Logf("taken over after %v", time.Since(gone).Round(time.Millisecond))
 	now := left()
 	assert.True(t, maps.Equal(before, now), "the member that ended consumed %d more bodies", len(now)-len(before))
@@ -139,7 +135,7 @@ func TestJoiningMember_SharesTheQueues(t *testing.T) {
 	sendSome := func(round int) {
 		for i := range 10 {
 			body := fmt.Sprintf("round %d message %d", round, i)
-			send(t, p, primitive.NewMessage(l.topic, []byte(body)))
+			goclient.Send(t, p, primitive.NewMessage(l.topic, []byte(body)))
 			sent = append(sent, body)
 		}
 	}
@@ -149,13 +145,9 @@ func TestJoiningMember_SharesTheQueues(t *testing.T) {
 		sendSome(round + 1)
 	}
 	l.divided(t, []*inbox{first, second})
-	suite.Eventually(t, limit, "everything is consumed by one of the two", func() bool {
-		return consumedOf(sent, first.counts(), second.counts()) == len(sent)
-	})
+	awaitConsumed(t, limit, "everything is consumed by one of the two", sent, first.counts, second.counts)
 	last := l.fill(t, "last")
-	suite.Eventually(t, limit, "the last round arrives", func() bool {
-		return consumedOf(last, first.counts(), second.counts()) == len(last)
-	})
+	awaitConsumed(t, limit, "the last round arrives", last, first.counts, second.counts)
 	for _, body := range last {
 		n := first.counts()[body] + second.counts()[body]
 		assert.Equal(t, n, 1, "%q was consumed this many times after the queues had settled", body)

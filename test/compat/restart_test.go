@@ -14,6 +14,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -38,7 +39,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 	living := through.consume(t)
 	plain := numbered("plain", 20)
 	for i := range plain {
-		send(t, p, l.message("plain %d", i))
+		goclient.Send(t, p, l.message("plain %d", i))
 	}
 	before.wantOnce(t, plain...)
 	living.wantOnce(t, plain...)
@@ -52,7 +53,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 			body := fmt.Sprintf("delayed %d of level %d", i, level)
 			begin[body] = time.Now()
 			delayed = append(delayed, body)
-			send(t, p, l.message("%s", body).WithDelayTimeLevel(level))
+			goclient.Send(t, p, l.message("%s", body).WithDelayTimeLevel(level))
 		}
 	}
 	server.Restart()
@@ -60,9 +61,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 
 	after := l.consume(t)
 	after.wait(t, len(delayed))
-	suite.Eventually(t, limit, "the living member gets everything", func() bool {
-		return consumedOf(delayed, living.counts()) == len(delayed)
-	})
+	awaitConsumed(t, limit, "the living member gets everything", delayed, living.counts)
 	for name, box := range map[string]*inbox{"new member": after, "living member": living} {
 		counts := box.counts()
 		for _, body := range delayed {
@@ -85,7 +84,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 	got := l.rewire(t).stored(t)
 	assert.Equal(t, got, int64(len(plain)+len(delayed)), "messages in the topic")
 
-	send(t, p, l.message("the old producer goes on"))
+	goclient.Send(t, p, l.message("the old producer goes on"))
 	suite.Eventually(t, limit, "the old producer reaches the living member", func() bool {
 		return living.counts()["the old producer goes on"] > 0
 	})
@@ -136,7 +135,7 @@ func (l *lab) divided(t *testing.T, members []*inbox) (probes int) {
 			from := []int{len(members[0].all()), len(members[1].all())}
 			const round = 16
 			for range round {
-				send(t, p, l.message("probe %d", probes))
+				goclient.Send(t, p, l.message("probe %d", probes))
 				probes++
 			}
 			suite.Eventually(t, limit, "the probes arrive", func() bool {

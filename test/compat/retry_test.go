@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -39,8 +40,8 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 	l.push(t, box, consumer.MessageSelector{}, consumer.WithMaxReconsumeTimes(2))
 	doomed := l.message("doomed").WithTag("t")
 	doomed.WithKeys([]string{"k"})
-	result := send(t, p, doomed)
-	send(t, p, l.message("recovers"))
+	result := goclient.Send(t, p, doomed)
+	goclient.Send(t, p, l.message("recovers"))
 
 	c := wire.Dial(t, l.server.BrokerAddr)
 	dead := c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%DLQ%" + l.group, Suspend: limit})
@@ -50,9 +51,7 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 		time.Sleep(50 * time.Millisecond)
 		dead = c.MustPull(t, wire.Pull{Group: suite.Name(t, "reader"), Topic: "%DLQ%" + l.group, Suspend: limit})
 	}
-	if len(dead.Messages) != 1 || string(dead.Messages[0].Body) != "doomed" {
-		t.Fatalf("%d dead letters, want the doomed message", len(dead.Messages))
-	}
+	require.EqualSlices(t, wire.Bodies(dead.Messages), []string{"doomed"}, "dead letters")
 	m := dead.Messages[0]
 	for name, want := range map[string]string{
 		"RETRY_TOPIC": l.topic, "ORIGIN_MESSAGE_ID": result.OffsetMsgID, "UNIQ_KEY": result.MsgID, "TAGS": "t", "KEYS": "k",
@@ -70,17 +69,12 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 		if body != "doomed" {
 			continue
 		}
-		if a.Topic != l.topic || a.MsgId != result.MsgID {
-			t.Errorf("the application sees topic %s and id %s, want %s and %s", a.Topic, a.MsgId, l.topic, result.MsgID)
-		}
-		if !previous.IsZero() && a.at.Sub(previous) < time.Second {
-			t.Errorf("a retry came after %v, want at least 1 s", a.at.Sub(previous))
-		}
+		assert.Equal(t, a.Topic, l.topic, "the application sees the topic")
+		assert.Equal(t, a.MsgId, result.MsgID, "the application sees the id")
+		assert.AtLeast(t, a.at.Sub(previous), time.Second, "a retry came after")
 		previous = a.at
 	}
-	if attempts["doomed"] != 3 || attempts["recovers"] != 2 {
-		t.Errorf("attempts %v, want 3 at the doomed one and 2 at the other", attempts)
-	}
+	assert.DeepEqual(t, attempts, map[string]int32{"doomed": 3, "recovers": 2}, "attempts")
 }
 
 // The Go client asks for the route of its retry topic before its first heartbeat. Without a route in that answer, the

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -23,7 +24,7 @@ func TestSendSync_ArrivesOnce(t *testing.T) {
 	p := l.producer(t)
 	want := numbered("sync", 20)
 	for _, body := range want {
-		result := send(t, p, primitive.NewMessage(l.topic, []byte(body)))
+		result := goclient.Send(t, p, primitive.NewMessage(l.topic, []byte(body)))
 		if result.MsgID == "" || result.OffsetMsgID == "" || result.TransactionID == "" || result.RegionID != "DefaultRegion" {
 			t.Errorf("incomplete result: %+v", result)
 		}
@@ -43,10 +44,7 @@ func TestSendAsync_CallsBackAndArrivesOnce(t *testing.T) {
 			defer calls.Done()
 			assert.True(t, err == nil && result.Status == primitive.SendOK, "callback: %v, %v", result, err)
 		}, primitive.NewMessage(l.topic, []byte(body)))
-		if err != nil {
-			calls.Done()
-			t.Error(err)
-		}
+		require.NoError(t, err)
 	}
 	calls.Wait()
 	box.wantOnce(t, want...)
@@ -73,7 +71,7 @@ func TestSendBatch_KeepsOrderAndProperties(t *testing.T) {
 		m.WithKeys([]string{fmt.Sprintf("key%d", i)})
 		batch = append(batch, m)
 	}
-	result := send(t, p, batch...)
+	result := goclient.Send(t, p, batch...)
 	assert.Equal(t, len(strings.Split(result.OffsetMsgID, ",")), len(want), "message ids")
 	l.settle(t, len(want))
 	got := l.wire.PullAll(t, wire.Pull{Group: l.group, Topic: l.topic, QueueID: result.MessageQueue.QueueId})
@@ -92,18 +90,18 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 	for queue := range l.queues {
 		m := l.message("manual %d", queue)
 		m.Queue = &primitive.MessageQueue{Topic: l.topic, BrokerName: "broker-a", QueueId: queue}
-		result := send(t, manual, m)
+		result := goclient.Send(t, manual, m)
 		assert.True(t, result.MessageQueue.QueueId == queue && result.QueueOffset == 0, "sent to queue %d: %v", queue, result)
 	}
 	robin := l.producer(t, producer.WithQueueSelector(producer.NewRoundRobinQueueSelector()))
 	for i := range l.queues {
-		send(t, robin, l.message("robin %d", i))
+		goclient.Send(t, robin, l.message("robin %d", i))
 	}
 	hash := l.producer(t, producer.WithQueueSelector(producer.NewHashQueueSelector()))
 	const hashed = 5
 	used := make(map[int]bool)
 	for i := range hashed {
-		used[send(t, hash, l.message("hash %d", i).WithShardingKey("one key")).MessageQueue.QueueId] = true
+		used[goclient.Send(t, hash, l.message("hash %d", i).WithShardingKey("one key")).MessageQueue.QueueId] = true
 	}
 	l.settle(t, 2*l.queues+hashed)
 	assert.Equal(t, len(used), 1, "one sharding key went to this many queues")
@@ -118,11 +116,7 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 func TestSendToUnknownTopic_CreatesIt(t *testing.T) {
 	l := parallelLab(t, 1)
 	l.topic = suite.Name(t, "fresh")
-	want := numbered("first", 8)
-	p := l.producer(t)
-	for _, body := range want {
-		send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-	}
+	want := l.sendNumbered(t, "first", 8)
 	wire.Introduce(t, l.server.BrokerAddr, l.group, l.topic)
 	l.consume(t).wantOnce(t, want...)
 }
@@ -135,7 +129,7 @@ func TestLargeBodies_UpToTheLimit(t *testing.T) {
 	const most = 4 << 20
 	p := l.producer(t, producer.WithCompressMsgBodyOverHowmuch(2*most), producer.WithRetry(0))
 	body := bytes.Repeat([]byte("wheelmq!"), most/8)
-	send(t, p, primitive.NewMessage(l.topic, body))
+	goclient.Send(t, p, primitive.NewMessage(l.topic, body))
 	_, err := p.SendSync(t.Context(), primitive.NewMessage(l.topic, append(bytes.Clone(body), 'x')))
 	assert.ErrorContains(t, err, "CODE: 13", "one byte more")
 	box := l.consume(t)
@@ -149,7 +143,7 @@ func TestLargeBodies_UpToTheLimit(t *testing.T) {
 func TestCompressedBody_ArrivesUnpacked(t *testing.T) {
 	l := parallelLab(t, 1)
 	body := bytes.Repeat([]byte("compress me "), 10_000)
-	send(t, l.producer(t), primitive.NewMessage(l.topic, body))
+	goclient.Send(t, l.producer(t), primitive.NewMessage(l.topic, body))
 	l.settle(t, 1)
 	stored := l.wire.PullAll(t, wire.Pull{Group: l.group, Topic: l.topic})
 	if len(stored) != 1 || stored[0].SysFlag&wire.SysFlagCompressed == 0 || len(stored[0].Body) >= len(body) {
@@ -166,7 +160,7 @@ func TestUnicode_SurvivesTheWholeWay(t *testing.T) {
 	m := primitive.NewMessage(l.topic, []byte("正文 🚀 \x00\xff")).WithTag("标签")
 	m.WithKeys([]string{"订单-1", "🛰"})
 	m.WithProperty("名字", "Жук \"quoted\" \\ \n\t;,=")
-	send(t, l.producer(t), m)
+	goclient.Send(t, l.producer(t), m)
 	box := l.consume(t)
 	box.wait(t, 1)
 	got := box.all()[0]
@@ -180,7 +174,7 @@ func TestUnicode_SurvivesTheWholeWay(t *testing.T) {
 // taken apart by the client's own library.
 func TestViewByMessageID(t *testing.T) {
 	l := parallelLab(t, 2)
-	result := send(t, l.producer(t), l.message("look at me").WithTag("t"))
+	result := goclient.Send(t, l.producer(t), l.message("look at me").WithTag("t"))
 	id := require.Value(primitive.UnmarshalMsgID([]byte(result.OffsetMsgID)))(t)
 	assert.Equal(t, fmt.Sprintf("%s:%d", id.Addr, id.Port), l.server.BrokerAddr, "the id names")
 	m, answer := l.wire.View(t, id.Offset)

@@ -3,14 +3,12 @@ package compat
 import (
 	"bytes"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -25,10 +23,7 @@ func TestGroupThatNeverCommitted_ResumesWhereItPulled(t *testing.T) {
 	first := l.consume(t, fromLast)
 	l.awaitPull(t, history)
 	first.close(t) // commits -1, its value for "no offset"
-	suite.Eventually(t, limit, "the member has left", func() bool {
-		ids, _ := l.wire.ConsumerIDs(t, l.group)
-		return len(ids) == 0
-	})
+	suite.Eventually(t, limit, "the member has left", func() bool { return l.members(t) == 0 })
 
 	l.server.Restart()
 	l.rewire(t)
@@ -58,8 +53,7 @@ func newLabWithExpiredHead(t *testing.T) (l *lab, sent int) {
 		l.wire.MustSend(t, wire.Send{Topic: l.topic, Body: []byte("history"), Properties: padding})
 	}
 	if l.server.Kind == peer.Ours {
-		reply := require.Value(http.Post("http://"+l.server.HTTPAddr+"/test/clock/advance?duration=100h", "", nil))(t)
-		_ = reply.Body.Close()
+		l.server.Advance(t, 100*time.Hour)
 	}
 	suite.Eventually(t, limit, "the head of the queue is deleted", func() bool {
 		l.wire.Call(t, deleteExpiredCommitLog, nil, nil)
@@ -76,9 +70,8 @@ func (l *lab) awaitPull(t *testing.T, offset int) {
 		time.Sleep(5 * time.Second)
 		return
 	}
-	const getConsumeStats = 208
 	suite.Eventually(t, limit, "the group pulls", func() bool {
-		stats := l.wire.Call(t, getConsumeStats, map[string]string{"consumerGroup": l.group, "topic": l.topic}, nil)
+		stats := l.wire.Call(t, wire.GetConsumeStats, map[string]string{"consumerGroup": l.group, "topic": l.topic}, nil)
 		return bytes.Contains(stats.Body, fmt.Appendf(nil, `"pullOffset":%d`, offset))
 	})
 }

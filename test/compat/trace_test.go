@@ -9,6 +9,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 	"github.com/apache/rocketmq-client-go/v2/producer"
 
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -22,7 +23,7 @@ func TestTrace_IsFoundByMessageID(t *testing.T) {
 	conf := &primitive.TraceConfig{Access: primitive.Local, NamesrvAddrs: l.nameServer(), Resolver: primitive.NewPassthroughResolver(l.nameServer())}
 	box := l.consume(t, consumer.WithTrace(conf))
 	p := l.producer(t, producer.WithTrace(conf))
-	sent := send(t, p, l.message("follow me").WithKeys([]string{"trace-key"}))
+	sent := goclient.Send(t, p, l.message("follow me").WithKeys([]string{"trace-key"}))
 	box.wantOnce(t, "follow me")
 	want := []string{"Pub", "SubAfter", "SubBefore"}
 	var kinds []string

@@ -1,6 +1,7 @@
 package compat
 
 import (
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -66,15 +67,7 @@ func TestTransactions_ArriveWhenCommitted(t *testing.T) {
 	suite.Eventually(t, limit, "the broker asks about everything that is open", func() bool {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		open := 0
-		for _, tag := range []string{"commit later", "rollback later"} {
-			for _, body := range numbered(tag, 5) {
-				if d.asked[body] > 0 {
-					open++
-				}
-			}
-		}
-		return open == 10
+		return consumedOf(slices.Concat(numbered("commit later", 5), numbered("rollback later", 5)), d.asked) == 10
 	})
 	for _, a := range box.all() {
 		if a.GetKeys() != "key "+string(a.Body) || a.GetProperty("mine") != "yes" || a.TransactionId == "" {

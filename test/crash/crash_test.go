@@ -1,6 +1,7 @@
 package crash
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"flag"
@@ -16,6 +17,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -43,13 +45,7 @@ var conf = map[string]string{
 }
 
 func TestKill(t *testing.T) {
-	kills := suite.Sized(4, 20)
-	if text := os.Getenv("WHEELMQ_CRASH_KILLS"); text != "" {
-		n, err := strconv.Atoi(text)
-		require.NoError(t, err, "WHEELMQ_CRASH_KILLS=%q", text)
-		require.AtLeast(t, n, 1, "WHEELMQ_CRASH_KILLS=%q", text)
-		kills = n
-	}
+	kills := suite.Setting(t, "WHEELMQ_CRASH_KILLS", suite.Sized(4, 20), 1)
 	if peer.TargetKind() == peer.Real {
 		kills = max(2, kills/10) // each takes many seconds
 	}
@@ -171,20 +167,14 @@ func (h *history) offsets(t *testing.T, consumer *worker) {
 			t.Errorf("round %d: the offset of queue %d is %d, want at least %d, which was kept or on disk before the kill, and at most %d",
 				h.rounds, q, got, atLeast, atMost)
 		}
-		end := c.MaxOffset(t, topic, q)
-		assert.AtMost(t, got, end, "round %d: the offset of queue %d is %d, past its end %d", h.rounds, q, got, end)
+		assert.AtMost(t, got, c.MaxOffset(t, topic, q), "round %d: the offset of queue %d is past its end", h.rounds, q)
 	}
 }
 
 // awaitSave waits until commits of this round are on disk.
 func (h *history) awaitSave(t *testing.T) {
 	t.Helper()
-	for deadline := time.Now().Add(wire.Timeout); h.savedOffsets(t) == h.resume; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Errorf("round %d: no commit was saved in %v", h.rounds, wire.Timeout)
-			return
-		}
-	}
+	await.Until(t, fmt.Sprint("a commit of round ", h.rounds, " is saved"), func() bool { return h.savedOffsets(t) != h.resume })
 }
 
 // savedOffsets are those of the consumer that are on disk; zeros for the real broker.
@@ -195,10 +185,7 @@ func (h *history) savedOffsets(t *testing.T) (offsets [queues]int64) {
 		return offsets
 	}
 	var file struct{ OffsetTable map[string]map[int]int64 }
-	if err == nil {
-		err = json.Unmarshal(b, &file)
-	}
-	require.NoError(t, err)
+	require.NoError(t, cmp.Or(err, json.Unmarshal(b, &file)))
 	for q, offset := range file.OffsetTable[topic+"@"+group] {
 		offsets[q] = offset
 	}
@@ -208,8 +195,7 @@ func (h *history) savedOffsets(t *testing.T) (offsets [queues]int64) {
 // logFiles counts the log files.
 func (h *history) logFiles(t *testing.T) int {
 	t.Helper()
-	files := require.Value(filepath.Glob(filepath.Join(h.target.StoreDir, "commitlog", "*")))(t)
-	return len(files)
+	return len(require.Value(filepath.Glob(filepath.Join(h.target.StoreDir, "commitlog", "*")))(t))
 }
 
 func (h *history) String() string {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strconv"
 	"sync"
@@ -13,7 +12,6 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -55,18 +53,10 @@ type poppers struct {
 // WHEELMQ_POP_MESSAGES is how many messages there are (20,000).
 func TestPopKill(t *testing.T) {
 	t.Parallel()
-	total := suite.Sized(2000, 20_000)
-	if text := os.Getenv("WHEELMQ_POP_MESSAGES"); text != "" {
-		n, err := strconv.Atoi(text)
-		require.NoError(t, err, "WHEELMQ_POP_MESSAGES=%q", text)
-		require.AtLeast(t, n, 1000, "WHEELMQ_POP_MESSAGES=%q", text)
-		total = n
-	}
+	peer.OnlyOurs(t, "the real broker loses what is in flight at a kill, and comes back late")
+	total := suite.Setting(t, "WHEELMQ_POP_MESSAGES", suite.Sized(2000, 20_000), 1000)
 	p := &poppers{total: total, got: make(map[string][]*delivery), open: make(map[string]bool)}
 	p.target = peer.StartTarget(t, map[string]string{"flushDiskType": "ASYNC_FLUSH"})
-	if p.target.Kind == peer.Real {
-		t.Skip("the real broker loses what is in flight at a kill, and comes back late")
-	}
 	wire.Dial(t, p.target.BrokerAddr).MustCreateTopic(t, popTopic, queues)
 	p.sendAll(t)
 	var wg sync.WaitGroup
@@ -95,8 +85,7 @@ func (p *poppers) sendAll(t *testing.T) {
 		for ; len(items) < 100 && n < p.total; n++ {
 			items = append(items, wire.BatchItem{Body: fmt.Appendf(nil, "p-%d", n)})
 		}
-		answer := conn.SendBatch(t, wire.Send{Topic: popTopic, QueueID: n / 100 % queues}, items...)
-		require.Equal(t, answer.Code, wire.Success, "send: %d %s", answer.Code, answer.Remark)
+		conn.SendBatch(t, wire.Send{Topic: popTopic, QueueID: n / 100 % queues}, items...).Must(t)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -24,16 +23,8 @@ import (
 // it delivers them, and races with their cancels: each comes once, not before its instant, and in the order
 // in which they were accepted. WHEELMQ_CRASH_BURST is how many there are.
 func TestTimerBurstKill(t *testing.T) {
-	if peer.TargetKind() == peer.Real {
-		t.Skip("its copies do not tell what they are made from")
-	}
-	n := suite.Sized(2000, 5000)
-	if text := os.Getenv("WHEELMQ_CRASH_BURST"); text != "" {
-		var err error
-		if n, err = strconv.Atoi(text); err != nil || n < 1 {
-			t.Fatalf("WHEELMQ_CRASH_BURST=%q: want a number of timers", text)
-		}
-	}
+	peer.OnlyOurs(t, "its copies do not tell what they are made from")
+	n := suite.Setting(t, "WHEELMQ_CRASH_BURST", suite.Sized(2000, 5000), 1)
 	if *seed == 0 {
 		*seed = rand.Uint64()
 	}
@@ -165,13 +156,8 @@ func (b *burst) cancelSome(rng *rand.Rand, stop <-chan struct{}) {
 }
 
 // count is how many messages are in the topic.
-func (b *burst) count(t *testing.T) (n int64) {
-	t.Helper()
-	c := wire.Dial(t, b.target.BrokerAddr)
-	for q := range queues {
-		n += c.MaxOffset(t, topic, q)
-	}
-	return n
+func (b *burst) count(t *testing.T) int64 {
+	return wire.Dial(t, b.target.BrokerAddr).Stored(t, topic, queues)
 }
 
 // found is what came of a burst.

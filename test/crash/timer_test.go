@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -165,12 +166,7 @@ func inTimeFor(m *timer) bool { return time.Now().Add(inTime).UnixMilli() <= m.s
 func (h *history) awaitCheckpoint(t *testing.T) {
 	t.Helper()
 	first := h.checkpoint(t)
-	for deadline := time.Now().Add(wire.Timeout); bytes.Equal(first, h.checkpoint(t)); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Errorf("round %d: the timers' checkpoint was not saved in %v", h.rounds, wire.Timeout)
-			return
-		}
-	}
+	await.Until(t, fmt.Sprint("a timers' checkpoint in round ", h.rounds), func() bool { return !bytes.Equal(first, h.checkpoint(t)) })
 }
 
 func (h *history) checkpoint(t *testing.T) []byte {
@@ -229,9 +225,7 @@ func (h *history) verifyTimers(t *testing.T, l left) {
 			wrong(&cancelled, "was cancelled and came", m)
 		}
 	}
-	if early+cancelled > 0 {
-		t.Errorf("of %v %d came early, %d although they were cancelled", h.countTimers(), early, cancelled)
-	}
+	assert.Equal(t, early+cancelled, 0, "of %v %d came early, %d although they were cancelled", h.countTimers(), early, cancelled)
 	for id := range l.byID {
 		assert.False(t, strings.HasPrefix(id, cancelID), "the cancel %q was delivered", id)
 	}

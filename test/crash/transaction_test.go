@@ -1,18 +1,16 @@
 package crash
 
 import (
-	"context"
 	"fmt"
-	"io"
 	"math/rand/v2"
-	"net/http"
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -95,8 +93,7 @@ func (w *worker) prepareDeal(d *deal, id string) (ok bool, err error) {
 	if w.rng.IntN(8) == 0 {
 		properties = append(properties, "DELAY", "1")
 	}
-	const prepared = 4
-	s := wire.Send{Topic: topic, QueueID: w.rng.IntN(queues), Body: w.body(id), SysFlag: prepared, Properties: wire.Properties(properties...)}
+	s := wire.Send{Topic: topic, QueueID: w.rng.IntN(queues), Body: w.body(id), SysFlag: wire.TransactionPrepared, Properties: wire.Properties(properties...)}
 	answer, err := w.call(wire.SendMessageV2, s.Header(), s.Body)
 	if err != nil {
 		return false, err
@@ -109,20 +106,14 @@ func (w *worker) prepareDeal(d *deal, id string) (ok bool, err error) {
 	if d.half.QueueOffset, err = strconv.ParseInt(answer.Ext["queueOffset"], 10, 64); err != nil {
 		return false, err
 	}
-	// An offset message id ends with the log offset in hexadecimal.
-	msgID := answer.Ext["msgId"]
-	d.half.CommitLogOffset, err = strconv.ParseInt(msgID[max(0, len(msgID)-16):], 16, 64)
+	_, d.half.CommitLogOffset, err = wire.ParseMsgID(answer.Ext["msgId"])
 	return err == nil, err
 }
 
 // endDeal ends a transaction and notes what was acknowledged.
 func (w *worker) endDeal(d *deal, how decision, checked bool) error {
 	h := d.half
-	answer, err := w.call(wire.EndTransaction, map[string]string{
-		"producerGroup": h.Group, "tranStateTableOffset": strconv.FormatInt(h.QueueOffset, 10),
-		"commitLogOffset": strconv.FormatInt(h.CommitLogOffset, 10), "commitOrRollback": strconv.Itoa(how.request()),
-		"fromTransactionCheck": strconv.FormatBool(checked), "msgId": h.UniqKey, "transactionId": h.UniqKey,
-	}, nil)
+	answer, err := w.call(wire.EndTransaction, h.EndHeader(how.request(), checked), nil)
 	switch {
 	case err != nil:
 		return err
@@ -195,31 +186,11 @@ func (h *history) settleTransactions(t *testing.T) {
 	h.deals.final = true
 	w := &worker{conn: wire.Dial(t, h.target.BrokerAddr), rng: rand.New(rand.NewPCG(h.rng.Uint64(), 0)), deals: h.deals}
 	w.conn.HeartbeatProducer(t, "127.0.0.1@crash-producer", producers)
-	ctx, cancel := context.WithTimeout(t.Context(), 3*wire.Timeout)
-	defer cancel()
-	for open := h.openTransactions(t); open > 0; open = h.openTransactions(t) {
+	suite.Eventually(t, 3*wire.Timeout, "no transaction is open, since the producer answers every question", func() bool {
 		require.NoError(t, w.answerQuestions())
-		select {
-		case <-ctx.Done():
-			t.Errorf("%d transactions are open although their producer answers every question", open)
-			return
-		case <-time.After(50 * time.Millisecond):
-		}
-	}
-}
-
-// openTransactions reads our server's wheelmq_transaction_open.
-func (h *history) openTransactions(t *testing.T) int {
-	t.Helper()
-	reply := require.Value(http.Get("http://" + h.target.HTTPAddr + "/metrics"))(t)
-	defer reply.Body.Close()
-	text := require.Value(io.ReadAll(reply.Body))(t)
-	_, rest, _ := strings.Cut(string(text), "\nwheelmq_transaction_open{")
-	line, _, _ := strings.Cut(rest, "\n")
-	_, line, _ = strings.Cut(line, "} ")
-	n, err := strconv.ParseFloat(line, 64)
-	require.NoError(t, err, "wheelmq_transaction_open")
-	return int(n)
+		open, found := peer.Metric(t, h.target.HTTPAddr, "wheelmq_transaction_open", "")
+		return found && open == 0
+	})
 }
 
 // dealCounts are how many transactions came to what.

@@ -168,9 +168,7 @@ func (h *history) verifyIndex(t *testing.T, l left) {
 			t.Errorf("%q is there %d times and found by key %d times, something else with it: %v", id, l.byID[id], len(messages), foreign)
 		}
 	}
-	if wrong > 0 {
-		t.Errorf("%d of %d messages are not found by key as they should be", wrong, min(len(l.byID), queries))
-	}
+	assert.Equal(t, wrong, 0, "this many of %d messages are not found by key as they should be", min(len(l.byID), queries))
 }
 
 // wantSomething fails a run in which nothing happened that could go wrong.

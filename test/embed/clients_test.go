@@ -1,6 +1,7 @@
 package embed
 
 import (
+	"fmt"
 	"os"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
+	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
@@ -24,13 +26,6 @@ func TestMain(m *testing.M) {
 
 // limit is of real time, for what takes milliseconds.
 var limit = await.Scaled(3 * time.Minute)
-
-func send(t *testing.T, p rocketmq.Producer, m *primitive.Message) *primitive.SendResult {
-	t.Helper()
-	result := require.Value(p.SendSync(t.Context(), m))(t)
-	require.Equal(t, result.Status, primitive.SendOK, "send status")
-	return result
-}
 
 // inbox is what a consumer got.
 type inbox struct {
@@ -55,11 +50,7 @@ func (b *inbox) len() int { return len(b.all()) }
 // await waits of real time until n messages came.
 func (b *inbox) await(t *testing.T, n int) []*primitive.MessageExt {
 	t.Helper()
-	for deadline := time.Now().Add(limit); b.len() < n; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%d messages came, want %d", b.len(), n)
-		}
-	}
+	suite.Eventually(t, limit, fmt.Sprint(n, " messages"), func() bool { return b.len() >= n })
 	return b.all()
 }
 
@@ -74,20 +65,24 @@ func consume(t *testing.T, mq *wheelmqtest.Broker, group, topic string, handle g
 	return box
 }
 
-// TestReset_UnderALiveConsumer sends to a consumer that has seen more than there is now.
-func TestReset_UnderALiveConsumer(t *testing.T) {
+// live starts a server with the topic orders, a producer, and a consumer of the group billing that succeeds.
+func live(t *testing.T) (*wheelmqtest.Broker, rocketmq.Producer, *inbox) {
 	t.Parallel()
 	mq := wheelmqtest.Start(t, wheelmqtest.Topic("orders", 1))
-	p := goclient.Producer(t, mq.NameServerAddr())
-	box := consume(t, mq, "billing", "orders", goclient.Succeeds)
+	return mq, goclient.Producer(t, mq.NameServerAddr()), consume(t, mq, "billing", "orders", goclient.Succeeds)
+}
+
+// TestReset_UnderALiveConsumer sends to a consumer that has seen more than there is now.
+func TestReset_UnderALiveConsumer(t *testing.T) {
+	mq, p, box := live(t)
 	for range 3 {
-		send(t, p, primitive.NewMessage("orders", []byte("before")))
+		goclient.Send(t, p, primitive.NewMessage("orders", []byte("before")))
 	}
 	box.await(t, 3)
 	mq.Reset()
 	// As many as there were: the consumer is where the queue ends.
 	for range 3 {
-		send(t, p, primitive.NewMessage("orders", []byte("after")))
+		goclient.Send(t, p, primitive.NewMessage("orders", []byte("after")))
 	}
 	for _, got := range box.await(t, 6)[3:] {
 		assert.Equal(t, string(got.Body), "after", "after the reset came")
@@ -95,19 +90,16 @@ func TestReset_UnderALiveConsumer(t *testing.T) {
 }
 
 func TestRestore_UnderALiveConsumer(t *testing.T) {
-	t.Parallel()
-	mq := wheelmqtest.Start(t, wheelmqtest.Topic("orders", 1))
-	p := goclient.Producer(t, mq.NameServerAddr())
-	box := consume(t, mq, "billing", "orders", goclient.Succeeds)
-	send(t, p, primitive.NewMessage("orders", []byte("kept")))
+	mq, p, box := live(t)
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("kept")))
 	box.await(t, 1)
 	mq.Snapshot("one")
 	for range 3 {
-		send(t, p, primitive.NewMessage("orders", []byte("taken back")))
+		goclient.Send(t, p, primitive.NewMessage("orders", []byte("taken back")))
 	}
 	box.await(t, 4)
 	mq.Restore("one")
-	send(t, p, primitive.NewMessage("orders", []byte("after")))
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("after")))
 	// What the group had not committed by the snapshot comes again.
 	for n := 5; ; n++ {
 		got := box.await(t, n)[n-1]

@@ -23,7 +23,7 @@ func TestTwoHourDelay(t *testing.T) {
 	mq := wheelmqtest.Start(t, wheelmqtest.VirtualClock(), wheelmqtest.Topic("orders", 2))
 	p := goclient.Producer(t, mq.NameServerAddr())
 	box := consume(t, mq, "cancel", "orders", goclient.Succeeds)
-	send(t, p, primitive.NewMessage("orders", []byte("unpaid")).WithDelayTimeLevel(18))
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("unpaid")).WithDelayTimeLevel(18))
 	done := elapsed(t, "from the send to the message of two hours later")
 	mq.Advance(2*time.Hour - time.Millisecond)
 	assert.Equal(t, box.len(), 0, "messages came a millisecond early")
@@ -43,19 +43,16 @@ func TestAutoSkip_RetriesByThemselves(t *testing.T) {
 		}
 		return consumer.ConsumeSuccess
 	})
-	send(t, p, primitive.NewMessage("orders", []byte("x")))
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("x")))
 	box.await(t, 6)
 	mq.WaitConsumed("billing", 1, limit)
 }
 
 func TestRestart(t *testing.T) {
-	t.Parallel()
-	mq := wheelmqtest.Start(t, wheelmqtest.Topic("orders", 1))
-	p := goclient.Producer(t, mq.NameServerAddr())
-	box := consume(t, mq, "billing", "orders", goclient.Succeeds)
-	send(t, p, primitive.NewMessage("orders", []byte("before")))
+	mq, p, box := live(t)
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("before")))
 	box.await(t, 1)
 	mq.Restart()
-	send(t, p, primitive.NewMessage("orders", []byte("after")))
+	goclient.Send(t, p, primitive.NewMessage("orders", []byte("after")))
 	box.await(t, 2)
 }

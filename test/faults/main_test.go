@@ -4,6 +4,7 @@ import (
 	"flag"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -71,9 +72,7 @@ func send(t *testing.T, p rocketmq.Producer, bodies ...string) (*primitive.SendR
 // mustSend sends what must be stored.
 func mustSend(t *testing.T, p rocketmq.Producer, body string) *primitive.SendResult {
 	t.Helper()
-	res, err := send(t, p, body)
-	require.True(t, err == nil && res.Status == primitive.SendOK, "send %q: %+v, %v", body, res, err)
-	return res
+	return goclient.Send(t, p, primitive.NewMessage(topic, []byte(body)))
 }
 
 // refused sends what must not be stored, and checks what the application is told.
@@ -105,13 +104,7 @@ func newConsumer(t *testing.T, mq *wheelmqtest.Broker, handle func(*primitive.Me
 
 func (r received) next(t *testing.T) *primitive.MessageExt {
 	t.Helper()
-	select {
-	case msg := <-r:
-		return msg
-	case <-time.After(limit):
-		t.Fatal("no message came")
-		return nil
-	}
+	return await.Receive(t, "a message", r)
 }
 
 // bodies are what is stored in the topic, in order.
@@ -139,22 +132,6 @@ func wantHealth(t *testing.T, mq *wheelmqtest.Broker, part string, state health.
 func wantExchange(t *testing.T, mq *wheelmqtest.Broker, name, result string, f *wheelmqtest.Fault) {
 	t.Helper()
 	list := mq.Exchanges()
-	for i := range list {
-		if x := &list[i]; x.Name == name && x.Result == result && x.Fault == f.ID() {
-			return
-		}
-	}
-	t.Errorf("no exchange %s with %s by %s in %+v", name, result, f.ID(), list)
-}
-
-// eventually waits for what the server or a client does by itself.
-func eventually(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for range int(limit / (5 * time.Millisecond)) {
-		if holds() {
-			return
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-	t.Fatalf("waited in vain: %s", what)
+	matches := func(x wheelmqtest.Exchange) bool { return x.Name == name && x.Result == result && x.Fault == f.ID() }
+	assert.True(t, slices.ContainsFunc(list, matches), "no exchange %s with %s by %s in %+v", name, result, f.ID(), list)
 }

@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -45,9 +46,8 @@ func TestRespond_Batch(t *testing.T) {
 	mq := start(t)
 	p := newProducer(t, mq, 0, patient)
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.SendMessageV2, Topic: topic, Respond: wheelmqtest.SystemError, Count: 1})
-	if res, err := send(t, p, "a", "b"); err == nil {
-		t.Fatalf("%+v", res)
-	}
+	res, err := send(t, p, "a", "b")
+	require.Error(t, err, res)
 	wantExchange(t, mq, "SEND_BATCH_MESSAGE", "SYSTEM_ERROR", f)
 	require.Value(send(t, p, "a", "b"))(t)
 	wantBodies(t, mq, "a b")
@@ -85,9 +85,8 @@ func TestRespond_OnPull(t *testing.T) {
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("a")})
 	got := newConsumer(t, mq, nil)
 	f.Wait(1, limit)
-	if msg := got.next(t); string(msg.Body) != "a" || f.Hits() != 2 {
-		t.Fatalf("%s after %d refusals", msg.Body, f.Hits())
-	}
+	require.Equal(t, string(got.next(t).Body), "a")
+	require.Equal(t, f.Hits(), 2, "refusals")
 	wantExchange(t, mq, "PULL_MESSAGE", "SYSTEM_BUSY", f)
 }
 
@@ -142,7 +141,7 @@ func TestDelay_BeyondTheTimeout(t *testing.T) {
 func TestDelay_OfHeldPull(t *testing.T) {
 	mq := start(t)
 	got := newConsumer(t, mq, nil)
-	eventually(t, "a pull is held", func() bool { return held(mq) })
+	suite.Eventually(t, limit, "a pull is held", func() bool { return held(mq) })
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.PullMessage, Topic: topic, Delay: 200 * time.Millisecond, Count: 1})
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("a")})
 	f.Wait(1, limit)
@@ -151,13 +150,9 @@ func TestDelay_OfHeldPull(t *testing.T) {
 
 // held tells whether a pull of the topic waits for messages.
 func held(mq *wheelmqtest.Broker) bool {
-	list := mq.Exchanges()
-	for i := range list {
-		if x := &list[i]; x.Name == "PULL_MESSAGE" && x.Topic == topic && x.Result == "held" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(mq.Exchanges(), func(x wheelmqtest.Exchange) bool {
+		return x.Name == "PULL_MESSAGE" && x.Topic == topic && x.Result == "held"
+	})
 }
 
 // The message is there twice, with one id: what a consumer must be ready for.
@@ -191,7 +186,7 @@ func TestDropReply_OfHeldPull(t *testing.T) {
 	suite.Nightly(t)
 	mq := start(t)
 	got := newConsumer(t, mq, nil)
-	eventually(t, "a pull is held", func() bool { return held(mq) })
+	suite.Eventually(t, limit, "a pull is held", func() bool { return held(mq) })
 	f := mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.PullMessage, Topic: topic, DropReply: true, Count: 1})
 	mq.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("a")})
 	f.Wait(1, limit)

@@ -53,12 +53,18 @@ func Producer(t testing.TB, nameServer string, opts ...producer.Option) rocketmq
 		producer.WithNameServer(primitive.NamesrvAddr{nameServer}), producer.WithGroupName("shop"), producer.WithInstanceName(InstanceName()),
 		producer.WithSendMsgTimeout(await.Request),
 	}, opts...)...)
-	if err == nil {
-		err = p.Start()
-	}
 	require.NoError(t, err)
+	require.NoError(t, p.Start())
 	t.Cleanup(func() { _ = p.Shutdown() })
 	return p
+}
+
+// Send sends a message or a batch, and ends the test unless it is stored.
+func Send(t testing.TB, p rocketmq.Producer, m ...*primitive.Message) *primitive.SendResult {
+	t.Helper()
+	result := require.Value(p.SendSync(t.Context(), m...))(t)
+	require.Equal(t, result.Status, primitive.SendOK, "send: %v", result)
+	return result
 }
 
 // Handler decides what becomes of a message.
@@ -105,8 +111,6 @@ func Push(t testing.TB, topic string, selector consumer.MessageSelector,
 		if err == nil {
 			return c
 		}
-		if tries == 1 || !strings.Contains(err.Error(), "route info not found") {
-			t.Fatal(err)
-		}
+		require.True(t, tries > 1 && strings.Contains(err.Error(), "route info not found"), err)
 	}
 }

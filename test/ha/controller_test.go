@@ -1,13 +1,11 @@
 package ha
 
 import (
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -27,8 +25,7 @@ func TestControllerTakesOver(t *testing.T) {
 		assert.Contains(t, shown, want)
 	}
 
-	file := filepath.Join(g.Dir, "groups.json")
-	require.NoError(t, os.WriteFile(file, []byte(g.WheelMQ("controller", "export", "-a", c.Addr, group.Name)), 0o600))
+	file := fixture.File(t, "groups.json", g.WheelMQ("controller", "export", "-a", c.Addr, group.Name))
 	c.Kill()
 	c.Kind = peer.Ours
 	c.Start()

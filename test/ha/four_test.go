@@ -49,10 +49,7 @@ func TestLiveMoveFromFour(t *testing.T) {
 	c = wire.Dial(t, ours.Addr)
 	c.MustSend(t, delayed(1, "new")) // it follows any repeat of its level
 	c.Settle(t, traffic.Topic, 1, 2)
-	var bodies []string
-	for _, m := range c.PullAll(t, wire.Pull{Group: "reader", Topic: traffic.Topic, QueueID: 1}) {
-		bodies = append(bodies, string(m.Body))
-	}
+	bodies := wire.Bodies(c.PullAll(t, wire.Pull{Group: "reader", Topic: traffic.Topic, QueueID: 1}))
 	assert.EqualSlices(t, bodies, []string{"delivered", "new"}, "delayed messages")
 	ours.Stop()
 	count := g.WheelMQ("timers", "count", "--store", ours.Store)

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
@@ -68,9 +69,7 @@ func check(t *testing.T, g *group.Group, load *traffic.Traffic, findMaster func(
 	}
 	report := history.Check(load.Finish(findMaster), allowed)
 	t.Log(&report)
-	if !report.OK() {
-		t.Fail()
-	}
+	assert.True(t, report.OK(), "the history breaks a promise")
 }
 
 // ledger sends to one queue and remembers what was acknowledged.
@@ -135,9 +134,7 @@ func (l *ledger) read(b *group.Node) (bodies []string, end error) {
 		if got.Code != wire.Success {
 			return bodies, fmt.Errorf("%v", got.Frame)
 		}
-		for _, m := range got.Messages {
-			bodies = append(bodies, string(m.Body))
-		}
+		bodies = append(bodies, wire.Bodies(got.Messages)...)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -25,8 +26,7 @@ func TestRolledTimers(t *testing.T) {
 	for i := range 300 {
 		m := message(fmt.Sprintf("timer %03d", i))
 		m.Properties = fmt.Sprintf("UNIQ_KEY\x01%032X\x02TIMER_DELAY_MS\x01%d\x02", i, 2000+100*i)
-		answer := conn.Send(t, m)
-		require.Equal(t, answer.Code, wire.Success, answer)
+		conn.MustSend(t, m)
 		want = append(want, string(m.Body))
 	}
 	g.AwaitEqualLogs(java)
@@ -47,7 +47,6 @@ func TestRolledTimers(t *testing.T) {
 	require.True(t, n > int64(len(want)), "the timer queue has %d records: RocketMQ has not rolled", n)
 	t.Logf("RocketMQ delivered %d messages", len(got))
 	g.WheelMQ("promote", "--force", ours.Addr)
-	if awaitMessages(len(want)); !slices.Equal(got, want) {
-		t.Errorf("got %d messages, want %d: %q", len(got), len(want), got[1:])
-	}
+	awaitMessages(len(want))
+	assert.True(t, slices.Equal(got, want), "got %d messages, want %d: %q", len(got), len(want), got[1:])
 }

@@ -11,8 +11,10 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/group"
+	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/ha/traffic"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -88,11 +90,8 @@ func awaitClients(g *group.Group, clients []client) {
 func startClients(t *testing.T, g *group.Group) []client {
 	t.Helper()
 	load := traffic.Start(t, g, traffic.Options{PlainOnly: true})
-	prompt := func(since time.Time) (times []time.Time) {
-		for _, s := range load.Served(since) {
-			times = append(times, s.Ended)
-		}
-		return times
+	prompt := func(since time.Time) []time.Time {
+		return lists.Map(load.Served(since), func(s history.Send) time.Time { return s.Ended })
 	}
 	classpath := require.Value(peer.Classpath(t.Context()))(t)
 	output := filepath.Join(g.Dir, "producers.log")

@@ -75,12 +75,8 @@ func (o *operator) change(master *group.Node) {
 			o.queues[name] = 0
 			continue
 		}
-		n := fmt.Sprint(o.serial)
-		master.AwaitAnswer(wire.CreateTopic, map[string]string{
-			"topic": name, "defaultTopic": "TBW102", "readQueueNums": n, "writeQueueNums": n, "perm": "6",
-			"topicFilterType": "SINGLE_TAG", "topicSysFlag": "0", "order": "false",
-		}, nil)
-		master.AwaitAnswer(wire.UpdateSubscriptionGroup, nil, fmt.Appendf(nil, `{"groupName":%q,"retryMaxTimes":%s}`, name, n))
+		master.AwaitAnswer(wire.CreateTopic, wire.Topic{Name: name, Read: o.serial, Write: o.serial, Perm: wire.ReadWrite}.Header(), nil)
+		master.AwaitAnswer(wire.UpdateSubscriptionGroup, nil, fmt.Appendf(nil, `{"groupName":%q,"retryMaxTimes":%d}`, name, o.serial))
 		o.queues[name] = o.serial
 	}
 }
@@ -94,12 +90,9 @@ func (o *operator) verify(master *group.Node) {
 	for _, code := range []int{allTopics, allGroups} {
 		require.NoError(o.t, json.Unmarshal(master.AwaitAnswer(code, nil, nil).Body, &tables))
 	}
-	var wrong []string
 	for name, want := range o.queues {
-		queues, retries := tables.TopicConfigTable[name].ReadQueueNums, tables.SubscriptionGroupTable[name].RetryMaxTimes
-		if queues != want || retries != want {
-			wrong = append(wrong, fmt.Sprintf("%s has %d queues and %d retries, want %d", name, queues, retries, want))
-		}
+		about := fmt.Sprintf("%s on %s after change %d", name, master, o.serial)
+		require.Equal(o.t, tables.TopicConfigTable[name].ReadQueueNums, want, "the queues of %s", about)
+		require.Equal(o.t, tables.SubscriptionGroupTable[name].RetryMaxTimes, want, "the retries of %s", about)
 	}
-	require.Len(o.t, wrong, 0, "on %s after change %d", master, o.serial)
 }

@@ -1,7 +1,6 @@
 package interchange
 
 import (
-	"encoding/json"
 	"fmt"
 	"reflect"
 	"testing"
@@ -59,9 +58,8 @@ func wantFound(t *testing.T, c *wire.Conn, messages []keyed) {
 			found, _ = c.Query(t, wire.Query{Topic: m.topic, Key: m.key})
 			return len(found) > 0
 		})
-		if len(found) != 1 || found[0].CommitLogOffset != m.offset {
-			t.Errorf("%s leads to %d messages, the first at %d, want one at %d", m.key, len(found), found[0].CommitLogOffset, m.offset)
-		}
+		assert.Len(t, found, 1, m.key)
+		assert.Equal(t, found[0].CommitLogOffset, m.offset, m.key)
 	}
 }
 
@@ -75,40 +73,26 @@ func look(t *testing.T, c *wire.Conn, queues []queue, positions []position) cont
 	for _, q := range queues {
 		got.messages[q] = c.PullAll(t, wire.Pull{Group: "look", Topic: q.topic, QueueID: q.id})
 		got.max[q] = c.MaxOffset(t, q.topic, q.id)
-		got.min[q] = c.Call(t, wire.GetMinOffset, header(q), nil).Int64(t, "offset")
+		got.min[q] = c.Call(t, wire.GetMinOffset, wire.Fields("topic=%s queueId=%d", q.topic, q.id), nil).Int64(t, "offset")
 	}
 	for _, p := range positions {
-		answer := c.QueryOffset(t, p.group, p.topic, p.id, nil)
-		require.Equal(t, answer.Code, wire.Success, "offset of %v: %v", p, answer)
-		got.positions[p] = answer.Int64(t, "offset")
+		got.positions[p] = c.QueryOffset(t, p.group, p.topic, p.id, nil).Must(t).Int64(t, "offset")
 	}
 	return got
-}
-
-func header(q queue) map[string]string {
-	return map[string]string{"topic": q.topic, "queueId": fmt.Sprint(q.id)}
 }
 
 func topics(t *testing.T, c *wire.Conn) map[string]settings {
 	t.Helper()
 	var body struct{ TopicConfigTable map[string]settings }
-	ask(t, c, getAllTopicConfig, &body)
+	c.MustCall(t, getAllTopicConfig, nil, nil).Decode(t, &body)
 	return body.TopicConfigTable
 }
 
 func groups(t *testing.T, c *wire.Conn) map[string]settings {
 	t.Helper()
 	var body struct{ SubscriptionGroupTable map[string]settings }
-	ask(t, c, getAllGroupConfig, &body)
+	c.MustCall(t, getAllGroupConfig, nil, nil).Decode(t, &body)
 	return body.SubscriptionGroupTable
-}
-
-// ask sends a request without fields and reads its answer's body.
-func ask(t *testing.T, c *wire.Conn, code int, body any) {
-	t.Helper()
-	answer := c.Call(t, code, nil, nil)
-	err := json.Unmarshal(answer.Body, body)
-	require.True(t, err == nil && answer.Code == wire.Success, "request %d: %v, %v", code, answer, err)
 }
 
 // wantSame fails the test unless another server serves at least what one did: the same
@@ -119,15 +103,9 @@ func (before contents) wantSame(t *testing.T, after contents) {
 		got := after.messages[q]
 		assert.Equal(t, after.min[q], before.min[q], q)
 		assert.AtLeast(t, after.max[q], before.max[q], q)
-		if len(got) < len(want) {
-			t.Errorf("%v serves %d messages, before %d", q, len(got), len(want))
-			continue
-		}
+		require.AtLeast(t, len(got), len(want), "%v serves this many messages", q)
 		for i := range want {
-			if !reflect.DeepEqual(got[i], want[i]) {
-				t.Errorf("%v, message %d:\n got %+v\nwant %+v", q, i, got[i], want[i])
-				break
-			}
+			require.DeepEqual(t, got[i], want[i], "%v, message %d", q, i)
 		}
 	}
 	for p, want := range before.positions {

@@ -19,7 +19,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
-	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -99,22 +98,18 @@ func pack(t *testing.T, home, file string) {
 func wantImported(t *testing.T, home string) {
 	t.Helper()
 	var w written
-	b, err := os.ReadFile(filepath.Join(home, writtenFile))
-	require.NoError(t, err)
-	require.NoError(t, json.Unmarshal(b, &w))
+	require.NoError(t, json.Unmarshal([]byte(fixture.Text(t, filepath.Join(home, writtenFile))), &w))
 	if time.Until(time.UnixMilli(w.Due)) > waits {
 		t.Skip("this machine's clock is before the time of the recording")
 	}
 	from, heir := filepath.Join(home, "store"), peer.HomeDir(t)
-	_, err = os.Stat(filepath.Join(from, "abort"))
+	_, err := os.Stat(filepath.Join(from, "abort"))
 	killed := err == nil
 	before := fixture.Fingerprint(t, from)
-	out, errs, code := command(t, "store", "import", "--message-delay-level", foreignConf()["messageDelayLevel"],
-		from, filepath.Join(heir, "store"))
-	if code != 0 || strings.Contains(errs, "level=") { // a slow import shows its progress there
-		t.Fatalf("store import: exit code %d\n%s%s", code, out, errs)
-	}
-	t.Log(out)
+	o := peer.Run(t, "", "store", "import", "--message-delay-level", foreignConf()["messageDelayLevel"], from, filepath.Join(heir, "store"))
+	// A slow import shows its progress on stderr.
+	require.True(t, o.Code == 0 && !strings.Contains(o.Stderr, "level="), "store import: %+v", o)
+	t.Log(o.Stdout)
 	assert.Equal(t, fixture.Fingerprint(t, from), before, "the import has changed the original")
 	wantSound(t, filepath.Join(heir, "store"))
 	server := peer.StartIn(t, peer.Ours, heir, askingConf(foreignConf()))
@@ -147,9 +142,7 @@ func wantImported(t *testing.T, home string) {
 func wantBodies(t *testing.T, c *wire.Conn, topic string, want ...string) []wire.Message {
 	t.Helper()
 	messages := c.PullAll(t, wire.Pull{Group: "look", Topic: topic})
-	got := lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
-	slices.Sort(got)
-	assert.EqualSlices(t, got, slices.Sorted(slices.Values(want)), topic)
+	assert.EqualSlices(t, slices.Sorted(slices.Values(wire.Bodies(messages))), slices.Sorted(slices.Values(want)), topic)
 	return messages
 }
 
@@ -185,11 +178,8 @@ func (w *written) wantOrders(t *testing.T, c *wire.Conn) {
 func wantTables(t *testing.T, c *wire.Conn) {
 	t.Helper()
 	all := topics(t, c)
-	_, ok := all[dropped]
-	assert.False(t, ok, "the deleted topic is back")
-	if _, ok := all["Deals"]; !ok {
-		t.Errorf("the topics are %q", slices.Collect(maps.Keys(all)))
-	}
+	assert.True(t, all[dropped] == nil, "the deleted topic is back")
+	assert.True(t, all["Deals"] != nil, "the topics are %q", slices.Collect(maps.Keys(all)))
 	wantBodies(t, c, again, "second life")
 	wantOffset(t, c, group, "Orders", 100)
 	const getGroup = 352
@@ -212,7 +202,7 @@ func wantOpenDeal(t *testing.T, c *wire.Conn) {
 	c.HeartbeatProducer(t, "dealer", producers)
 	q, ok := c.Question(t, producers, patience)
 	require.True(t, ok && q.Half.UniqKey == "open", "asked about %q, %v, want the open transaction", q.Half.UniqKey, ok)
-	succeeds(t, c.End(t, q.Half, wire.CommitTransaction, true))
+	c.End(t, q.Half, wire.CommitTransaction, true).Must(t)
 	c.Settle(t, "Deals", 0, 2)
 }
 

@@ -95,11 +95,6 @@ func leaderOf(t *testing.T, members ...*member) (leader *member) {
 	return leader
 }
 
-func succeeds(t *testing.T, answer *wire.Frame) {
-	t.Helper()
-	require.Equal(t, answer.Code, wire.Success, answer)
-}
-
 // written is what the test must know of a store, beyond what every store of these tests holds.
 type written struct {
 	// Orders are the log offsets that the producer was told, in the order of the sends.
@@ -133,7 +128,7 @@ func (w *written) begin(t *testing.T, c *wire.Conn) {
 	}
 	c.MustCreateGroup(t, wire.Group{Name: group, RetryMax: 3})
 	c.MustCreateGroup(t, wire.Group{Name: popGroup, RetryMax: 16})
-	succeeds(t, c.Call(t, createUser, map[string]string{"username": "alice"}, []byte(`{"username":"alice","password":"secret"}`)))
+	c.Call(t, createUser, map[string]string{"username": "alice"}, []byte(`{"username":"alice","password":"secret"}`)).Must(t)
 	for i := range 3 {
 		say(t, c, "Old", fmt.Sprint("old ", i))
 	}
@@ -158,7 +153,7 @@ func (w *written) finish(t *testing.T, c *wire.Conn) {
 	t.Helper()
 	w.order(t, c, 140)
 	(&writer{c: c}).drop(t)
-	succeeds(t, c.Commit(t, group, "Orders", 0, 100))
+	c.Commit(t, group, "Orders", 0, 100).Must(t)
 	if w.Light {
 		chat(t, c)
 	}
@@ -171,8 +166,8 @@ func (w *written) finish(t *testing.T, c *wire.Conn) {
 	}
 	c.Settle(t, popTopic, 0, 6)
 	parcels := popped(t, c, 4, wire.Pop{Group: popGroup, Topic: popTopic, MaxMsgNums: 4, Invisible: waits})
-	succeeds(t, c.Ack(t, parcels["parcel 0"]))
-	succeeds(t, c.Ack(t, parcels["parcel 2"]))
+	c.Ack(t, parcels["parcel 0"]).Must(t)
+	c.Ack(t, parcels["parcel 2"]).Must(t)
 	w.Due = time.Now().Add(waits).UnixMilli()
 	due := strconv.FormatInt(w.Due, 10)
 	say(t, c, "Late", "level", "DELAY", "2")
@@ -189,7 +184,7 @@ func (w *written) finish(t *testing.T, c *wire.Conn) {
 // chat fills light queues, deletes one, and makes one anew.
 func chat(t *testing.T, c *wire.Conn) {
 	t.Helper()
-	succeeds(t, c.CreateTopic(t, wire.Topic{Name: chats, Read: 1, Write: 1, Perm: 6, Attributes: "+message.type=LITE"}))
+	c.CreateTopic(t, wire.Topic{Name: chats, Read: 1, Write: 1, Perm: 6, Attributes: "+message.type=LITE"}).Must(t)
 	for i := range 3 {
 		for _, name := range []string{"a", "gone", "anew"} {
 			say(t, c, chats, fmt.Sprint(name, " ", i), "__LITE_TOPIC", name)
@@ -198,11 +193,11 @@ func chat(t *testing.T, c *wire.Conn) {
 	}
 	c.Settle(t, device, 0, 3)
 	for _, name := range []string{"gone", "anew"} {
-		succeeds(t, c.Call(t, deleteTopicInBroker, map[string]string{"topic": lite(name)}, nil))
+		c.Call(t, deleteTopicInBroker, map[string]string{"topic": lite(name)}, nil).Must(t)
 	}
 	say(t, c, chats, "anew again", "__LITE_TOPIC", "anew")
-	succeeds(t, c.Commit(t, group, lite("a"), 0, 2))
-	succeeds(t, c.Commit(t, phone, device, 0, 1))
+	c.Commit(t, group, lite("a"), 0, 2).Must(t)
+	c.Commit(t, phone, device, 0, 1).Must(t)
 }
 
 // deal commits one transaction, rolls one back and leaves one open.
@@ -210,8 +205,8 @@ func deal(t *testing.T, c *wire.Conn) {
 	t.Helper()
 	yes, no := c.Prepare(t, "Deals", producers, "yes"), c.Prepare(t, "Deals", producers, "no")
 	c.Prepare(t, "Deals", producers, "open")
-	succeeds(t, c.End(t, yes, wire.CommitTransaction, false))
-	succeeds(t, c.End(t, no, wire.RollbackTransaction, false))
+	c.End(t, yes, wire.CommitTransaction, false).Must(t)
+	c.End(t, no, wire.RollbackTransaction, false).Must(t)
 	c.Settle(t, "Deals", 0, 1)
 }
 

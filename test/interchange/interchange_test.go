@@ -46,11 +46,7 @@ func TestStore_OpenedByTheOther(t *testing.T) {
 			wantFiles(t, w.server.StoreDir, 3)
 			before := look(t, w.c, queues, positions)
 			pending := w.pending(t, 3, len(delays))
-			if c.kill {
-				w.server.Kill()
-			} else {
-				w.server.Stop()
-			}
+			w.end(c.kill)
 			wantSound(t, w.server.StoreDir)
 			r := newWriter(t, peer.StartIn(t, c.reader, dir, brokerConf(t, w.server.StoreDir)))
 			before.wantSame(t, look(t, r.c, queues, positions))
@@ -120,11 +116,8 @@ func TestStore_ThereAndBack(t *testing.T) {
 		pending = w.pending(t, 2, 3)
 		sent, keys = w.sent, append(keys, w.keyed...)
 		// The second turn of each ends by a kill.
-		if killed = turn == 2 || turn == 3; killed {
-			w.server.Kill()
-		} else {
-			w.server.Stop()
-		}
+		killed = turn == 2 || turn == 3
+		w.end(killed)
 		wantSound(t, w.server.StoreDir)
 		conf = brokerConf(t, w.server.StoreDir)
 	}

@@ -1,11 +1,9 @@
 package interchange
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -34,10 +32,7 @@ func TestStore_LightQueuesThereAndBack(t *testing.T) {
 		var got []string
 		defer func() { t.Logf("%s holds %q", name, got) }()
 		suite.Eventually(t, patience, name+" holds "+bodies, func() bool {
-			got = nil
-			for _, m := range c.PullAll(t, wire.Pull{Group: "%LMQ%reader", Topic: name}) {
-				got = append(got, string(m.Body))
-			}
+			got = wire.Bodies(c.PullAll(t, wire.Pull{Group: "%LMQ%reader", Topic: name}))
 			return strings.Join(got, " ") == bodies
 		})
 	}
@@ -47,13 +42,11 @@ func TestStore_LightQueuesThereAndBack(t *testing.T) {
 	c.MustCreateTopic(t, parent, 1)
 	wire.Introduce(t, server.BrokerAddr, group, parent)
 	send("1", all, deleted)
-	answer := c.SendBack(t, group, parent, send("2", failed).CommitLogOffset, -1)
-	require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
+	c.SendBack(t, group, parent, send("2", failed).CommitLogOffset, -1).Must(t)
 	send("3", all, failed)
 	want(all, "1 3")
 	want(failed, "2 2") // RocketMQ has given the dead letter the place of the next message
-	answer = c.Call(t, deleteTopicInBroker, map[string]string{"topic": deleted}, nil)
-	require.Equal(t, answer.Code, wire.Success, "delete: %v", answer)
+	c.Call(t, deleteTopicInBroker, map[string]string{"topic": deleted}, nil).Must(t)
 	server.Stop()
 	wantSound(t, server.StoreDir)
 
@@ -63,10 +56,7 @@ func TestStore_LightQueuesThereAndBack(t *testing.T) {
 	want(failed, "2 3 4")
 	want(deleted, "")
 	server.Stop()
-	copied := peer.HomeDir(t)
-	out, errs, code := command(t, "store", "export", "--to", filepath.Join(copied, "store"), server.StoreDir)
-	require.Equal(t, code, 0, "store export: exit code %d\n%s%s", code, out, errs)
-	wantSound(t, filepath.Join(copied, "store"))
+	copied, _ := export(t, server.StoreDir)
 
 	server = start(peer.Real, copied)
 	send("5", all, later)

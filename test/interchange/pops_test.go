@@ -2,7 +2,6 @@ package interchange
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -57,8 +56,7 @@ func (w *writer) fly(t *testing.T) (left []string) {
 			left = append(left, body)
 			continue
 		}
-		answer := w.c.Ack(t, all[body])
-		assert.Equal(t, answer.Code, wire.Success, "ack: %v", answer)
+		w.c.Ack(t, all[body]).Must(t)
 	}
 	slices.Sort(left)
 	return left
@@ -96,8 +94,7 @@ func (w *writer) block(t *testing.T) {
 	w.c.Settle(t, orderTopic, 0, 5)
 	got := w.c.MustPop(t, inOrder("a1"))
 	require.True(t, len(got.Messages) == 3, "popped %v, want three in order", got.Frame)
-	answer := w.c.Ack(t, got.Messages[0])
-	assert.Equal(t, answer.Code, wire.Success, "ack: %v", answer)
+	w.c.Ack(t, got.Messages[0]).Must(t)
 }
 
 func inOrder(attempt string) wire.Pop {
@@ -108,28 +105,23 @@ func inOrder(attempt string) wire.Pop {
 func (w *writer) wantBlocked(t *testing.T) {
 	t.Helper()
 	wire.Introduce(t, w.server.BrokerAddr, popGroup, orderTopic)
-	if got := w.c.MustPop(t, inOrder("a2")); len(got.Messages) > 0 {
-		t.Errorf("another attempt pops %v", got.Frame)
-	}
+	assert.Len(t, w.c.MustPop(t, inOrder("a2")).Messages, 0, "another attempt pops")
 	got := w.c.MustPop(t, inOrder("a1"))
 	require.Len(t, got.Messages, 3, got.Frame)
 	assert.Equal(t, string(got.Messages[0].Body), "step 1", got.Frame)
-	again := w.c.MustPop(t, inOrder("a2"))
-	assert.Len(t, again.Messages, 0, "another attempt pops %v", again.Frame)
+	assert.Len(t, w.c.MustPop(t, inOrder("a2")).Messages, 0, "another attempt pops")
 }
 
 // TestPops_ToTheRealBroker: what was in flight comes back from the copy, and nothing else.
 func TestPops_ToTheRealBroker(t *testing.T) {
 	requireRocketMQ(t)
 	t.Parallel()
-	dir, copied := peer.HomeDir(t), peer.HomeDir(t)
+	dir := peer.HomeDir(t)
 	w := newWriter(t, peer.StartIn(t, peer.Ours, dir, configuration()))
 	w.block(t)
 	left := w.fly(t)
 	w.server.Stop()
-	out, errs, code := command(t, "store", "export", "--broker-name", "broker-a", "--to", filepath.Join(copied, "store"), w.server.StoreDir)
-	require.Equal(t, code, 0, "store export: exit code %d\n%s%s", code, out, errs)
-	wantSound(t, filepath.Join(copied, "store"))
+	copied, _ := export(t, w.server.StoreDir, "--broker-name", "broker-a")
 	r := newWriter(t, peer.StartIn(t, peer.Real, copied, configuration()))
 	r.wantBlocked(t)
 	r.wantBack(t, left)
@@ -158,30 +150,14 @@ func TestResets(t *testing.T) {
 	const topic, group, messages = "Resets", "ResetGroup", 3
 	ours := peer.StartIn(t, peer.Ours, dir, configuration())
 	c := wire.Dial(t, ours.BrokerAddr)
-	c.MustCreateTopic(t, topic, 1)
-	for range messages {
-		c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
-	}
+	c.Fill(t, topic, messages)
 	wire.Introduce(t, ours.BrokerAddr, group, topic)
-	must := func(what string, answer *wire.Frame) {
-		t.Helper()
-		require.Equal(t, answer.Code, wire.Success, "%s: %v", what, answer)
-	}
-	reset := func() {
-		t.Helper()
-		must("commit", c.Commit(t, group, topic, 0, messages))
-		must("reset", c.Call(t, 222, map[string]string{"topic": topic, "group": group, "timestamp": "0", "isForce": "true"}, nil))
-	}
-	offset := func() int64 {
-		t.Helper()
-		answer := c.QueryOffset(t, group, topic, 0, nil)
-		must("query", answer)
-		return answer.Int64(t, "offset")
-	}
-	reset()
+	offset := func() int64 { return c.QueryOffset(t, group, topic, 0, nil).Must(t).Int64(t, "offset") }
+	c.Commit(t, group, topic, 0, messages).Must(t)
+	c.MustCall(t, 222, map[string]string{"topic": topic, "group": group, "timestamp": "0", "isForce": "true"}, nil)
 	ours.Restart()
 	c = wire.Dial(t, ours.BrokerAddr)
-	must("commit of the time before", c.Commit(t, group, topic, 0, messages))
+	c.Commit(t, group, topic, 0, messages).Must(t) // of the time before
 	assert.Equal(t, offset(), 0, "after a restart the offset")
 	got := c.MustPull(t, wire.Pull{Group: group, Topic: topic, Offset: messages})
 	if got.Frame.Code != wire.PullOffsetMoved || got.Frame.Remark != "OFFSET_RESET" || got.NextBeginOffset != 0 {
@@ -192,6 +168,6 @@ func TestResets(t *testing.T) {
 	theirs := peer.StartIn(t, peer.Real, dir, configuration())
 	c = wire.Dial(t, theirs.BrokerAddr)
 	assert.Equal(t, offset(), 0, "the real broker reads the offset as")
-	must("commit", c.Commit(t, group, topic, 0, 2))
+	c.Commit(t, group, topic, 0, 2).Must(t)
 	assert.Equal(t, offset(), 2, "the real broker does not take a commit")
 }

@@ -10,9 +10,6 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// transactionPrepared is the sysFlag of a half message.
-const transactionPrepared = 4
-
 // TestStore_WithTimersLeftAlone has WheelMQ open a store of the real broker with its timers switched
 // off: it names what it leaves undelivered, and the timers stay the real broker's. The half
 // transaction waits for its end.
@@ -26,8 +23,7 @@ func TestStore_WithTimersLeftAlone(t *testing.T) {
 		w.c.MustSend(t, wire.Send{Topic: "Orders", Body: []byte("timer"), Properties: wire.Properties(
 			"UNIQ_KEY", "A"+seconds, "TIMER_DELAY_SEC", seconds)})
 	}
-	w.c.MustSend(t, wire.Send{Topic: "Orders", Body: []byte("half"), SysFlag: transactionPrepared, Properties: wire.Properties(
-		"UNIQ_KEY", "H", "TRAN_MSG", "true", "PGROUP", "P")})
+	w.c.Prepare(t, "Orders", "P", "half")
 	// One timer is delivered and does not wait any more.
 	w.c.Settle(t, "Orders", 0, 1)
 	w.server.Stop()

@@ -171,11 +171,7 @@ func TestTimers_FromTheRealBroker(t *testing.T) {
 			want := w.sendTimers(t, n, time.Now().Add(75*time.Second), 30*time.Second)
 			time.Sleep(2 * time.Second) // until its checkpoint has them
 			from := ordersEnds(t, w.c)
-			if kill {
-				w.server.Kill()
-			} else {
-				w.server.Stop()
-			}
+			w.end(kill)
 			ours := peer.StartIn(t, peer.Ours, dir, timerConf())
 			r := newWriter(t, ours)
 			wantTimers(t, r.c, from, want)
@@ -212,12 +208,8 @@ func TestTimers_ToTheRealBroker(t *testing.T) {
 		require.NoError(t, os.RemoveAll(filepath.Join(dir, "logs")))
 	}
 	wantSound(t, ours.StoreDir)
-	copied := peer.HomeDir(t)
-	out, errs, code := command(t, "store", "export", "--to", filepath.Join(copied, "store"), ours.StoreDir)
-	if code != 0 || !strings.Contains(out, fmt.Sprintf("%d messages wait", manyTimers)) {
-		t.Fatalf("store export: exit code %d\n%s%s", code, out, errs)
-	}
-	wantSound(t, filepath.Join(copied, "store"))
+	copied, printed := export(t, ours.StoreDir)
+	require.Contains(t, printed, fmt.Sprintf("%d messages wait", manyTimers))
 	conf := timerConf()
 	r := newWriter(t, peer.StartIn(t, peer.Real, copied, conf))
 	wantTimers(t, r.c, from, want)

@@ -80,6 +80,15 @@ func newWriter(t *testing.T, server *peer.Target) *writer {
 	return &writer{server: server, c: wire.Dial(t, server.BrokerAddr)}
 }
 
+// end kills or stops the server.
+func (w *writer) end(kill bool) {
+	if kill {
+		w.server.Kill()
+	} else {
+		w.server.Stop()
+	}
+}
+
 // createTopics makes the topics, the group and its retry topic.
 func (w *writer) createTopics(t *testing.T) {
 	t.Helper()
@@ -88,9 +97,8 @@ func (w *writer) createTopics(t *testing.T) {
 	w.c.MustCreateTopic(t, "Audit", 1)
 	wire.Introduce(t, w.server.BrokerAddr, group, "Orders")
 	wire.Introduce(t, w.server.BrokerAddr, "Other", "Orders")
-	answer := w.c.Call(t, updateGroup, nil, []byte(`{"groupName":"Slow","consumeEnable":true,"consumeFromMinEnable":false,"consumeBroadcastEnable":false,`+
+	w.c.MustCall(t, updateGroup, nil, []byte(`{"groupName":"Slow","consumeEnable":true,"consumeFromMinEnable":false,"consumeBroadcastEnable":false,`+
 		`"retryQueueNums":2,"retryMaxTimes":3,"brokerId":0,"whichBrokerWhenConsumeSlowly":1,"notifyConsumerIdsChangedEnable":true,"consumeTimeoutMinute":7,"attributes":{}}`))
-	require.Equal(t, answer.Code, wire.Success, "group: %v", answer)
 }
 
 // plain sends n messages of a few kilobytes to every queue in turn, and a batch.
@@ -108,10 +116,9 @@ func (w *writer) plain(t *testing.T, n int) {
 		}
 		w.sent++
 	}
-	answer := w.c.SendBatch(t, wire.Send{Topic: "Audit"},
+	w.c.SendBatch(t, wire.Send{Topic: "Audit"},
 		wire.BatchItem{Body: []byte("batch 1"), Properties: wire.Properties("TAGS", "B")},
-		wire.BatchItem{Body: []byte("batch 2"), Properties: wire.Properties("k", "v")})
-	require.Equal(t, answer.Code, wire.Success, "batch: %v", answer)
+		wire.BatchItem{Body: []byte("batch 2"), Properties: wire.Properties("k", "v")}).Must(t)
 }
 
 func (w *writer) body() []byte {
@@ -128,8 +135,7 @@ func (w *writer) drop(t *testing.T) {
 			w.c.MustSend(t, wire.Send{Topic: topic, Body: []byte("first life")})
 		}
 		w.c.Settle(t, topic, 0, from+5)
-		answer := w.c.Call(t, deleteTopicInBroker, map[string]string{"topic": topic}, nil)
-		require.Equal(t, answer.Code, wire.Success, "delete topic: %v", answer)
+		w.c.Call(t, deleteTopicInBroker, map[string]string{"topic": topic}, nil).Must(t)
 	}
 	w.c.MustCreateTopic(t, again, 1)
 	w.c.MustSend(t, wire.Send{Topic: again, Body: []byte("second life")})
@@ -143,19 +149,17 @@ func (w *writer) consume(t *testing.T) {
 	retries, dead := w.c.MaxOffset(t, retryTopic, 0), w.c.MaxOffset(t, deadTopic, 0)
 	first := w.c.MustPull(t, wire.Pull{Group: group, Topic: "Orders", QueueID: 0, MaxMsgNums: 2}).Messages
 	for i, level := range []int{1, -1} {
-		answer := w.c.SendBack(t, group, "Orders", first[i].CommitLogOffset, level)
-		require.Equal(t, answer.Code, wire.Success, "send back: %v", answer)
+		w.c.SendBack(t, group, "Orders", first[i].CommitLogOffset, level).Must(t)
 	}
 	want := make(map[position]int64)
 	for i, p := range positions {
 		want[p] = w.c.MaxOffset(t, p.topic, p.id) - int64(i)
-		answer := w.c.Commit(t, p.group, p.topic, p.id, want[p])
-		require.Equal(t, answer.Code, wire.Success, "commit: %v", answer)
+		w.c.Commit(t, p.group, p.topic, p.id, want[p]).Must(t)
 	}
 	suite.Eventually(t, patience, "the retry is delivered", func() bool { return w.c.MaxOffset(t, retryTopic, 0) == retries+1 })
 	suite.Eventually(t, patience, "the dead letter is stored", func() bool { return w.c.MaxOffset(t, deadTopic, 0) == dead+1 })
 	suite.Eventually(t, patience, "consumer offsets are saved", func() bool {
-		saved := table(t, w.server.StoreDir, "consumerOffset.json")
+		saved := savedOffsets[map[string]float64](t, w.server.StoreDir, "consumerOffset.json")
 		for p, offset := range want {
 			if saved[p.topic+"@"+p.group][strconv.Itoa(p.id)] != float64(offset) {
 				return false
@@ -170,7 +174,7 @@ func (w *writer) consume(t *testing.T) {
 func (w *writer) delivered(t *testing.T) {
 	t.Helper()
 	suite.Eventually(t, patience, "delay offsets are saved", func() bool {
-		saved := offsets(t, w.server.StoreDir, "delayOffset.json")
+		saved := savedOffsets[float64](t, w.server.StoreDir, "delayOffset.json")
 		for i := range delays {
 			if saved[strconv.Itoa(i+1)] != float64(w.c.MaxOffset(t, wire.ScheduleTopic, i)) {
 				return false
@@ -201,27 +205,16 @@ func (w *writer) pending(t *testing.T, n, highest int) map[string]int {
 // bareKey is a number as a key without quotes, as the real broker writes it.
 var bareKey = regexp.MustCompile(`([{,]\s*)(\d+)\s*:`)
 
-func read(t *testing.T, store, name string, v any) {
+// savedOffsets reads the table of an offset file.
+func savedOffsets[V any](t *testing.T, store, name string) map[string]V {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(store, "config", name))
 	if os.IsNotExist(err) {
-		return
+		return nil
 	}
 	require.NoError(t, err)
+	var file struct{ OffsetTable map[string]V }
 	// Half written at this moment, or not what was expected: the caller asks again.
-	_ = json.Unmarshal(bareKey.ReplaceAll(b, []byte(`$1"$2":`)), v)
-}
-
-func table(t *testing.T, store, name string) map[string]map[string]float64 {
-	t.Helper()
-	var file struct{ OffsetTable map[string]map[string]float64 }
-	read(t, store, name, &file)
-	return file.OffsetTable
-}
-
-func offsets(t *testing.T, store, name string) map[string]float64 {
-	t.Helper()
-	var file struct{ OffsetTable map[string]float64 }
-	read(t, store, name, &file)
+	_ = json.Unmarshal(bareKey.ReplaceAll(b, []byte(`$1"$2":`)), &file)
 	return file.OffsetTable
 }

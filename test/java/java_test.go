@@ -76,9 +76,7 @@ func TestSteppedClock(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	peer.RequireJava(t)
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("RocketMQ has no message clock")
-	}
+	peer.OnlyOurs(t, "RocketMQ has no message clock")
 	dir := peer.HomeDir(t)
 	config := filepath.Join(dir, "store", "config")
 	saved := fmt.Appendf(nil, `{"wallOffset":%d}`, 2*time.Hour)

@@ -12,9 +12,7 @@ import (
 func TestClient430_CreatesTopics(t *testing.T) {
 	t.Parallel()
 	peer.RequireJava(t)
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("RocketMQ has no route for AUTO_CREATE_TOPIC_KEY")
-	}
+	peer.OnlyOurs(t, "RocketMQ has no route for AUTO_CREATE_TOPIC_KEY")
 	project := require.Value(peer.BuildMaven(t.Context(), "old"))(t)
 	target := peer.StartTarget(t, nil)
 	const forOldNetty = "--add-opens=java.base/java.nio=ALL-UNNAMED"

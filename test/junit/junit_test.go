@@ -24,9 +24,7 @@ var modules = []string{"wheelmq-junit5", "examples/spring-boot"}
 
 func TestMaven(t *testing.T) {
 	peer.RequireJava(t)
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("the extension starts WheelMQ only")
-	}
+	peer.OnlyOurs(t, "the extension starts WheelMQ only")
 	bin := require.Value(peer.Binary())(t)
 	for _, module := range suite.Sized(modules[:1], modules) {
 		removeReports(t, module)

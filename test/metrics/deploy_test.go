@@ -81,13 +81,11 @@ func TestAlerts(t *testing.T) {
 // TestDeploy_EveryMetricExists: no alert and no panel looks at a metric that this server does not have.
 func TestDeploy_EveryMetricExists(t *testing.T) {
 	t.Parallel()
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("they are for this server")
-	}
+	peer.OnlyOurs(t, "they are for this server")
 	s := start(t)
 	s.load(t)
 	s.addLimits(t)
-	families := parse(t, s.scrape(t))
+	families := scrape(t, s.metrics)
 	addReplicaFamilies(t, families)
 	name := regexp.MustCompile(`\b(?:rocketmq|wheelmq|go)_[a-z_]+\b`)
 	for _, file := range []string{"prometheus/alerts.yml", "grafana/wheelmq-overview.json", "grafana/wheelmq-delays.json"} {
@@ -109,14 +107,11 @@ func TestDeploy_EveryMetricExists(t *testing.T) {
 // addLimits gives the server what only some topics and groups have series for.
 func (s *server) addLimits(t *testing.T) {
 	t.Helper()
-	binary := require.Value(peer.Binary())(t)
 	for _, line := range []string{
 		"topics create Limited --set max.send.tps=5", "groups create Limited --set max.receive.tps=5",
 		"lanes open Limited gray", "groups pause Limited",
 	} {
-		command := exec.CommandContext(t.Context(), binary, append(strings.Fields(line), "--timeout", limit.String(), "-n", s.NameServerAddr)...)
-		out, err := command.CombinedOutput()
-		require.NoError(t, err, "%s: %v: %s", line, err, out)
+		peer.MustRun(t, append(strings.Fields(line), "--timeout", limit.String(), "-n", s.NameServerAddr)...)
 	}
 }
 

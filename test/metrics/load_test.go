@@ -2,11 +2,11 @@ package metrics
 
 import (
 	"fmt"
-	"io"
-	"net/http"
 	"strconv"
 	"testing"
 	"time"
+
+	dto "github.com/prometheus/client_model/go"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -38,16 +38,6 @@ func start(t *testing.T) *server {
 	return &server{Target: peer.StartTarget(t, conf), metrics: peer.Address(port)}
 }
 
-// scrape is the text of /metrics.
-func (s *server) scrape(t *testing.T) string {
-	t.Helper()
-	reply := require.Value(http.Get("http://" + s.metrics + "/metrics"))(t)
-	defer reply.Body.Close()
-	text := require.Value(io.ReadAll(reply.Body))(t)
-	require.Equal(t, reply.StatusCode, http.StatusOK)
-	return string(text)
-}
-
 // load puts messages of every kind through a server: five plain ones, of which a group has
 // committed three; one of a delay level and one timer, delivered; one timer of an hour; a
 // transaction that is committed, one that is rolled back and one that is open; a message that is
@@ -71,9 +61,13 @@ func (s *server) load(t *testing.T) {
 	c.Settle(t, topic, 0, 8)
 	got := c.PullAll(t, wire.Pull{Group: group, Topic: topic})
 	c.Commit(t, group, topic, 0, 3)
-	answer := c.SendBack(t, group, topic, got[0].CommitLogOffset, 0)
-	require.Equal(t, answer.Code, wire.Success, answer)
-	answer = c.SendBack(t, group, topic, got[1].CommitLogOffset, -1)
-	require.Equal(t, answer.Code, wire.Success, answer)
+	c.SendBack(t, group, topic, got[0].CommitLogOffset, 0).Must(t)
+	c.SendBack(t, group, topic, got[1].CommitLogOffset, -1).Must(t)
 	suite.Eventually(t, limit, "the dead letter", func() bool { return c.MaxOffset(t, "%DLQ%"+group, 0) == 1 })
+}
+
+// scrape returns the metrics of a server.
+func scrape(t *testing.T, addr string) map[string]*dto.MetricFamily {
+	t.Helper()
+	return parse(t, peer.Get(t, addr+"/metrics"))
 }

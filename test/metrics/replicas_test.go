@@ -63,7 +63,7 @@ func (r *replica) sums(t *testing.T) map[string]float64 {
 	sums := make(map[string]float64)
 	for name, family := range parse(t, fetch(r.http, "/metrics")) {
 		for _, m := range family.Metric {
-			sums[name] += m.GetGauge().GetValue() + m.GetCounter().GetValue() + float64(m.GetHistogram().GetSampleCount())
+			sums[name] += value(m)
 		}
 	}
 	return sums
@@ -78,9 +78,7 @@ type trio struct {
 }
 
 func startTrio(t *testing.T, settings ...string) *trio {
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("they are for this server")
-	}
+	peer.OnlyOurs(t, "they are for this server")
 	binary, controller := require.Value(peer.Binary())(t), freeport.Addr(t)
 	port := require.Value(peer.FreePort())(t)
 	g := &trio{T: t, nameServer: peer.Address(port)}

@@ -143,13 +143,10 @@ func TestScrape_HasEveryName(t *testing.T) {
 	if s.Kind == peer.Ours {
 		maps.Copy(want, ours)
 	}
-	families := parse(t, s.scrape(t))
+	families := scrape(t, s.metrics)
 	for name, keys := range want {
 		family := families[name]
-		if family == nil {
-			t.Errorf("%s is not there", name)
-			continue
-		}
+		assert.True(t, family != nil, "%s is not there", name)
 		for _, m := range family.GetMetric() {
 			if got, _ := labels(m); strings.Join(got, " ") != keys {
 				t.Errorf("%s has labels %q, want %q", name, got, keys)
@@ -172,7 +169,7 @@ func TestScrape_HasTheFigures(t *testing.T) {
 	s := start(t)
 	s.load(t)
 	got := map[string]float64{}
-	for name, family := range parse(t, s.scrape(t)) {
+	for name, family := range scrape(t, s.metrics) {
 		for _, m := range family.GetMetric() {
 			_, values := labels(m)
 			got[fmt.Sprintf("%s{%s}", name, strings.Join(values, ","))] = value(m)
@@ -196,7 +193,7 @@ func addReplicaFamilies(t *testing.T, families map[string]*dto.MetricFamily) {
 		require.NoError(t, err)
 		defer instance.Close(context.Background())
 		await.Until(t, awaited, func() bool {
-			got := parse(t, (&server{metrics: instance.HTTPAddr()}).scrape(t))
+			got := scrape(t, instance.HTTPAddr())
 			maps.Copy(families, got)
 			return got[awaited] != nil
 		})

@@ -5,16 +5,15 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 
 	"github.com/sirupsen/logrus"
+	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
@@ -30,7 +29,7 @@ import (
 type trap struct {
 	*testing.T
 	*wheelmq.Instance
-	log said
+	said *logtest.Hook // warnings and errors
 }
 
 // spring starts one.
@@ -38,51 +37,22 @@ func spring(t *testing.T) *trap {
 	t.Helper()
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.MessageDelayLevel = 0, 0, 0, "127.0.0.1", "1s 5s"
-	s, log := &trap{T: t}, logrus.New()
-	log.SetOutput(io.Discard)
-	log.AddHook(&s.log)
+	log, said := logtest.NewNullLogger()
+	log.SetLevel(logrus.WarnLevel)
 	i := require.Value(wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: log, Test: &wheelmq.TestConfig{Memory: true}}))(t)
-	t.Cleanup(func() {
-		assert.NoError(t, i.Close(context.Background()))
-	})
-	s.Instance = i
-	return s
-}
-
-// said keeps the warnings and errors that are logged.
-type said struct {
-	mu   sync.Mutex
-	text strings.Builder
-}
-
-func (s *said) Levels() []logrus.Level { return []logrus.Level{logrus.WarnLevel, logrus.ErrorLevel} }
-
-func (s *said) Fire(e *logrus.Entry) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	fmt.Fprintln(&s.text, e.Level, e.Message, e.Data)
-	return nil
-}
-
-func (s *said) has(text string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return strings.Contains(s.text.String(), text)
+	t.Cleanup(func() { assert.NoError(t, i.Close(context.Background())) })
+	return &trap{T: t, Instance: i, said: said}
 }
 
 func (s *trap) get(path string) (status int, body string) {
 	s.Helper()
-	reply := require.Value(http.Get("http://" + s.HTTPAddr() + path))(s)
-	defer reply.Body.Close()
-	b := require.Value(io.ReadAll(reply.Body))(s)
-	return reply.StatusCode, string(b)
+	return peer.HTTP(s, http.MethodGet, s.HTTPAddr()+path, "")
 }
 
 // gauge is a metric whose labels, but the common ones, are as given.
 func (s *trap) gauge(name string, want ...string) float64 {
 	s.Helper()
-	_, text := s.get("/metrics")
-	for _, m := range parse(s.T, text)[name].GetMetric() {
+	for _, m := range scrape(s.T, s.HTTPAddr())[name].GetMetric() {
 		if _, values := labels(m); strings.Join(values, ",") == strings.Join(want, ",") {
 			return value(m)
 		}
@@ -94,8 +64,7 @@ func (s *trap) gauge(name string, want ...string) float64 {
 // backlog is what mqadmin topicStatus shows of the first queue of a topic: its end.
 func backlog(t *testing.T, c *wire.Conn, topic string) int64 {
 	t.Helper()
-	answer := c.Call(t, wire.GetTopicStatsInfo, map[string]string{"topic": topic}, nil)
-	require.Equal(t, answer.Code, wire.Success, answer)
+	answer := c.MustCall(t, wire.GetTopicStatsInfo, map[string]string{"topic": topic}, nil)
 	// The keys are objects, as the real broker writes them.
 	at := bytes.Index(answer.Body, []byte(`"queueId":0`))
 	if at < 0 {
@@ -130,9 +99,7 @@ func (s *trap) fires(alert string) bool {
 // TestSilentTrap is the failure that hurts most: SEND_OK, and the message never comes. It must not stay
 // unseen, and what is overdue is delivered when the scheduler goes on.
 func TestSilentTrap(t *testing.T) {
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("the real broker has no fault rules")
-	}
+	peer.OnlyOurs(t, "the real broker has no fault rules")
 	s := spring(t)
 	c := wire.Dial(t, s.BrokerAddr())
 	defer c.Close()
@@ -158,13 +125,12 @@ func TestSilentTrap(t *testing.T) {
 	lag, pending := s.gauge("rocketmq_delay_queue_lag", "0"), s.gauge("rocketmq_delay_pending", "0")
 	assert.True(t, lag == 1 && pending == 1, "lag %v, pending %v", lag, pending)
 	suite.Eventually(t, limit, "one message of a level pends for the topic", func() bool {
-		_, text := s.get("/metrics")
-		return slices.ContainsFunc(strings.Split(text, "\n"), func(line string) bool {
-			return strings.HasPrefix(line, "rocketmq_delay_topic_pending{") && strings.HasSuffix(line, `topic="`+topic+`"} 1`)
-		})
+		pending, _ := peer.Metric(t, s.HTTPAddr(), "rocketmq_delay_topic_pending", `topic="`+topic+`"`)
+		return pending == 1
 	})
 	for _, text := range []string{"due messages are withheld", "due timer messages are withheld", "delayed messages are past due and not delivered"} {
-		assert.True(t, s.log.has(text), "the log does not say %q", text)
+		says := func(e *logrus.Entry) bool { return strings.Contains(e.Message, text) }
+		assert.True(t, slices.ContainsFunc(s.said.AllEntries(), says), "the log does not say %q", text)
 	}
 	for _, name := range []string{wire.ScheduleTopic, wire.TimerTopic} {
 		assert.Equal(t, backlog(t, c, name), 1, "topicStatus shows this many messages of %s", name)
@@ -181,8 +147,7 @@ func TestSilentTrap(t *testing.T) {
 		status, _ := s.get("/health")
 		return status == http.StatusOK && s.gauge("rocketmq_delay_overdue", "schedule") == 0 && s.gauge("rocketmq_delay_overdue", "timers") == 0
 	})
-	if s.gauge("rocketmq_schedule_service_status") != 1 || s.gauge("rocketmq_delay_queue_lag", "0") != 0 {
-		t.Error("the metrics do not tell that it is over")
-	}
+	assert.Equal(t, s.gauge("rocketmq_schedule_service_status"), 1, "the status afterwards")
+	assert.Equal(t, s.gauge("rocketmq_delay_queue_lag", "0"), 0, "the lag afterwards")
 	assert.False(t, hasPromtool() && s.fires("RocketMQ_DelayServiceDown"), "the alert fires still")
 }

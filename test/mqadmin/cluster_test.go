@@ -2,15 +2,13 @@ package mqadmin
 
 import (
 	"fmt"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -212,14 +210,10 @@ func prepareCluster(t *testing.T, target *peer.Target) *strings.Replacer {
 	c.Settle(t, "CL_Delay", 0, 1)
 	c.MustSend(t, wire.Send{Topic: "TR_Trace", Properties: wire.Properties("KEYS", traceID, "UNIQ_KEY", "7F000001000100000000000000000003"), Body: trace(traceID)})
 	wire.Introduce(t, target.BrokerAddr, "CL_Group", "CL_Topic")
-	answer := c.Commit(t, "CL_Group", "CL_Topic", 0, 1)
-	require.Equal(t, answer.Code, wire.Success, answer)
+	c.Commit(t, "CL_Group", "CL_Topic", 0, 1).Must(t)
 	c.HeartbeatProducer(t, "here@client-1", "CL_Producers")
-	dir := t.TempDir()
-	file := filepath.Join(dir, "topics.json")
-	require.NoError(t, os.WriteFile(file, []byte(topicList), 0o600))
-	groups := filepath.Join(dir, "groups.json")
-	require.NoError(t, os.WriteFile(groups, []byte(`[{"groupName":"CL_List1"},{"groupName":"CL_List2","retryMaxTimes":5}]`), 0o600))
+	dir, file := t.TempDir(), fixture.File(t, "topics.json", topicList)
+	groups := fixture.File(t, "groups.json", `[{"groupName":"CL_List1"},{"groupName":"CL_List2","retryMaxTimes":5}]`)
 	return strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr, "TOPICLIST", file, "TRACEID", traceID, "EXPORT", dir, "GROUPLIST", groups)
 }
 
@@ -240,25 +234,16 @@ func trace(id string) []byte {
 func TestClusterCommands(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	runSteps(t, clusterSteps)
+	target, admin := start(t, nil)
+	runSteps(t, target, admin, clusterSteps, prepareCluster(t, target))
 }
 
 // TestSingleCommands compares what mqadmin asks for that one broker alone need not have.
 func TestSingleCommands(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	runSteps(t, singleSteps)
-}
-
-func runSteps(t *testing.T, steps []step) {
-	t.Helper()
-	peer.RequireJava(t)
-	target := peer.StartTarget(t, nil)
-	admin := startAdmin(t)
-	values := prepareCluster(t, target)
-	for _, s := range steps {
-		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
-	}
+	target, admin := start(t, nil)
+	runSteps(t, target, admin, singleSteps, prepareCluster(t, target))
 }
 
 // TestExitCodes runs commands as operators do, each in a JVM of its own: that is how the others count, too.

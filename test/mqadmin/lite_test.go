@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -65,28 +64,20 @@ func prepareLite(t *testing.T, target *peer.Target) {
 	for lite, end := range map[string]int64{"one": 3, "two": 2} {
 		name := "%LMQ%$LT_Parent$" + lite
 		c.Settle(t, name, 0, end)
-		answer := c.Commit(t, "LT_Group", name, 0, 1)
-		require.Equal(t, answer.Code, wire.Success, answer)
+		c.Commit(t, "LT_Group", name, 0, 1).Must(t)
 	}
 	set := `{"subscriptionSet":[{"action":"COMPLETE_ADD","clientId":"client-1","group":"LT_Group","topic":"LT_Parent",` +
 		`"liteTopicSet":["one","two"],"version":1}]}`
-	answer := c.Call(t, subscribe, nil, []byte(set))
-	require.Equal(t, answer.Code, wire.Success, answer)
+	c.MustCall(t, subscribe, nil, []byte(set))
 }
 
 // TestLiteCommands compares what mqadmin shows of lite topics, their group and its client.
 func TestLiteCommands(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	peer.RequireJava(t)
-	target := peer.StartTarget(t, map[string]string{"enableLmq": "true", "enableMultiDispatch": "true"})
-	admin := startAdmin(t)
+	target, admin := start(t, map[string]string{"enableLmq": "true", "enableMultiDispatch": "true"})
 	values := strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr)
-	for _, s := range liteSetupSteps {
-		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
-	}
+	runSteps(t, target, admin, liteSetupSteps, values)
 	prepareLite(t, target)
-	for _, s := range liteSteps {
-		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
-	}
+	runSteps(t, target, admin, liteSteps, values)
 }

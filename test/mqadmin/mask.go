@@ -55,8 +55,12 @@ const toolsRetry = "%RETRY%TOOLS_CONSUMER"
 
 // topicSet is for the list of topics, whose order is that of a hash table.
 func topicSet(text string) string {
-	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	lines = slices.DeleteFunc(lines, func(topic string) bool { return topic == toolsRetry })
+	return sortedWithout(text, func(topic string) bool { return topic == toolsRetry })
+}
+
+// sortedWithout sorts the lines of a text, and drops some.
+func sortedWithout(text string, drop func(line string) bool) string {
+	lines := slices.DeleteFunc(strings.Split(strings.TrimRight(text, "\n"), "\n"), drop)
 	slices.Sort(lines)
 	return strings.Join(lines, "\n") + "\n"
 }

@@ -107,9 +107,7 @@ const uniqueID = "7F000001000100000000000000000001"
 // printed. A listed exception replaces the recorded text for WheelMQ.
 func TestCommands(t *testing.T) {
 	t.Parallel()
-	peer.RequireJava(t)
-	target := peer.StartTarget(t, nil)
-	admin := startAdmin(t)
+	target, admin := start(t, nil)
 	values := strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr)
 	var names []string
 	for _, s := range slices.Concat(steps, offsetSteps, clusterSteps, singleSteps, liteSetupSteps, liteSteps) {
@@ -133,14 +131,19 @@ func TestCommands(t *testing.T) {
 	t.Logf("%d commands against %s, %d listed exceptions", len(steps), target.Kind, exceptions)
 }
 
-// startAdmin starts a JVM for the commands of one test.
-func startAdmin(t *testing.T) *peer.Admin {
+// start starts a server, and a JVM for the commands of one test.
+func start(t *testing.T, conf map[string]string) (*peer.Target, *peer.Admin) {
 	t.Helper()
-	admin := require.Value(peer.StartAdmin(t.Context()))(t)
-	t.Cleanup(func() {
-		assert.NoError(t, admin.Close())
-	})
-	return admin
+	peer.RequireJava(t)
+	target, admin := peer.StartTarget(t, conf), require.Value(peer.StartAdmin(t.Context()))(t)
+	t.Cleanup(func() { assert.NoError(t, admin.Close()) })
+	return target, admin
+}
+
+func runSteps(t *testing.T, target *peer.Target, admin *peer.Admin, steps []step, values *strings.Replacer) {
+	for _, s := range steps {
+		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
+	}
 }
 
 func send(t *testing.T, target *peer.Target, topic, properties, body string) string {
@@ -150,10 +153,7 @@ func send(t *testing.T, target *peer.Target, topic, properties, body string) str
 
 func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, values *strings.Replacer) {
 	t.Helper()
-	args := strings.Fields(s.args)
-	for i := range args {
-		args[i] = values.Replace(args[i])
-	}
+	args := lists.Map(strings.Fields(s.args), values.Replace)
 	stdout, stderr, exit, err := admin.Run(args...)
 	require.NoError(t, err)
 	got := mask(stdout)
@@ -180,15 +180,11 @@ func runStep(t *testing.T, target *peer.Target, admin *peer.Admin, s step, value
 	require.NoError(t, err)
 	want := string(recorded)
 	exception, listed := peer.FindException(t, "mqadmin/"+s.name)
-	if listed && exception.Peer != want {
-		t.Errorf("the exception's transcript is not what was recorded from the real broker:\n%s", diff(want, exception.Peer))
-	}
+	assert.False(t, listed && exception.Peer != want, "the exception's transcript is not the recorded one:\n%s", diff(want, exception.Peer))
 	if listed && target.Kind == peer.Ours {
 		want = exception.Ours
 	}
-	if got != want {
-		t.Errorf("mqadmin %s\n%s", strings.Join(args, " "), diff(want, got))
-	}
+	assert.True(t, got == want, "mqadmin %s\n%s", strings.Join(args, " "), diff(want, got))
 }
 
 // diff shows the lines that only one of two texts has, in place.

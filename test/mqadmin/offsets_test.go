@@ -1,10 +1,7 @@
 package mqadmin
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -63,10 +61,7 @@ var offsetSteps = []step{
 // what rate it has consumed, is a matter of moments.
 func sorted(text string) string {
 	text = rate.ReplaceAllString(second.ReplaceAllString(text, "<time>"), "Consume TPS: <n>")
-	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	lines = slices.DeleteFunc(lines, func(line string) bool { return strings.HasPrefix(line, "%RETRY%OF_Online broker-a") })
-	slices.Sort(lines)
-	return strings.Join(lines, "\n") + "\n"
+	return sortedWithout(text, func(line string) bool { return strings.HasPrefix(line, "%RETRY%OF_Online broker-a") })
 }
 
 // onlyOffsetGroups keeps the rows of this test's groups: others have offsets of their own.
@@ -139,8 +134,7 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 	id := send(t, target, "OF_Topic", "TAGS\x01b\x02", "look at me")
 	wire.Introduce(t, target.BrokerAddr, "OF_Offline", "OF_Topic")
 	wire.Introduce(t, target.BrokerAddr, "OF_Clone", "OF_Topic")
-	answer := c.Commit(t, "OF_Offline", "OF_Topic", 0, 1)
-	require.Equal(t, answer.Code, wire.Success, answer)
+	c.Commit(t, "OF_Offline", "OF_Topic", 0, 1).Must(t)
 	goclient.Consumer(t, target.NameServerAddr, "OF_Online", "OF_Topic", goclient.Succeeds, consumer.WithConsumerModel(consumer.Clustering))
 	suite.Eventually(t, await.Scaled(3*time.Minute), "the group commits", func() bool {
 		answer := c.QueryOffset(t, "OF_Online", "OF_Topic", 0, map[string]string{"setZeroIfNotFound": "false"})
@@ -154,8 +148,7 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 		answer := c.Call(t, getConsumerRunningInfo, map[string]string{"consumerGroup": "OF_Online", "clientId": ids[0], "jstackEnable": "false"}, nil)
 		return len(answer.Body) > 0
 	})
-	file := filepath.Join(t.TempDir(), "groups.json")
-	require.NoError(t, os.WriteFile(file, []byte(groupList), 0o600))
+	file := fixture.File(t, "groups.json", groupList)
 	return strings.NewReplacer("NAMESRV", target.NameServerAddr, "BROKER", target.BrokerAddr, "OFFSETID", id, "CLIENT", ids[0], "GROUPLIST", file)
 }
 
@@ -163,13 +156,8 @@ func prepareOffsets(t *testing.T, target *peer.Target) *strings.Replacer {
 func TestOffsetCommands(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	peer.RequireJava(t)
-	target := peer.StartTarget(t, nil)
-	admin := startAdmin(t)
-	values := prepareOffsets(t, target)
-	for _, s := range offsetSteps {
-		t.Run(s.name, func(t *testing.T) { runStep(t, target, admin, s, values) })
-	}
+	target, admin := start(t, nil)
+	runSteps(t, target, admin, offsetSteps, prepareOffsets(t, target))
 	answer := wire.Dial(t, target.BrokerAddr).QueryOffset(t, "OF_Clone", "OF_Topic", 0, map[string]string{"setZeroIfNotFound": "false"})
 	assert.Equal(t, answer.Code, wire.QueryNotFound, "the offsets of a group deleted with them: %v", answer)
 }

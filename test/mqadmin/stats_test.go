@@ -104,7 +104,5 @@ func TestStatistics(t *testing.T) {
 		}
 	}
 	s, _ := view(t, c, "TOPIC_PUT_SIZE", "ST_Topic")
-	if s.Minute.Sum < 7*100 || s.Minute.AvgPT < 100 || s.Minute.TPS <= 0 {
-		t.Errorf("bytes put %+v", s.Minute)
-	}
+	assert.True(t, s.Minute.Sum >= 7*100 && s.Minute.AvgPT >= 100 && s.Minute.TPS > 0, "bytes put %+v", s.Minute)
 }

@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,7 +42,7 @@ func (l *lab) takeOneMemberOut() {
 	paused := make(map[string]string)
 	for _, group := range limited {
 		var g struct{ Members []struct{ ClientID string } }
-		l.must(json.Unmarshal([]byte(l.command("groups", group, "--json")), &g))
+		require.NoError(l, json.Unmarshal([]byte(l.command("groups", group, "--json")), &g))
 		paused[group] = g.Members[0].ClientID
 		l.command("groups", "pause", group, "--member", paused[group])
 	}
@@ -76,9 +74,9 @@ func (l *lab) limitAfterAPause() {
 		l.await("a held poll of "+group, func() bool { return l.heldPolls(group) > 0 })
 		assert.AtMost(l, len(l.receipts(group, "peak")), 0, "%s is paused and has received this many messages", group)
 	}
-	l.http(http.MethodPost, "/test/clock/advance?duration=10s")
+	l.brokers[0].Advance(l, 10*time.Second)
 	for second := 1; second <= seconds; second++ {
-		l.http(http.MethodPost, "/test/clock/advance?duration=1s")
+		l.brokers[0].Advance(l, time.Second)
 		for _, group := range limited {
 			// Probes that the last rebalance has repeated take their turns too, and a client may drop some of them.
 			least := before[group] + second*perSecond - perSecond/2
@@ -103,8 +101,6 @@ const (
 	queues = 4
 	free   = "free-push" // the group without a limit
 	goPush = "go-push"
-
-	setMessageRequestMode = 401
 )
 
 var patience = await.Scaled(3 * time.Minute)
@@ -145,8 +141,7 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 			c.MustCreateGroup(t, wire.Group{Name: group, RetryMax: 16})
 		}
 		mode := fmt.Appendf(nil, `{"topic":%q,"consumerGroup":"java-pop","mode":"POP","popShareQueueNum":0}`, topic)
-		f := c.Call(t, setMessageRequestMode, nil, mode)
-		require.Equal(t, f.Code, 0, f.Remark)
+		c.Call(t, wire.SetMessageRequestMode, nil, mode).Must(t)
 	}
 	nameServer := wire.Dial(t, brokers[0].NameServerAddr)
 	l.await("the route", func() bool {
@@ -164,11 +159,6 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 	return l
 }
 
-func (l *lab) must(err error) {
-	l.Helper()
-	require.NoError(l, err)
-}
-
 func (l *lab) await(what string, holds func() bool) {
 	l.Helper()
 	suite.Eventually(l, patience, what, holds)
@@ -178,10 +168,8 @@ func (l *lab) await(what string, holds func() bool) {
 var serverJar = regexp.MustCompile(`rocketmq-(broker|namesrv|controller|tools)-`)
 
 func (l *lab) startJava() {
-	remoting, err := peer.Classpath(l.Context())
-	l.must(err)
-	grpc, err := clients.Newest(clients.Java).Classpath(l.Context())
-	l.must(err)
+	remoting := require.Value(peer.Classpath(l.Context()))(l)
+	grpc := require.Value(clients.Newest(clients.Java).Classpath(l.Context()))(l)
 	classpath := strings.Join(slices.DeleteFunc(filepath.SplitList(grpc+":"+remoting), serverJar.MatchString), ":")
 	source := filepath.Join(peer.ModuleDir(), "pace", "testdata", "Consumers.java")
 	classes := l.TempDir()
@@ -194,11 +182,9 @@ func (l *lab) startJava() {
 		"Consumers", first.NameServerAddr, first.GRPCAddr, topic, free,
 	}, javaGroups...)...)
 	cmd.Stderr = os.Stderr
-	input, err := cmd.StdinPipe()
-	l.must(err)
-	output, err := cmd.StdoutPipe()
-	l.must(err)
-	l.must(cmd.Start())
+	input := require.Value(cmd.StdinPipe())(l)
+	output := require.Value(cmd.StdoutPipe())(l)
+	require.NoError(l, cmd.Start())
 	var reading sync.WaitGroup
 	reading.Go(func() {
 		for lines := bufio.NewScanner(output); lines.Scan(); {
@@ -211,7 +197,7 @@ func (l *lab) startJava() {
 	l.Cleanup(func() {
 		_ = input.Close() // the program ends with it
 		reading.Wait()
-		l.must(cmd.Wait())
+		require.NoError(l, cmd.Wait())
 	})
 }
 
@@ -278,33 +264,11 @@ func (l *lab) awaitMembers() {
 
 func (l *lab) command(args ...string) string {
 	l.Helper()
-	binary, err := peer.Binary()
-	l.must(err)
-	output, err := exec.Command(binary, append(args, "--timeout", await.Request.String(), "-n", l.brokers[0].NameServerAddr)...).CombinedOutput()
-	require.NoError(l, err, "wheelmq %v: %v: %s", args, err, output)
-	return string(output)
-}
-
-func (l *lab) http(method, path string) string {
-	l.Helper()
-	request, err := http.NewRequestWithContext(l.Context(), method, "http://"+l.brokers[0].HTTPAddr+path, nil)
-	l.must(err)
-	response, err := http.DefaultClient.Do(request)
-	l.must(err)
-	defer response.Body.Close()
-	body, err := io.ReadAll(response.Body)
-	l.must(err)
-	require.Equal(l, response.StatusCode, http.StatusOK, "%s %s: %s: %s", method, path, response.Status, body)
-	return string(body)
+	return peer.MustRun(l, append(args, "--timeout", await.Request.String(), "-n", l.brokers[0].NameServerAddr)...)
 }
 
 // heldPolls returns how many polls of a group the first broker has held back.
 func (l *lab) heldPolls(group string) int {
-	series := regexp.MustCompile(`wheelmq_group_held_polls_total\{.*consumer_group="` + group + `".*\} (\d+)`)
-	found := series.FindStringSubmatch(l.http(http.MethodGet, "/metrics"))
-	if found == nil {
-		return 0
-	}
-	n, _ := strconv.Atoi(found[1])
-	return n
+	n, _ := peer.Metric(l, l.brokers[0].HTTPAddr, "wheelmq_group_held_polls_total", `consumer_group="`+group+`"`)
+	return int(n)
 }

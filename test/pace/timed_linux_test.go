@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -115,7 +116,7 @@ func (l *lab) checkSeconds(group string, from, to time.Time) {
 func (l *lab) cpuTimes() (times []time.Duration) {
 	for _, b := range l.brokers {
 		var used unix.Timespec
-		l.must(unix.ClockGettime(int32(^b.PIDs()[0]<<3|2), &used)) // the clock of clock_getcpuclockid(3)
+		require.NoError(l, unix.ClockGettime(int32(^b.PIDs()[0]<<3|2), &used)) // the clock of clock_getcpuclockid(3)
 		times = append(times, time.Duration(used.Nano()))
 	}
 	return times

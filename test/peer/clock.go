@@ -2,7 +2,6 @@ package peer
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"testing"
 	"time"
@@ -35,11 +34,6 @@ func (t *Target) Advance(tb testing.TB, d time.Duration) {
 		time.Sleep(d)
 		return
 	}
-	client := http.Client{Timeout: await.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
-	reply, err := client.Post(fmt.Sprint("http://", t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds()), "", nil)
-	require.NoError(tb, err)
-	defer reply.Body.Close()
-	if body, err := io.ReadAll(reply.Body); err != nil || reply.StatusCode != http.StatusOK {
-		tb.Fatalf("peer: advance the clock: %s, %v", body, err)
-	}
+	status, text := HTTP(tb, http.MethodPost, fmt.Sprint(t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds()), "")
+	require.Equal(tb, status, http.StatusOK, "peer: advance the clock: %s", text)
 }

@@ -12,6 +12,5 @@
 // behaviour. Where the two differ on purpose, the difference stands in
 // test/exceptions.md and is looked up with Exceptions.
 //
-// The package knows nothing of WheelMQ's internals: it is a second, independent
-// reader of the protocol, just large enough to ask "do you accept a send?".
+// The package knows nothing of WheelMQ's internals: it asks "do you accept a send?" through package wire.
 package peer

@@ -62,6 +62,18 @@ func Maven(ctx context.Context, dir string, args ...string) *exec.Cmd {
 	return cmd
 }
 
+// FourClasspath resolves the jars of a RocketMQ 4.9.7 broker.
+func FourClasspath(ctx context.Context) (string, error) { return ownProject(ctx, "four") }
+
+// ownProject builds a Maven project below this package's source, and returns its classpath.
+func ownProject(ctx context.Context, name string) (string, error) {
+	p, err := BuildMaven(ctx, filepath.Join(sourceDir(), name))
+	if err != nil {
+		return "", err
+	}
+	return p.Classpath, nil
+}
+
 // MavenProject is a compiled Maven project.
 type MavenProject struct {
 	// Classpath holds the project's own classes first, then its dependencies.
@@ -78,11 +90,7 @@ func BuildMaven(ctx context.Context, dir string, args ...string) (*MavenProject,
 	if err != nil {
 		return nil, fmt.Errorf("peer: read Maven project %s: %w", dir, err)
 	}
-	out, err := cacheDir("maven", key)
-	if err != nil {
-		return nil, err
-	}
-	unlock, err := lockDir(out)
+	out, unlock, err := lockedCacheDir("maven", key)
 	if err != nil {
 		return nil, err
 	}
@@ -172,17 +180,18 @@ func hashProject(dir string, args []string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil))[:16], nil
 }
 
-// cacheDir makes and returns a directory below the user's cache directory.
-func cacheDir(parts ...string) (string, error) {
+// lockedCacheDir makes and locks a directory below the user's cache directory.
+func lockedCacheDir(parts ...string) (dir string, unlock func(), err error) {
 	base, err := os.UserCacheDir()
 	if err != nil {
 		base = filepath.Join(os.TempDir(), "cache")
 	}
-	dir := filepath.Join(append([]string{base, "wheelmq-test"}, parts...)...)
+	dir = filepath.Join(append([]string{base, "wheelmq-test"}, parts...)...)
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("peer: cache directory: %w", err)
+		return "", nil, fmt.Errorf("peer: cache directory: %w", err)
 	}
-	return dir, nil
+	unlock, err = lockDir(dir)
+	return dir, unlock, err
 }
 
 // ModuleDir returns the root of the test module. It starts at the working directory, which go test
@@ -214,12 +223,9 @@ func Classpath(ctx context.Context) (string, error) {
 	}
 	classpathOnce.Lock()
 	defer classpathOnce.Unlock()
+	var err error
 	if classpathOnce.value == "" {
-		p, err := BuildMaven(ctx, sourceDir())
-		if err != nil {
-			return "", err
-		}
-		classpathOnce.value = p.Classpath
+		classpathOnce.value, err = ownProject(ctx, ".")
 	}
-	return classpathOnce.value, nil
+	return classpathOnce.value, err
 }

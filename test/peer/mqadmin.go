@@ -85,21 +85,16 @@ func StartAdmin(ctx context.Context) (*Admin, error) {
 	}
 	a := &Admin{cmd: cmd, stderr: newOutput(""), cleanup: cleanup}
 	cmd.Stderr = a.stderr
-	stdin, err := cmd.StdinPipe()
-	if err != nil {
-		cleanup()
-		return nil, fmt.Errorf("peer: mqadmin: %w", err)
+	stdin, errIn := cmd.StdinPipe()
+	stdout, errOut := cmd.StdoutPipe()
+	if err = errors.Join(errIn, errOut); err == nil {
+		err = cmd.Start()
 	}
-	stdout, err := cmd.StdoutPipe()
 	if err != nil {
-		cleanup()
-		return nil, fmt.Errorf("peer: mqadmin: %w", err)
-	}
-	a.stdin, a.answers = stdin, bufio.NewReader(stdout)
-	if err := cmd.Start(); err != nil {
 		cleanup()
 		return nil, fmt.Errorf("peer: start mqadmin: %w", err)
 	}
+	a.stdin, a.answers = stdin, bufio.NewReader(stdout)
 	return a, nil
 }
 

@@ -12,7 +12,11 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // binaryEnv names a prebuilt WheelMQ binary to test.
@@ -43,15 +47,36 @@ func Binary() (string, error) {
 	return binaryOnce()
 }
 
+// Outcome is what a command has printed, and its exit code.
+type Outcome struct {
+	Stdout, Stderr string
+	Code           int
+}
+
+// Run runs the binary to its end.
+func Run(tb testing.TB, stdin string, args ...string) Outcome {
+	tb.Helper()
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(tb.Context(), require.Value(Binary())(tb), args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(stdin), &out, &errs
+	err := cmd.Run()
+	require.True(tb, cmd.ProcessState != nil, err)
+	return Outcome{out.String(), errs.String(), cmd.ProcessState.ExitCode()}
+}
+
+// MustRun runs a command that must succeed, and returns its standard output.
+func MustRun(tb testing.TB, args ...string) string {
+	tb.Helper()
+	o := Run(tb, "", args...)
+	require.Equal(tb, o.Code, 0, "wheelmq %v:\n%s%s\nexit code", args, o.Stdout, o.Stderr)
+	return o.Stdout
+}
+
 func buildBinary() (string, error) {
 	root := filepath.Dir(filepath.Dir(sourceDir()))
 	// Each checkout has its own: the tests of another one may run at the same time.
 	key := sha256.Sum256([]byte(root))
-	dir, err := cacheDir("bin", hex.EncodeToString(key[:8]))
-	if err != nil {
-		return "", err
-	}
-	unlock, err := lockDir(dir)
+	dir, unlock, err := lockedCacheDir("bin", hex.EncodeToString(key[:8]))
 	if err != nil {
 		return "", err
 	}

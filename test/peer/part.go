@@ -21,6 +21,9 @@ const (
 	Server Part = "serve"
 )
 
+// Four is the kind of a RocketMQ 4.9.7 broker. Only Part.Command knows it.
+const Four = "four"
+
 const controllerMain = "org.apache.rocketmq.controller.ControllerStartup"
 
 // Command writes conf to a file in home and returns the command line that starts the part, Ours, Real or Four.

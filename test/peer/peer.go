@@ -52,98 +52,53 @@ var defaultNamesrvJVM = []string{
 	"-Xms64m", "-Xmx128m", "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
 }
 
-// Options describe a real RocketMQ. The zero value is a broker with default
-// configuration on free ports with a store that is removed at the end.
-type Options struct {
-	// Broker holds broker.conf keys. They override the test defaults, except namesrvAddr, which adds name servers.
-	Broker map[string]string
-	// Namesrv holds name-server configuration keys.
-	Namesrv map[string]string
-	// Dir is the home of both servers (store, logs, configuration). Empty means a
-	// temporary directory that Stop removes.
-	Dir string
-	// ListenPort and NamesrvPort are the ports; 0 picks free ones.
-	ListenPort, NamesrvPort int
-	// BrokerJVM replaces DefaultBrokerJVM.
-	BrokerJVM []string
-}
-
-// Peer is a running RocketMQ 5.5.0: one name server and one broker.
-type Peer struct {
-	// NameServerAddr and BrokerAddr are host:port on the loopback.
-	NameServerAddr, BrokerAddr string
-	// BrokerPID and NamesrvPID change with every Restart.
-	BrokerPID, NamesrvPID int
-	// Dir is the home of both servers; the store is in Dir/store.
-	Dir string
-
-	opts      Options
+// rocketMQ is a real RocketMQ 5.5.0 on free ports: one name server and one broker.
+type rocketMQ struct {
+	dir       string            // the home of both servers; the store is in dir/store
+	conf      map[string]string // broker.conf keys that override the test defaults, except namesrvAddr, which adds name servers
+	jvm       []string          // replaces DefaultBrokerJVM
 	classpath string
-	ownsDir   bool
-	namesrv   *process
-	broker    *process
+
+	listenPort, namesrvPort int
+	namesrv, broker         *process
 }
 
-// Start runs a name server and a broker and returns when a send was accepted
-// and the route is known. ctx bounds the start only; the servers run until Stop.
-func Start(ctx context.Context, opts Options) (*Peer, error) {
-	cp, err := Classpath(ctx)
-	if err != nil {
-		return nil, err
+// pickPorts finds free ports for both servers.
+func (p *rocketMQ) pickPorts() (err error) {
+	if p.listenPort, err = FreeBrokerPort(); err != nil {
+		return err
 	}
-	p := &Peer{opts: opts, classpath: cp, Dir: opts.Dir}
-	if err := p.prepare(); err != nil {
-		return nil, errors.Join(err, p.removeDir())
-	}
-	if err := p.launch(ctx); err != nil {
-		p.Kill()
-		return nil, errors.Join(err, p.removeDir())
-	}
-	return p, nil
+	p.namesrvPort, err = FreePort()
+	return err
 }
 
-// prepare picks directories and ports and writes the two configuration files.
-func (p *Peer) prepare() (err error) {
-	if p.Dir == "" {
-		if p.Dir, err = os.MkdirTemp("", "rocketmq-peer-"); err != nil {
-			return fmt.Errorf("peer: home directory: %w", err)
-		}
-		p.ownsDir = true
-	}
-	if p.opts.ListenPort, err = portOr(p.opts.ListenPort, FreeBrokerPort); err != nil {
-		return err
-	}
-	if p.opts.NamesrvPort, err = portOr(p.opts.NamesrvPort, FreePort); err != nil {
-		return err
-	}
-	p.BrokerAddr, p.NameServerAddr = Address(p.opts.ListenPort), Address(p.opts.NamesrvPort)
-
+// configure writes the two configuration files.
+func (p *rocketMQ) configure() error {
 	namesrv := map[string]string{
-		"listenPort":   strconv.Itoa(p.opts.NamesrvPort),
+		"listenPort":   strconv.Itoa(p.namesrvPort),
 		"bindAddress":  Loopback,
-		"rocketmqHome": p.Dir,
+		"rocketmqHome": p.dir,
 	}
-	maps.Copy(namesrv, p.opts.Namesrv)
 	broker := map[string]string{
 		"brokerClusterName":       "DefaultCluster",
 		"brokerName":              "broker-a",
 		"brokerId":                "0",
 		"brokerIP1":               Loopback,
 		"bindAddress":             Loopback,
-		"listenPort":              strconv.Itoa(p.opts.ListenPort),
-		"namesrvAddr":             p.NameServerAddr,
-		"rocketmqHome":            p.Dir,
-		"storePathRootDir":        filepath.Join(p.Dir, "store"),
-		"storePathCommitLog":      filepath.Join(p.Dir, "store", "commitlog"),
+		"listenPort":              strconv.Itoa(p.listenPort),
+		"namesrvAddr":             Address(p.namesrvPort),
+		"rocketmqHome":            p.dir,
+		"storePathRootDir":        filepath.Join(p.dir, "store"),
+		"storePathCommitLog":      filepath.Join(p.dir, "store", "commitlog"),
 		"mappedFileSizeCommitLog": strconv.Itoa(64 << 20),
 	}
-	maps.Copy(broker, p.opts.Broker)
-	if others := p.opts.Broker["namesrvAddr"]; others != "" {
-		broker["namesrvAddr"] = p.NameServerAddr + ";" + others
+	maps.Copy(broker, p.conf)
+	if others := p.conf["namesrvAddr"]; others != "" {
+		broker["namesrvAddr"] = Address(p.namesrvPort) + ";" + others
 	}
 	return errors.Join(
-		writeProperties(filepath.Join(p.Dir, "namesrv.conf"), namesrv),
-		writeProperties(filepath.Join(p.Dir, "broker.conf"), broker))
+		writeProperties(filepath.Join(p.dir, "namesrv.conf"), namesrv),
+		writeProperties(filepath.Join(p.dir, "broker.conf"), broker))
 }
 
 // writeProperties writes a Java properties file. Non-ASCII values are not needed here.
@@ -159,10 +114,10 @@ func writeProperties(path string, values map[string]string) error {
 }
 
 // launch starts the two JVMs on the prepared directory.
-func (p *Peer) launch(ctx context.Context) (err error) {
+func (p *rocketMQ) launch(ctx context.Context) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
-	jvm := p.opts.BrokerJVM
+	jvm := p.jvm
 	if jvm == nil {
 		jvm = DefaultBrokerJVM
 	}
@@ -171,71 +126,44 @@ func (p *Peer) launch(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.NamesrvPID = p.namesrv.pid()
 	p.broker, err = startProcess("broker", p.java(jvm, brokerMain, "broker.conf"), "")
 	if err != nil {
 		return err
 	}
-	p.BrokerPID = p.broker.pid()
-	err = p.broker.waitReady(ctx, func(ctx context.Context) error { return probeSend(ctx, p.BrokerAddr) })
+	err = p.broker.waitReady(ctx, func(ctx context.Context) error { return probeSend(ctx, Address(p.listenPort)) })
 	if err != nil {
 		return err
 	}
-	return p.namesrv.waitReady(ctx, func(ctx context.Context) error { return probeRoute(ctx, p.NameServerAddr) })
+	return p.namesrv.waitReady(ctx, func(ctx context.Context) error { return probeRoute(ctx, Address(p.namesrvPort)) })
 }
 
 // java returns the command of one server, which logs under user.home.
-func (p *Peer) java(jvm []string, main, conf string) *exec.Cmd {
+func (p *rocketMQ) java(jvm []string, main, conf string) *exec.Cmd {
 	var properties []string // RocketMQ takes its TLS settings as system properties only
-	for key, value := range p.opts.Broker {
+	for key, value := range p.conf {
 		if strings.HasPrefix(key, "tls.") {
 			properties = append(properties, "-D"+key+"="+value)
 		}
 	}
 	args := slices.Concat(jvm, jvmOpens, properties, []string{
-		"-Duser.home=" + p.Dir, "-cp", p.classpath, main, "-c", filepath.Join(p.Dir, conf),
+		"-Duser.home=" + p.dir, "-cp", p.classpath, main, "-c", filepath.Join(p.dir, conf),
 	})
 	cmd := exec.Command("java", args...)
-	cmd.Dir = p.Dir
-	cmd.Env = append(os.Environ(), "ROCKETMQ_HOME="+p.Dir, "NAMESRV_ADDR=")
+	cmd.Dir = p.dir
+	cmd.Env = append(os.Environ(), "ROCKETMQ_HOME="+p.dir, "NAMESRV_ADDR=")
 	return cmd
 }
 
-// Restart stops both servers cleanly and starts them on the same store and ports.
-func (p *Peer) Restart(ctx context.Context) error {
-	if err := p.halt(); err != nil {
-		return err
-	}
-	return p.launch(ctx)
-}
-
-// Launch starts both servers again after Kill.
-func (p *Peer) Launch(ctx context.Context) error { return p.launch(ctx) }
-
 // halt stops the broker first, so that it can still unregister.
-func (p *Peer) halt() error {
+func (p *rocketMQ) halt() error {
 	err := errors.Join(p.broker.stop(), p.namesrv.stop())
 	p.broker, p.namesrv = nil, nil
 	return err
 }
 
-// Stop ends both servers cleanly and removes a temporary home.
-func (p *Peer) Stop() error { return errors.Join(p.halt(), p.removeDir()) }
-
-// Kill ends both servers at once. The store stays for a later Launch; Stop
-// removes it.
-func (p *Peer) Kill() {
+// kill ends both servers at once. The store stays for a later launch.
+func (p *rocketMQ) kill() {
 	p.broker.kill()
 	p.namesrv.kill()
 	p.broker, p.namesrv = nil, nil
-}
-
-func (p *Peer) removeDir() error {
-	if !p.ownsDir {
-		return nil
-	}
-	if err := os.RemoveAll(p.Dir); err != nil {
-		return fmt.Errorf("peer: remove home: %w", err)
-	}
-	return nil
 }

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"context"
 	"net"
 	"slices"
 	"testing"
@@ -63,16 +62,9 @@ func TestStart_BadConfiguration_SaysWhy(t *testing.T) {
 	if TargetKind() != Real {
 		t.Skipf("is about the real RocketMQ: set %s=%s", targetEnv, Real)
 	}
-	RequireJava(t)
 	t.Parallel()
-	ctx, cancel := context.WithTimeout(t.Context(), startTimeout)
-	defer cancel()
-	p, err := Start(ctx, Options{Broker: map[string]string{"storePathRootDir": "/dev/null/store"}})
-	if err == nil {
-		_ = p.Stop()
-		t.Fatal("a broker whose store cannot be made started")
-	}
-	assert.Contains(t, err.Error(), "ended while starting", "error does not say that the broker ended: %v", err)
+	refusal := Refuses(t, Real, HomeDir(t), map[string]string{"storePathRootDir": "/dev/null/store"})
+	assert.Contains(t, refusal, "ended while starting")
 }
 
 func TestStart_PortTaken_PlansAnew(t *testing.T) {

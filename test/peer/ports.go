@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"fmt"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
@@ -33,15 +32,3 @@ func portInUse(err error) bool {
 
 // Address is the loopback address of a port, as host:port.
 func Address(port int) string { return freeport.Address(port) }
-
-// portOr returns want, or a free port found by find when want is 0.
-func portOr(want int, find func() (int, error)) (int, error) {
-	if want != 0 {
-		return want, nil
-	}
-	port, err := find()
-	if err != nil {
-		return 0, fmt.Errorf("peer: %w", err)
-	}
-	return port, nil
-}

@@ -1,7 +1,6 @@
 package peer
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -25,11 +24,7 @@ func Prepared(ctx context.Context, kind string, files []string, commands ...[]st
 		fmt.Fprintf(h, "%s %d\n", filepath.Base(file), len(body))
 		h.Write(body)
 	}
-	dir, err := cacheDir(kind, hex.EncodeToString(h.Sum(nil))[:16])
-	if err != nil {
-		return "", err
-	}
-	unlock, err := lockDir(dir)
+	dir, unlock, err := lockedCacheDir(kind, hex.EncodeToString(h.Sum(nil))[:16])
 	if err != nil {
 		return "", err
 	}
@@ -68,11 +63,7 @@ func Python(ctx context.Context, requirements string) (string, error) {
 // Built runs an incremental build in a directory below the user's cache directory and returns the
 // directory. Builds of one name do not overlap.
 func Built(ctx context.Context, name string, command func(dir string) []string) (string, error) {
-	dir, err := cacheDir(name)
-	if err != nil {
-		return "", err
-	}
-	unlock, err := lockDir(dir)
+	dir, unlock, err := lockedCacheDir(name)
 	if err != nil {
 		return "", err
 	}
@@ -83,10 +74,8 @@ func Built(ctx context.Context, name string, command func(dir string) []string) 
 func runIn(ctx context.Context, dir string, args []string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Dir = dir
-	var log bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("%v: %w\n%s", args, err, log.String())
+	if log, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%v: %w\n%s", args, err, log)
 	}
 	return nil
 }

@@ -1,19 +1,20 @@
 package peer
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net"
+	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
+	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // probeInterval is the pause between two readiness probes.
@@ -25,12 +26,6 @@ var probeTimeout = await.Scaled(20 * time.Second)
 // probeTopic exists on every broker from its start, takes sends from anybody
 // and is shown by no client: a probe leaves no topic of its own behind.
 const probeTopic = "BenchmarkTest"
-
-// Request codes of the two probes (RocketMQ 5.5.0).
-const (
-	codeRoute = 105
-	codeSend  = 310
-)
 
 // codeServiceNotAvailable means that a broker is up but refuses sends.
 const codeServiceNotAvailable = 14
@@ -44,15 +39,13 @@ var errNotAvailable = errors.New("service not available")
 // the offset id that the broker gave it: 16 hex digits of its address and 16 of
 // the CommitLog offset. properties is the wire form, key 0x01 value 0x02.
 func Send(ctx context.Context, broker, topic string, queueID int, properties string, body []byte) (string, error) {
-	answer, err := call(ctx, broker, codeSend, map[string]string{
-		"a": "probe", "b": topic, "c": "TBW102", "d": "1", "e": strconv.Itoa(queueID), "f": "0",
-		"g": strconv.FormatInt(time.Now().UnixMilli(), 10), "h": "0", "i": properties, "j": "0",
-		"k": "false", "m": "false",
-	}, body)
+	header := wire.Send{Topic: topic, QueueID: queueID, Properties: properties, DefaultQueues: 1}.Header()
+	header["a"] = "probe" // the producer group
+	answer, err := call(ctx, broker, wire.SendMessageV2, header, body)
 	if err != nil {
 		return "", err
 	}
-	return answer.ExtFields["msgId"], nil
+	return answer.Ext["msgId"], nil
 }
 
 // probeSend asks the broker to store one small message.
@@ -67,43 +60,21 @@ func probeSend(ctx context.Context, broker string) error {
 // probeRoute asks the name server for a route, which it has only once the
 // broker has registered.
 func probeRoute(ctx context.Context, namesrv string) error {
-	_, err := call(ctx, namesrv, codeRoute, map[string]string{"topic": probeTopic}, nil)
+	_, err := call(ctx, namesrv, wire.GetRouteByTopic, map[string]string{"topic": probeTopic}, nil)
 	return err
-}
-
-type probeHeader struct {
-	Code      int               `json:"code"`
-	Language  string            `json:"language"`
-	Version   int               `json:"version"`
-	Opaque    int               `json:"opaque"`
-	Flag      int               `json:"flag"`
-	Remark    string            `json:"remark,omitempty"`
-	ExtFields map[string]string `json:"extFields,omitempty"`
 }
 
 // call sends one request with a JSON header on a connection of its own and
 // wants code 0 back.
-func call(ctx context.Context, addr string, code int, ext map[string]string, body []byte) (*probeHeader, error) {
+func call(ctx context.Context, addr string, code int, ext map[string]string, body []byte) (*wire.Frame, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	conn, err := (&net.Dialer{}).DialContext(ctx, "tcp", addr)
+	conn, err := wire.OpenContext(ctx, addr)
 	if err != nil {
 		return nil, err
 	}
 	defer conn.Close()
-	if deadline, ok := ctx.Deadline(); ok {
-		if err := conn.SetDeadline(deadline); err != nil {
-			return nil, err
-		}
-	}
-	header, err := json.Marshal(probeHeader{Code: code, Language: "GO", Version: 317, Opaque: 1, ExtFields: ext})
-	if err != nil {
-		return nil, err
-	}
-	if _, err := conn.Write(frame(header, body)); err != nil {
-		return nil, err
-	}
-	answer, err := readHeader(conn)
+	answer, err := conn.Do(ctx, code, ext, body)
 	if err != nil {
 		return nil, fmt.Errorf("request %d to %s: %w", code, addr, err)
 	}
@@ -116,34 +87,32 @@ func call(ctx context.Context, addr string, code int, ext map[string]string, bod
 	return answer, nil
 }
 
-// frame lays out: total length (4) · header length with codec 0 in the top byte (4) · header · body.
-func frame(header, body []byte) []byte {
-	var b bytes.Buffer
-	b.Grow(8 + len(header) + len(body))
-	_ = binary.Write(&b, binary.BigEndian, uint32(4+len(header)+len(body)))
-	_ = binary.Write(&b, binary.BigEndian, uint32(len(header)))
-	b.Write(header)
-	b.Write(body)
-	return b.Bytes()
+// httpClient keeps no connection, which a server could close during the next request.
+var httpClient = http.Client{Timeout: await.Patience, Transport: &http.Transport{DisableKeepAlives: true}}
+
+// HTTP sends a request to host:port/path, and returns the status and the body of the answer.
+func HTTP(tb testing.TB, method, where, body string) (status int, text string) {
+	tb.Helper()
+	request := require.Value(http.NewRequest(method, "http://"+where, strings.NewReader(body)))(tb)
+	reply := require.Value(httpClient.Do(request))(tb)
+	defer reply.Body.Close()
+	return reply.StatusCode, string(require.Value(io.ReadAll(reply.Body))(tb))
 }
 
-func readHeader(r io.Reader) (*probeHeader, error) {
-	var lengths [8]byte
-	if _, err := io.ReadFull(r, lengths[:]); err != nil {
-		return nil, err
+// Get returns the body of the answer to a GET of host:port/path, whatever its status.
+func Get(tb testing.TB, where string) string {
+	tb.Helper()
+	_, text := HTTP(tb, http.MethodGet, where, "")
+	return text
+}
+
+// Metric returns the value of a server's first series that has the name, and a text among its labels.
+func Metric(tb testing.TB, httpAddr, name, labels string) (value float64, found bool) {
+	tb.Helper()
+	for line := range strings.Lines(Get(tb, httpAddr+"/metrics")) {
+		if series, text, _ := strings.Cut(line, "} "); strings.HasPrefix(series, name+"{") && strings.Contains(series, labels) {
+			return require.Value(strconv.ParseFloat(strings.TrimSpace(text), 64))(tb), true
+		}
 	}
-	total := binary.BigEndian.Uint32(lengths[:4])
-	size := binary.BigEndian.Uint32(lengths[4:]) & 0xFFFFFF
-	if total > 16<<20 || size > total {
-		return nil, fmt.Errorf("frame of %d bytes with a header of %d", total, size)
-	}
-	raw := make([]byte, size)
-	if _, err := io.ReadFull(r, raw); err != nil {
-		return nil, err
-	}
-	h := new(probeHeader)
-	if err := json.Unmarshal(raw, h); err != nil {
-		return nil, fmt.Errorf("header %q: %w", raw, err)
-	}
-	return h, nil
+	return 0, false
 }

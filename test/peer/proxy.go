@@ -13,6 +13,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 const proxyMain = "org.apache.rocketmq.proxy.ProxyStartup"
@@ -56,15 +58,16 @@ func StartLocalProxy(tb testing.TB, conf map[string]string) (p *Proxy, brokerAdd
 	p = newProxy(tb)
 	classpath, err := Classpath(tb.Context())
 	p.must(err)
-	servers := &Peer{opts: Options{Broker: busyMachine}, classpath: classpath, Dir: p.dir}
-	p.must(servers.prepare())
-	p.command = append(p.javaCommand(ProductionBrokerJVM, "LOCAL", servers.NameServerAddr, conf),
+	servers := &rocketMQ{conf: busyMachine, classpath: classpath, dir: p.dir}
+	p.must(servers.pickPorts())
+	p.must(servers.configure())
+	p.command = append(p.javaCommand(ProductionBrokerJVM, "LOCAL", Address(servers.namesrvPort), conf),
 		"-bc", filepath.Join(p.dir, "broker.conf"))
 	namesrv, err := startProcess("name server", servers.java(defaultNamesrvJVM, namesrvMain, "namesrv.conf"), "")
 	p.must(err)
 	tb.Cleanup(namesrv.kill)
 	p.Launch()
-	return p, servers.BrokerAddr
+	return p, Address(servers.listenPort)
 }
 
 func newProxy(tb testing.TB) *Proxy {
@@ -81,10 +84,8 @@ func newProxy(tb testing.TB) *Proxy {
 }
 
 func (p *Proxy) must(err error) {
-	if err != nil {
-		p.tb.Helper()
-		p.tb.Fatalf("peer: start proxy: %v", err)
-	}
+	p.tb.Helper()
+	require.NoError(p.tb, err, "peer: start proxy")
 }
 
 func (p *Proxy) freePort() int {
@@ -108,7 +109,7 @@ func (p *Proxy) ownCommand(nameServer string, conf map[string]string) []string {
 
 func (p *Proxy) javaCommand(jvm []string, mode, nameServer string, conf map[string]string) []string {
 	RequireJava(p.tb)
-	project, err := BuildMaven(p.tb.Context(), filepath.Join(sourceDir(), "proxy"))
+	classpath, err := ownProject(p.tb.Context(), "proxy")
 	p.must(err)
 	keys := map[string]string{
 		"proxyMode": mode, "rocketMQClusterName": "DefaultCluster", "namesrvAddr": nameServer,
@@ -121,7 +122,7 @@ func (p *Proxy) javaCommand(jvm []string, mode, nameServer string, conf map[stri
 	file := filepath.Join(p.dir, "rmq-proxy.json")
 	p.must(os.WriteFile(file, body, 0o600))
 	return slices.Concat([]string{"java"}, jvm, jvmOpens,
-		[]string{"-Duser.home=" + p.dir, "-cp", project.Classpath, proxyMain, "-pc", file})
+		[]string{"-Duser.home=" + p.dir, "-cp", classpath, proxyMain, "-pc", file})
 }
 
 // Launch starts the process and waits until its port is open.

@@ -1,6 +1,7 @@
 package peer
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -25,11 +26,14 @@ const (
 )
 
 // TargetKind says which server the suites run against: Ours or Real.
-func TargetKind() string {
-	if kind := os.Getenv(targetEnv); kind != "" {
-		return kind
+func TargetKind() string { return cmp.Or(os.Getenv(targetEnv), Ours) }
+
+// OnlyOurs skips a test that cannot run against the real RocketMQ.
+func OnlyOurs(tb testing.TB, why string) {
+	tb.Helper()
+	if TargetKind() != Ours {
+		tb.Skip(why)
 	}
-	return Ours
 }
 
 // Target is a server under test. Its addresses stay the same over restarts.
@@ -179,27 +183,25 @@ var busyMachine = map[string]string{
 func (t *Target) useReal(dir string, conf map[string]string, jvm []string) error {
 	cp, err := Classpath(t.tb.Context())
 	if err == nil && jvm != nil { // a benchmark
-		cp, err = withNewest(t.tb.Context(), cp)
+		// The broker, store and remoting of RocketMQ 5.5.1 are faster than those of 5.5.0, so benchmarks compare with them.
+		var newest string
+		newest, err = ownProject(t.tb.Context(), "newest")
+		cp = newest + string(os.PathListSeparator) + cp
 	}
 	if err != nil {
 		return err
 	}
 	keys := maps.Clone(busyMachine)
 	maps.Copy(keys, conf)
-	p := &Peer{opts: Options{Broker: keys, BrokerJVM: jvm}, classpath: cp, Dir: dir}
-	if err := p.prepare(); err != nil {
+	p := &rocketMQ{conf: keys, jvm: jvm, classpath: cp, dir: dir}
+	if err := p.pickPorts(); err != nil {
 		return err
 	}
-	t.server = realServer{p}
-	t.NameServerAddr, t.BrokerAddr = p.NameServerAddr, p.BrokerAddr
+	t.server = p
+	t.NameServerAddr, t.BrokerAddr = Address(p.namesrvPort), Address(p.listenPort)
 	t.StoreDir = dir + "/store"
-	return nil
+	return p.configure()
 }
-
-// realServer gives a Peer the names that Target uses.
-type realServer struct{ *Peer }
-
-func (r realServer) kill() { r.Kill() }
 
 // portTries bounds the starts that found a port in use.
 const portTries = 20
@@ -281,10 +283,22 @@ func (t *Target) PIDs() []int {
 	switch s := t.server.(type) {
 	case *wheelmq:
 		return []int{s.proc.pid()}
-	case realServer:
-		return []int{s.BrokerPID, s.NamesrvPID}
+	case *rocketMQ:
+		return []int{s.broker.pid(), s.namesrv.pid()}
 	}
 	return nil
+}
+
+// Set changes a key of broker.conf for the next start.
+func (t *Target) Set(key, value string) {
+	t.tb.Helper()
+	switch s := t.server.(type) {
+	case *wheelmq:
+		s.conf[key] = value
+	case *rocketMQ:
+		s.conf[key] = value
+		require.NoError(t.tb, s.configure())
+	}
 }
 
 // Log returns the tail of the server's output since its last start.
@@ -294,7 +308,7 @@ func (t *Target) Log() string {
 		if s.proc != nil {
 			return s.proc.log.tail()
 		}
-	case realServer:
+	case *rocketMQ:
 		if s.broker != nil {
 			return withoutLogging(s.broker.log.tail())
 		}

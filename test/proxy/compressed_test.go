@@ -23,10 +23,7 @@ func compressed(s *stage) {
 		s.Skip("RocketMQ's proxy labels every format GZIP")
 	}
 	s.setUp("NORMAL")
-	c, producer := s.simple(), wire.Dial(s.T, s.lab.target.BrokerAddr)
-	if admin := s.lab.admin; admin.AccessKey != "" {
-		producer = producer.SignAs(admin.AccessKey, admin.SecretKey)
-	}
+	c, producer := s.simple(), s.broker()
 	s.receiveNone(c, time.Millisecond)
 	var packed bytes.Buffer
 	zstdWriter := require.Value(zstd.NewWriter(&packed))(s)
@@ -34,9 +31,8 @@ func compressed(s *stage) {
 	for sysFlag, w := range map[int]io.WriteCloser{0x301: zlib.NewWriter(&packed), 0x101: lz4.NewWriter(&packed), 0x201: zstdWriter} {
 		body := strings.Repeat("order ", 1000+sysFlag)
 		packed.Reset()
-		if _, err := io.WriteString(w, body); err != nil || w.Close() != nil {
-			s.Fatal("cannot compress:", err)
-		}
+		require.Value(io.WriteString(w, body))(s)
+		require.NoError(s, w.Close())
 		producer.MustSend(s.T, wire.Send{Topic: s.topic, SysFlag: sysFlag, Body: packed.Bytes()})
 		bodies = append(bodies, body)
 	}

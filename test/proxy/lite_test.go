@@ -80,7 +80,7 @@ func (s *stage) wantLite(consumer, liteTopic string, bodies ...string) {
 
 // awaitAcks waits until n messages of a lite topic are acknowledged, which happens after the listener has met them.
 func (s *stage) awaitAcks(liteTopic, n string) {
-	c, queue := wire.Dial(s, s.lab.target.BrokerAddr), "%LMQ%$"+s.topic+"$"+liteTopic
+	c, queue := s.broker(), "%LMQ%$"+s.topic+"$"+liteTopic
 	suite.Eventually(s, patience, n+" acknowledgements", func() bool { return c.QueryOffset(s, s.group, queue, 0, nil).Ext["offset"] == n })
 }
 

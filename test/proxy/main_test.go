@@ -135,11 +135,8 @@ func (l *lab) program(t *testing.T, client clients.Client) *program {
 	running <- struct{}{}
 	t.Cleanup(func() { <-running })
 	p := &program{client: client, events: make(map[string][]clients.Message)}
-	var err error
-	p.Process, err = client.Start(t.Context(), clients.Options{
-		Endpoint: l.endpoint, CertFile: l.certFile, Home: peer.HomeDir(t), OnEvent: p.record,
-	})
-	require.NoError(t, err)
+	options := clients.Options{Endpoint: l.endpoint, CertFile: l.certFile, Home: peer.HomeDir(t), OnEvent: p.record}
+	p.Process = require.Value(client.Start(t.Context(), options))(t)
 	t.Cleanup(func() {
 		if t.Failed() && p.Printed() != "" {
 			t.Logf("the client printed:\n%s", peer.LastLines(p.Printed()))

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -28,9 +29,7 @@ func order(s *stage) {
 		for deadline := time.Now().Add(patience); time.Now().Before(deadline); {
 			if messages := s.receive(c, 1, invisible); len(messages) > 0 {
 				m := messages[0]
-				if m.Body != body || m.Attempt != attempt || m.Group != "a" {
-					s.Fatalf("received %+v, want attempt %d of %s", m, attempt, body)
-				}
+				require.True(s, m.Body == body && m.Attempt == attempt && m.Group == "a", "received %+v, want attempt %d of %s", m, attempt, body)
 				return m
 			}
 		}
@@ -89,7 +88,6 @@ func batch(s *stage) {
 	}
 	s.do(&clients.Command{Op: clients.Batch, Client: p, Messages: messages})
 	received := s.receiveAll(c, len(messages), time.Minute)
-	if !slices.IsSortedFunc(messages, func(a, b clients.Message) int { return received[a.Body].Ref - received[b.Body].Ref }) {
-		s.Errorf("received out of order: %+v", received)
-	}
+	byArrival := func(a, b clients.Message) int { return received[a.Body].Ref - received[b.Body].Ref }
+	assert.True(s, slices.IsSortedFunc(messages, byArrival), "received out of order: %+v", received)
 }

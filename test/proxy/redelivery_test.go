@@ -55,7 +55,7 @@ func receivedDeadLetter(s *stage) {
 		require.Equal(s, m.Attempt, attempt, "attempt")
 	}
 	// It is the next receive that finds the attempts used up, and a busy broker revives the message late.
-	broker := wire.Dial(s.T, s.lab.target.BrokerAddr)
+	broker := s.broker()
 	suite.Eventually(s.T, patience, "a receive that makes the dead letter", func() bool {
 		s.receiveNone(c, 6*time.Second)
 		return broker.MaxOffset(s.T, "%DLQ%"+s.group, 0) > 0
@@ -67,12 +67,10 @@ func receivedDeadLetter(s *stage) {
 func (s *stage) deadLetter(body string) {
 	s.Helper()
 	dead := "%DLQ%" + s.group
-	c := wire.Dial(s.T, s.lab.target.BrokerAddr)
+	c := s.broker()
 	suite.Eventually(s.T, patience, "a dead letter", func() bool { return c.MaxOffset(s.T, dead, 0) > 0 })
 	messages := c.PullAll(s.T, wire.Pull{Group: s.group + "-dead", Topic: dead})
-	if len(messages) != 1 || string(messages[0].Body) != body {
-		s.Errorf("dead letters are %+v, want one with the body %q", messages, body)
-	}
+	assert.EqualSlices(s, wire.Bodies(messages), []string{body}, "dead letters")
 }
 
 // push: a listener gets everything once.
@@ -82,17 +80,11 @@ func push(s *stage) {
 	c := s.create(&clients.Command{Op: clients.Push, Group: s.group})
 	s.send(p, numbered("m", 20)...)
 	s.eventually("20 deliveries", c, func(m []clients.Message) bool { return len(m) >= 20 })
-	for body, times := range countBodies(s.on.seen(c)) {
-		assert.Equal(s, times, 1, "%s was delivered this many times", body)
+	seen := make(map[string]bool)
+	for _, m := range s.on.seen(c) {
+		assert.False(s, seen[m.Body], "%s comes twice", m.Body)
+		seen[m.Body] = true
 	}
-}
-
-func countBodies(messages []clients.Message) map[string]int {
-	times := make(map[string]int)
-	for _, m := range messages {
-		times[m.Body]++
-	}
-	return times
 }
 
 // pushRetry: what a listener failed at comes again.

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -50,9 +51,7 @@ func (a arrangement) killed(t *testing.T, client clients.Client) {
 
 	suite.Eventually(t, patience, "the consumer reconnects", func() bool {
 		r, err := s.try(&clients.Command{Op: clients.Receive, Client: c, Max: 1, InvisibleMillis: 60_000})
-		if err == nil && len(r.Messages) > 0 {
-			t.Fatalf("%s comes back early", r.Messages[0].Body)
-		}
+		require.False(t, err == nil && len(r.Messages) > 0, "this comes back early: %+v", r)
 		return err == nil
 	})
 	s.wantTheOtherHalf(c, invisible)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -41,9 +42,8 @@ func TestRoles(t *testing.T) {
 		s.receiveAll(c, 1, time.Second)
 		s.ack(c, s.receiveAll(c, 1, time.Minute)["m"])
 		for line := range strings.Lines(l.target.Log()) {
-			if strings.Contains(line, "request refused") && (strings.Contains(line, s.topic) || strings.Contains(line, s.group)) {
-				t.Error(line)
-			}
+			ours := strings.Contains(line, s.topic) || strings.Contains(line, s.group)
+			assert.False(t, ours && strings.Contains(line, "request refused"), line)
 		}
 	})
 }

@@ -74,9 +74,8 @@ func refused(s *stage) {
 	assert.Error(s, err, "a topic of ordinary messages takes one of a message group")
 	creates := s.lab.proxy != peer.Real
 	missing := &clients.Message{Topic: s.topic + "-missing", Body: "m"}
-	if _, err := s.try(&clients.Command{Op: clients.Send, Client: p, Message: missing}); (err == nil) != creates {
-		s.Errorf("send to a missing topic: %v, want success %v", err, creates)
-	}
+	_, err = s.try(&clients.Command{Op: clients.Send, Client: p, Message: missing})
+	assert.Equal(s, err == nil, creates, "success of a send to a missing topic: %v", err)
 }
 
 // acks: what is acknowledged is gone, the rest returns when its time is over and not before.

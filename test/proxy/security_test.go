@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
@@ -55,7 +56,5 @@ func (s *stage) wantRefusal(create, use string, credentials clients.Credentials)
 		c.Op = use
 		_, err = s.try(c)
 	}
-	if err == nil || !unauthorized.MatchString(err.Error()) {
-		s.Errorf("%s with %+v: %v, want UNAUTHORIZED", c.Op, credentials, err)
-	}
+	assert.True(s, err != nil && unauthorized.MatchString(err.Error()), "%s with %+v: %v, want UNAUTHORIZED", c.Op, credentials, err)
 }

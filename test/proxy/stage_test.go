@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -8,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
@@ -38,18 +40,22 @@ func newStage(t *testing.T, l *lab, p *program) *stage {
 	return &stage{T: t, lab: l, on: p, topic: name("t"), group: name("g")}
 }
 
+// broker connects to the broker, as the administrator if there is one.
+func (s *stage) broker() *wire.Conn {
+	c := wire.Dial(s, s.lab.target.BrokerAddr)
+	if admin := s.lab.admin; admin.AccessKey != "" {
+		return c.SignAs(admin.AccessKey, admin.SecretKey)
+	}
+	return c
+}
+
 // setUp makes the topic, of a message type, and the group.
 func (s *stage) setUp(messageType string, group ...wire.Group) {
 	s.Helper()
 	s.lab.making.Lock()
 	defer s.lab.making.Unlock()
-	c := wire.Dial(s.T, s.lab.target.BrokerAddr)
-	if admin := s.lab.admin; admin.AccessKey != "" {
-		c = c.SignAs(admin.AccessKey, admin.SecretKey)
-	}
-	t := wire.Topic{Name: s.topic, Read: 2, Write: 2, Perm: wire.ReadWrite, Attributes: "+message.type=" + messageType}
-	answer := c.CreateTopic(s.T, t)
-	require.Equal(s, answer.Code, wire.Success, "create topic: %v", answer)
+	c := s.broker()
+	c.CreateTopic(s, wire.Topic{Name: s.topic, Read: 2, Write: 2, Perm: wire.ReadWrite, Attributes: "+message.type=" + messageType}).Must(s)
 	g := wire.Group{RetryMax: 16}
 	if len(group) > 0 {
 		g = group[0]
@@ -74,12 +80,7 @@ func (s *stage) create(c *clients.Command) string {
 	s.Helper()
 	s.made++
 	c.Client = fmt.Sprintf("%s-%d", s.topic, s.made)
-	if c.Topic == "" {
-		c.Topic = s.topic
-	}
-	if c.Filter == "" {
-		c.Filter = "*"
-	}
+	c.Topic, c.Filter = cmp.Or(c.Topic, s.topic), cmp.Or(c.Filter, "*")
 	c.AwaitMillis = int(pollTime / time.Millisecond)
 	creating <- struct{}{}
 	_, err := s.try(c)
@@ -130,11 +131,7 @@ func (s *stage) sendOne(c *clients.Command) *clients.Reply {
 
 // numbered are n messages with the bodies prefix-0, prefix-1 and so on.
 func numbered(prefix string, n int) []clients.Message {
-	messages := make([]clients.Message, n)
-	for i := range messages {
-		messages[i].Body = fmt.Sprintf("%s-%d", prefix, i)
-	}
-	return messages
+	return lists.Of(n, func(i int) clients.Message { return clients.Message{Body: fmt.Sprintf("%s-%d", prefix, i)} })
 }
 
 func (s *stage) receive(consumer string, most int, invisible time.Duration) []clients.Message {
@@ -184,8 +181,6 @@ func (s *stage) invisible(consumer string, m clients.Message, d time.Duration) {
 func (s *stage) eventually(what, name string, ok func([]clients.Message) bool) {
 	s.Helper()
 	for deadline := time.Now().Add(patience); !ok(s.on.seen(name)); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatalf("not within %v: %s; saw %+v", patience, what, s.on.seen(name))
-		}
+		require.False(s, time.Now().After(deadline), "not within %v: %s; saw %+v", patience, what, s.on.seen(name))
 	}
 }

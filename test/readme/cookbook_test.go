@@ -36,9 +36,7 @@ func blocks(t *testing.T, language string) (list []string) {
 
 func onlyOurs(t *testing.T) {
 	t.Helper()
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("only this server can do what the cookbook says")
-	}
+	peer.OnlyOurs(t, "only this server can do what the cookbook says")
 }
 
 // TestCookbookInGo runs the Go blocks, which are one test file.

@@ -54,9 +54,7 @@ SNIPPET
 func TestEmbeddingSnippet_Starts(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("only this server can be embedded")
-	}
+	peer.OnlyOurs(t, "only this server can be embedded")
 	out := goRun(t, "../..", strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "docs/reference/packages.md", "Embed the server"), 1))
 	assert.Contains(t, out, "address 127.0.0.1:", "printed")
 }

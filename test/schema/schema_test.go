@@ -44,9 +44,7 @@ func must(t *testing.T, err error) {
 }
 
 func TestAnswers_KeepToTheDescription(t *testing.T) {
-	if peer.TargetKind() != peer.Ours {
-		t.Skip("only this server has these routes")
-	}
+	peer.OnlyOurs(t, "only this server has these routes")
 	peer.RequireTools(t, "python3")
 	python, err := peer.Python(t.Context(), "requirements.txt")
 	must(t, err)

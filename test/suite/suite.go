@@ -7,16 +7,19 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
 	"os"
 	"runtime"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -110,6 +113,15 @@ func Sized[T any](short, full T) T {
 		return short
 	}
 	return full
+}
+
+// Setting returns the number in an environment variable, which must not be below least, or else the standard.
+func Setting(tb testing.TB, name string, standard, least int) int {
+	tb.Helper()
+	n, err := strconv.Atoi(cmp.Or(os.Getenv(name), strconv.Itoa(standard)))
+	require.NoError(tb, err, name)
+	require.AtLeast(tb, n, least, name)
+	return n
 }
 
 // Differs handles a check that only WheelMQ passes. It fails when WheelMQ

@@ -64,9 +64,8 @@ func TestRetries_RunToTheDeadLetter(t *testing.T) {
 	got := into[moved](t, s.post(t, "/test/clock/advance-until", m{"until": m{"topic": "%DLQ%billing"}, "limit": "5h"}))
 	dead := into[messageList](t, s.get(t, "/test/groups/billing/dlq"))
 	assert.True(t, dead.Total == 1 && string(dead.Messages[0].Body) == "poison", "dead letters: %+v", dead)
-	if calls.Load() != 17 || got.NowMs-begin < 4*hour+30*60_000 {
-		t.Errorf("the listener was called %d times in %v", calls.Load(), time.Duration(got.NowMs-begin)*time.Millisecond)
-	}
+	assert.Equal(t, calls.Load(), 17, "calls of the listener")
+	assert.AtLeast(t, got.NowMs-begin, 4*hour+30*60_000, "the retries took this many ms")
 }
 
 // TestBusy: a listener that does not return keeps the clock from going on.

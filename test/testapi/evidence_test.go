@@ -8,6 +8,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 )
@@ -30,15 +31,11 @@ func TestEvidence(t *testing.T) {
 	for _, d := range into[struct{ Differences []m }](t, s.get(t, "/test/differences")).Differences {
 		t.Logf("relied on: %v", d)
 	}
-	list := into[struct {
-		Exchanges []struct{ Name, Topic, Result, Server, Client string }
-	}](t, s.get(t, "/test/exchanges")).Exchanges
-	sends := 0
-	for _, x := range list {
-		if strings.HasPrefix(x.Name, "SEND_MESSAGE") && x.Topic == "orders" && x.Result == "SUCCESS" && x.Server == "broker" {
-			sends++
-		}
-	}
+	type row struct{ Name, Topic, Result, Server, Client string }
+	list := into[struct{ Exchanges []row }](t, s.get(t, "/test/exchanges")).Exchanges
+	sends := lists.Count(list, func(x row) bool {
+		return strings.HasPrefix(x.Name, "SEND_MESSAGE") && x.Topic == "orders" && x.Result == "SUCCESS" && x.Server == "broker"
+	})
 	assert.Equal(t, sends, 1, "sends among %+v", list)
 	table := s.get(t, "/test/exchanges?format=text")
 	asked := s.send(t, "GET", "/test/exchanges", nil, false, func(r *http.Request) { r.Header.Set("Accept", "text/plain") })

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
@@ -77,21 +78,11 @@ func TestHelp_EveryLineRuns(t *testing.T) {
 		lines++
 		line = strings.NewReplacer("timeout=10s", "timeout=10ms", "limit=5h", "limit=5h&timeout=10ms").Replace(line)
 		out, err := exec.CommandContext(t.Context(), "sh", "-c", line+` -s -w '\n%{http_code}'`).Output()
-		if err != nil {
-			t.Errorf("%s: %v", line, err)
-			continue
-		}
+		require.NoError(t, err, line)
 		at := strings.LastIndex(string(out), "\n")
 		body, status := string(out[:at]), string(out[at+1:])
-		switch status {
-		case "200", "201", "202", "204", "408", "409":
-		case "404":
-			if !strings.Contains(body, `"not-found"`) || strings.Contains(body, "lists what does") {
-				t.Errorf("%s: %s %s", line, status, body)
-			}
-		default:
-			t.Errorf("%s: %s %s", line, status, body)
-		}
+		absent := status == "404" && strings.Contains(body, `"not-found"`) && !strings.Contains(body, "lists what does")
+		assert.True(t, absent || slices.Contains([]string{"200", "201", "202", "204", "408", "409"}, status), "%s: %s %s", line, status, body)
 	}
 	assert.AtLeast(t, lines, 30, "only this many lines were found")
 }

@@ -36,9 +36,7 @@ func (s *server) send(t *testing.T, method, path string, body any, wrong bool, c
 	case string:
 		x.sent = []byte(body)
 	default:
-		var err error
-		x.sent, err = json.Marshal(body)
-		require.NoError(t, err)
+		x.sent = require.Value(json.Marshal(body))(t)
 	}
 	request := require.Value(http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTP+path, bytes.NewReader(x.sent)))(t)
 	if body != nil {

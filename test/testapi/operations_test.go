@@ -80,8 +80,7 @@ func TestParked(t *testing.T) {
 	}
 	c := wire.Dial(t, s.Broker)
 	const deleteTopic = 215
-	answer := c.Call(t, deleteTopic, map[string]string{"topic": "orders"}, nil)
-	require.Equal(t, answer.Code, wire.Success, "delete topic: %+v", answer)
+	c.Call(t, deleteTopic, map[string]string{"topic": "orders"}, nil).Must(t)
 	s.post(t, "/test/clock/advance?duration=2s", nil)
 	type list struct {
 		Total  int

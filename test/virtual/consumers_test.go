@@ -15,8 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
 
-func succeeds(*primitive.MessageExt) consumer.ConsumeResult { return consumer.ConsumeSuccess }
-
 // TestOrderly: a consumer in order holds what it is at work on in another place, and tries again
 // by itself after real time. Virtual time waits for both.
 func TestOrderly(t *testing.T) {
@@ -46,7 +44,7 @@ func TestOrderly(t *testing.T) {
 func TestTwoConsumers(t *testing.T) {
 	l := newLab(t)
 	var yielded atomic.Bool
-	first := l.push(succeeds, consumer.WithStrategy(func(g, id string, all []*primitive.MessageQueue, ids []string) []*primitive.MessageQueue {
+	first := l.push(goclient.Succeeds, consumer.WithStrategy(func(g, id string, all []*primitive.MessageQueue, ids []string) []*primitive.MessageQueue {
 		yielded.CompareAndSwap(false, len(all) > 1 && len(ids) > 1) // the retry topic has one queue
 		return consumer.AllocateByAveragely(g, id, all, ids)
 	}))
@@ -55,7 +53,7 @@ func TestTwoConsumers(t *testing.T) {
 		send(t, p, "x", level+1)
 	}
 	l.until(func() bool { return l.consumed() == 4 })
-	second := l.push(succeeds)
+	second := l.push(goclient.Succeeds)
 	await.Until(t, "the first member to give up queues", yielded.Load)
 	took := l.until(func() bool { return first.len()+second.len() == 16 })
 	assert.Equal(t, took, 30*time.Minute, "sixteen levels took")
@@ -66,8 +64,8 @@ func TestTwoConsumers(t *testing.T) {
 // nobody but the client knows, and the Go client is not asked.
 func TestBroadcast(t *testing.T) {
 	l := newLab(t)
-	first := l.push(succeeds, goclient.Broadcasting(t)...)
-	second := l.push(succeeds, goclient.Broadcasting(t)...)
+	first := l.push(goclient.Succeeds, goclient.Broadcasting(t)...)
+	second := l.push(goclient.Succeeds, goclient.Broadcasting(t)...)
 	p := l.producer()
 	for level := 1; level <= 5; level++ {
 		send(t, p, "x", level)
@@ -80,12 +78,11 @@ func TestBroadcast(t *testing.T) {
 // stood: the consumer connects again.
 func TestRestart(t *testing.T) {
 	l := newLab(t)
-	seen := l.push(fails)
+	seen := l.push(goclient.Fails)
 	send(t, l.producer(), "doomed", 0)
 	before := l.until(func() bool { return seen.len() == 5 && l.idle() })
 	l.Restart()
-	now := l.now().Sub(l.start)
-	require.Equal(t, now, before, "the clock went from %v to %v", before, now)
+	require.Equal(t, l.now().Sub(l.start), before, "the clock")
 	l.until(func() bool { return len(l.DLQ(group)) == 1 })
 	wantSixteenRetries(t, seen.all())
 }
@@ -94,14 +91,13 @@ func TestRestart(t *testing.T) {
 // retry is lost; what the power cut took of the consumers' progress comes twice.
 func TestKill(t *testing.T) {
 	l := newLab(t, wheelmqtest.SyncFlush())
-	seen := l.push(fails)
+	seen := l.push(goclient.Fails)
 	send(t, l.producer(), "doomed", 0)
 	before := l.until(func() bool { return seen.len() == 5 && l.idle() })
 	l.Kill()
-	now := l.now().Sub(l.start)
-	require.Equal(t, now, before, "the clock went from %v to %v", before, now)
+	require.Equal(t, l.now().Sub(l.start), before, "the clock")
 	// The first one waits half a minute for the answer to its pull.
-	l.push(fails)
+	l.push(goclient.Fails)
 	took := l.until(func() bool { return len(l.DLQ(group)) > 0 })
 	assert.Equal(t, took, 4*time.Hour+45*time.Minute+40*time.Second, "it took")
 }

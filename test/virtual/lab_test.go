@@ -9,7 +9,6 @@ import (
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
 	"github.com/apache/rocketmq-client-go/v2/consumer"
 	"github.com/apache/rocketmq-client-go/v2/primitive"
-	"github.com/apache/rocketmq-client-go/v2/producer"
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
@@ -65,21 +64,11 @@ func (l *lab) consumed() int64 {
 	return require.Value(l.inFlight().Consumed(l.t.Context(), group))(l.t)
 }
 
-func (l *lab) producer() rocketmq.Producer {
-	l.t.Helper()
-	p, err := rocketmq.NewProducer(producer.WithNameServer([]string{l.NameServerAddr()}), producer.WithInstanceName(l.t.Name()+" producer"),
-		producer.WithSendMsgTimeout(limit))
-	require.NoError(l.t, err)
-	require.NoError(l.t, p.Start())
-	l.t.Cleanup(func() { _ = p.Shutdown() })
-	return p
-}
+func (l *lab) producer() rocketmq.Producer { return goclient.Producer(l.t, l.NameServerAddr()) }
 
 func send(t *testing.T, p rocketmq.Producer, body string, level int) {
 	t.Helper()
-	m := primitive.NewMessage(topic, []byte(body))
-	m.WithDelayTimeLevel(level)
-	require.Value(p.SendSync(t.Context(), m))(t)
+	goclient.Send(t, p, primitive.NewMessage(topic, []byte(body)).WithDelayTimeLevel(level))
 }
 
 // attempt is one call of a handler.

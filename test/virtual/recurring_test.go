@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -41,7 +42,7 @@ func TestRecurring_AYearOfAMonthlyMessage(t *testing.T) {
 func TestRecurring_RetriesAndForwardedCopiesStartNoSeries(t *testing.T) {
 	l := newLab(t)
 	p := l.producer()
-	seen := l.push(fails, consumer.WithMaxReconsumeTimes(1))
+	seen := l.push(goclient.Fails, consumer.WithMaxReconsumeTimes(1))
 	put := func(properties map[string]string) {
 		m := primitive.NewMessage(topic, []byte("tick"))
 		m.WithProperties(properties)

@@ -9,6 +9,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/goclient"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // retryAfter are the delays of the sixteen retries: levels 3 to 18.
@@ -16,8 +18,6 @@ var retryAfter = []time.Duration{
 	10 * time.Second, 30 * time.Second, time.Minute, 2 * time.Minute, 3 * time.Minute, 4 * time.Minute, 5 * time.Minute, 6 * time.Minute,
 	7 * time.Minute, 8 * time.Minute, 9 * time.Minute, 10 * time.Minute, 20 * time.Minute, 30 * time.Minute, time.Hour, 2 * time.Hour,
 }
-
-func fails(*primitive.MessageExt) consumer.ConsumeResult { return consumer.ConsumeRetryLater }
 
 // want checks that the handler saw the message at its sixteen instants and no others.
 func wantSixteenRetries(t *testing.T, seen []attempt) {
@@ -28,16 +28,14 @@ func wantSixteenRetries(t *testing.T, seen []attempt) {
 		if i > 0 {
 			at += retryAfter[i-1]
 		}
-		if a.times != int32(i) || a.at != at {
-			t.Errorf("attempt %d has reconsumeTimes %d and comes after %v, want %v", i, a.times, a.at, at)
-		}
+		assert.Equal(t, a, attempt{"doomed", int32(i), at})
 	}
 }
 
 // TestSixteenRetries fails a message until it is a dead letter: 4 h 46 min 40 s of delays.
 func TestSixteenRetries(t *testing.T) {
 	l := newLab(t)
-	seen := l.push(fails)
+	seen := l.push(goclient.Fails)
 	begun := time.Now()
 	send(t, l.producer(), "doomed", 0)
 	took := l.until(func() bool { return len(l.DLQ(group)) == 1 })
@@ -52,14 +50,10 @@ func TestSixteenRetries(t *testing.T) {
 // TestAutoSkip does the same with nobody turning the clock.
 func TestAutoSkip(t *testing.T) {
 	l := newLab(t)
-	seen := l.push(fails)
+	seen := l.push(goclient.Fails)
 	l.time().SetAutoSkip(true)
 	send(t, l.producer(), "doomed", 0)
-	for deadline := time.Now().Add(limit); len(l.DLQ(group)) == 0; time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("no dead letter; the handler saw %v", seen.all())
-		}
-	}
+	suite.Eventually(t, limit, "a dead letter", func() bool { return len(l.DLQ(group)) > 0 })
 	wantSixteenRetries(t, seen.all())
 }
 
@@ -70,9 +64,7 @@ func TestSlowHandler(t *testing.T) {
 	seen := l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
 		before := l.now()
 		time.Sleep(300 * time.Millisecond)
-		if after := l.now(); !after.Equal(before) {
-			t.Errorf("attempt %d at %q was overtaken: %v passed", m.ReconsumeTimes, m.Body, after.Sub(before))
-		}
+		assert.Equal(t, l.now().Sub(before), 0, "attempt %d at %q was overtaken by", m.ReconsumeTimes, m.Body)
 		if string(m.Body) == "slow" && m.ReconsumeTimes < 2 {
 			return consumer.ConsumeRetryLater
 		}
@@ -90,18 +82,13 @@ func TestSlowHandler(t *testing.T) {
 	for _, a := range seen.all() {
 		got[a.body] = append(got[a.body], a.at)
 	}
-	for body, at := range want {
-		require.Equal(t, len(got[body]), len(at), "%q came at %v, want %v", body, got[body], at)
-		for i := range at {
-			assert.Equal(t, got[body][i], at[i], "%q came at %v, want %v", body, got[body], at)
-		}
-	}
+	assert.DeepEqual(t, got, want)
 }
 
 // TestExpiry: a message that always fails is retried only while it lives, and the clock does not wait for it afterwards.
 func TestExpiry(t *testing.T) {
 	l := newLab(t)
-	seen := l.push(fails)
+	seen := l.push(goclient.Fails)
 	m := primitive.NewMessage(topic, []byte("code"))
 	m.WithDelayTimeLevel(5)
 	m.WithProperty("WMQ_TTL", "1m")

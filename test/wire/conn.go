@@ -95,6 +95,14 @@ func (c *Conn) Call(tb testing.TB, code int, ext map[string]string, body []byte)
 	return answer
 }
 
+// MustCall is Call that ends the test unless the code is 0.
+func (c *Conn) MustCall(tb testing.TB, code int, ext map[string]string, body []byte) *Frame {
+	tb.Helper()
+	answer := c.Call(tb, code, ext, body)
+	require.Equal(tb, answer.Code, Success, "request %d with %v: %v", code, ext, answer)
+	return answer
+}
+
 // Do sends a request with a JSON header and waits for its answer.
 func (c *Conn) Do(ctx context.Context, code int, ext map[string]string, body []byte) (*Frame, error) {
 	return c.exchange(ctx, &Frame{Code: code, Ext: ext, Body: body}, (*Frame).Encode)
@@ -119,11 +127,8 @@ func (c *Conn) Oneway(code int, ext map[string]string, body []byte) error {
 // Answer responds to a request from the server.
 func (c *Conn) Answer(tb testing.TB, request *Frame, code int, remark string) {
 	tb.Helper()
-	b, err := (&Frame{Code: code, Flag: FlagResponse, Opaque: request.Opaque, Remark: remark}).Encode()
-	if err == nil {
-		err = c.Write(b)
-	}
-	require.NoError(tb, err)
+	b := require.Value((&Frame{Code: code, Flag: FlagResponse, Opaque: request.Opaque, Remark: remark}).Encode())(tb)
+	require.NoError(tb, c.Write(b))
 }
 
 // Write sends bytes as they are.

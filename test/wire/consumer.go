@@ -1,13 +1,11 @@
 package wire
 
 import (
-	"encoding/json"
+	"cmp"
 	"maps"
 	"strconv"
 	"testing"
 	"time"
-
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Queue names a message queue in JSON bodies.
@@ -38,13 +36,10 @@ func (c *Conn) Heartbeat(tb testing.TB, m Member) *Frame {
 		ExpressionType string   `json:"expressionType"`
 	}
 	subscriptions := []subscription{}
-	if m.ExpressionType == "" {
-		m.ExpressionType = "TAG"
-	}
 	for topic, expression := range m.Subscriptions {
 		subscriptions = append(subscriptions, subscription{
 			Topic: topic, SubString: expression, TagsSet: []string{}, CodeSet: []int{},
-			SubVersion: time.Now().UnixMilli(), ExpressionType: m.ExpressionType,
+			SubVersion: time.Now().UnixMilli(), ExpressionType: cmp.Or(m.ExpressionType, "TAG"),
 		})
 	}
 	body := map[string]any{
@@ -56,9 +51,7 @@ func (c *Conn) Heartbeat(tb testing.TB, m Member) *Frame {
 			"subscriptionDataSet": subscriptions,
 		}},
 	}
-	answer := c.Call(tb, Heartbeat, nil, mustJSON(tb, body))
-	require.Equal(tb, answer.Code, Success, "heartbeat of %s: %v", m.ClientID, answer)
-	return answer
+	return c.MustCall(tb, Heartbeat, nil, mustJSON(tb, body))
 }
 
 // HeartbeatProducer announces a producer (34).
@@ -67,8 +60,7 @@ func (c *Conn) HeartbeatProducer(tb testing.TB, clientID, group string) {
 	body := map[string]any{
 		"clientID": clientID, "consumerDataSet": []any{}, "producerDataSet": []any{map[string]any{"groupName": group}},
 	}
-	answer := c.Call(tb, Heartbeat, nil, mustJSON(tb, body))
-	require.Equal(tb, answer.Code, Success, "heartbeat of %s: %v", clientID, answer)
+	c.MustCall(tb, Heartbeat, nil, mustJSON(tb, body))
 }
 
 // Introduce makes a group and its retry topic known to a broker and leaves the
@@ -80,8 +72,7 @@ func Introduce(tb testing.TB, broker, group, topic string) {
 	defer c.Close()
 	const guest = "guest"
 	c.Heartbeat(tb, Member{ClientID: guest, Group: group, Subscriptions: map[string]string{topic: "*"}})
-	answer := c.Call(tb, UnregisterClient, map[string]string{"clientID": guest, "consumerGroup": group}, nil)
-	require.Equal(tb, answer.Code, Success, "unregister: %v", answer)
+	c.MustCall(tb, UnregisterClient, map[string]string{"clientID": guest, "consumerGroup": group}, nil)
 }
 
 // Commit stores a consumer offset (15).
@@ -101,16 +92,24 @@ func (c *Conn) QueryOffset(tb testing.TB, group, topic string, queueID int, extr
 	return c.Call(tb, QueryConsumerOffset, header, nil)
 }
 
+// Committed is the sum of a group's offsets on the first queues of a topic.
+func (c *Conn) Committed(tb testing.TB, group, topic string, queues int) (sum int64) {
+	tb.Helper()
+	for queue := range queues {
+		if answer := c.QueryOffset(tb, group, topic, queue, nil); answer.Code == Success {
+			sum += answer.Int64(tb, "offset")
+		}
+	}
+	return sum
+}
+
 // Lock asks for queue locks (41) and returns the queues that clientID now holds.
 func (c *Conn) Lock(tb testing.TB, group, clientID string, queues ...Queue) []Queue {
 	tb.Helper()
-	answer := c.Call(tb, LockBatchMQ, nil, lockBody(tb, group, clientID, queues))
 	var body struct {
 		Held []Queue `json:"lockOKMQSet"`
 	}
-	if err := json.Unmarshal(answer.Body, &body); err != nil || answer.Code != Success {
-		tb.Fatalf("lock: %v, %v, body %q", answer, err, answer.Body)
-	}
+	c.MustCall(tb, LockBatchMQ, nil, lockBody(tb, group, clientID, queues)).Decode(tb, &body)
 	return body.Held
 }
 
@@ -133,9 +132,7 @@ func (c *Conn) ConsumerIDs(tb testing.TB, group string) ([]string, *Frame) {
 		IDs []string `json:"consumerIdList"`
 	}
 	if answer.Code == Success {
-		if err := json.Unmarshal(answer.Body, &body); err != nil {
-			tb.Fatalf("consumers of %s: %v, body %q", group, err, answer.Body)
-		}
+		answer.Decode(tb, &body)
 	}
 	return body.IDs, answer
 }

@@ -1,10 +1,6 @@
 package wire
 
-import (
-	"testing"
-
-	"github.com/wheelmq/wheelmq/internal/testing/require"
-)
+import "testing"
 
 // UpdateSubscriptionGroup (200) creates or changes a subscription group.
 const UpdateSubscriptionGroup = 200
@@ -32,6 +28,5 @@ type Group struct {
 func (c *Conn) MustCreateGroup(tb testing.TB, g Group) {
 	tb.Helper()
 	g.Enabled, g.Broadcast, g.RetryQueues, g.WhichBroker = true, true, 1, 1
-	answer := c.Call(tb, UpdateSubscriptionGroup, nil, mustJSON(tb, g))
-	require.Equal(tb, answer.Code, Success, "create group %s: %v", g.Name, answer)
+	c.MustCall(tb, UpdateSubscriptionGroup, nil, mustJSON(tb, g))
 }

@@ -3,11 +3,12 @@ package wire
 import (
 	"encoding/binary"
 	"encoding/hex"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"net/netip"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 // Magic words of a stored message: v2 has a topic length of two bytes.
@@ -179,5 +180,7 @@ func Batch(items ...BatchItem) []byte {
 	return b
 }
 
-// errNoMessage is returned when an answer of code 0 carries no message.
-var errNoMessage = errors.New("wire: no message in the answer")
+// Bodies returns the bodies of messages as texts, in order.
+func Bodies(messages []Message) []string {
+	return lists.Map(messages, func(m Message) string { return string(m.Body) })
+}

@@ -1,10 +1,12 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
-	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -24,7 +26,6 @@ const (
 	BatchAckMessage     = 200151
 
 	NoMessage      = 208
-	PollingFull    = 209
 	PollingTimeout = 210
 )
 
@@ -50,23 +51,11 @@ type Pop struct {
 
 // Header is the header of POP_MESSAGE.
 func (p Pop) Header() map[string]string {
-	if p.MaxMsgNums == 0 {
-		p.MaxMsgNums = 32
-	}
-	if p.Invisible == 0 {
-		p.Invisible = time.Minute
-	}
-	if p.Expression == "" {
-		p.Expression = "*"
-	}
-	if p.ExpressionType == "" {
-		p.ExpressionType = "TAG"
-	}
 	header := map[string]string{
-		"consumerGroup": p.Group, "topic": p.Topic, "queueId": strconv.Itoa(p.QueueID), "maxMsgNums": strconv.Itoa(p.MaxMsgNums),
-		"invisibleTime": strconv.FormatInt(p.Invisible.Milliseconds(), 10), "pollTime": strconv.FormatInt(p.Poll.Milliseconds(), 10),
-		"bornTime": strconv.FormatInt(p.Born, 10), "initMode": "0", "exp": p.Expression, "expType": p.ExpressionType,
-		"order": strconv.FormatBool(p.Order),
+		"consumerGroup": p.Group, "topic": p.Topic, "queueId": strconv.Itoa(p.QueueID), "maxMsgNums": strconv.Itoa(cmp.Or(p.MaxMsgNums, 32)),
+		"invisibleTime": strconv.FormatInt(cmp.Or(p.Invisible, time.Minute).Milliseconds(), 10),
+		"pollTime":      strconv.FormatInt(p.Poll.Milliseconds(), 10), "bornTime": strconv.FormatInt(p.Born, 10), "initMode": "0",
+		"exp": cmp.Or(p.Expression, "*"), "expType": cmp.Or(p.ExpressionType, "TAG"), "order": strconv.FormatBool(p.Order),
 	}
 	if p.FromMax {
 		header["initMode"] = "1"
@@ -156,9 +145,7 @@ func (p *Popped) handle(m *Message) (string, error) {
 	listed := false
 	for one := range strings.SplitSeq(p.Ext["msgOffsetInfo"], ";") {
 		if rest, ok := strings.CutPrefix(one, queue); ok {
-			for offset := range strings.SplitSeq(rest, ",") {
-				listed = listed || offset == strconv.FormatInt(m.QueueOffset, 10)
-			}
+			listed = listed || slices.Contains(strings.Split(rest, ","), strconv.FormatInt(m.QueueOffset, 10))
 		}
 	}
 	if start == "" || !listed {
@@ -177,8 +164,9 @@ func (c *Conn) MustPop(tb testing.TB, p Pop) Popped {
 	return got
 }
 
-// handleHeader is the header of a request about a message.
-func (m *PoppedMessage) handleHeader() map[string]string {
+// HandleHeader is the header of a request about a message that was popped: AckMessage, and with
+// "invisibleTime" ChangeInvisibleTime.
+func (m *PoppedMessage) HandleHeader() map[string]string {
 	fields := m.Fields()
 	return map[string]string{
 		"consumerGroup": m.group, "topic": m.Stored, "queueId": fields[6], "offset": fields[7], "extraInfo": m.Handle,
@@ -188,13 +176,13 @@ func (m *PoppedMessage) handleHeader() map[string]string {
 // Ack acknowledges a message (200051).
 func (c *Conn) Ack(tb testing.TB, m PoppedMessage) *Frame {
 	tb.Helper()
-	return c.Call(tb, AckMessage, m.handleHeader(), nil)
+	return c.Call(tb, AckMessage, m.HandleHeader(), nil)
 }
 
 // ChangeInvisible makes a message invisible for d from now on (200053) and gives it its new handle.
 func (c *Conn) ChangeInvisible(tb testing.TB, m *PoppedMessage, d time.Duration) *Frame {
 	tb.Helper()
-	header := m.handleHeader()
+	header := m.HandleHeader()
 	header["invisibleTime"] = strconv.FormatInt(d.Milliseconds(), 10)
 	answer := c.Call(tb, ChangeInvisibleTime, header, nil)
 	if answer.Code == Success {
@@ -228,9 +216,7 @@ func (c *Conn) BatchAck(tb testing.TB, topic string, messages ...PoppedMessage) 
 		bits[at/8] = 1 << (at % 8)
 		acks = append(acks, ack{m.group, topic, m.Fields()[4], n[0], n[6], n[3], n[1], n[2], base64.StdEncoding.EncodeToString(bits)})
 	}
-	body, err := json.Marshal(map[string]any{"brokerName": "broker-a", "acks": acks})
-	require.NoError(tb, err)
-	return c.Call(tb, BatchAckMessage, nil, body)
+	return c.Call(tb, BatchAckMessage, nil, mustJSON(tb, map[string]any{"brokerName": "broker-a", "acks": acks}))
 }
 
 // Notify asks whether there is something to pop, and waits for it (200054).
@@ -242,27 +228,17 @@ func (c *Conn) Notify(ctx context.Context, p Pop) (*Frame, error) {
 func (c *Conn) Peek(tb testing.TB, p Pop) Popped {
 	tb.Helper()
 	header := p.Header()
-	for name := range header {
-		switch name {
-		case "consumerGroup", "topic", "queueId", "maxMsgNums":
-		default:
-			delete(header, name)
-		}
-	}
+	maps.DeleteFunc(header, func(name, _ string) bool {
+		return !slices.Contains([]string{"consumerGroup", "topic", "queueId", "maxMsgNums"}, name)
+	})
 	answer := c.Call(tb, PeekMessage, header, nil)
 	got := Popped{Frame: answer}
 	got.RestNum, _ = strconv.ParseInt(answer.Ext["restNum"], 10, 64)
-	messages, err := Messages(answer.Body)
-	require.NoError(tb, err)
-	for _, m := range messages {
+	for _, m := range require.Value(Messages(answer.Body))(tb) {
 		got.Messages = append(got.Messages, PoppedMessage{Message: m})
 	}
 	return got
 }
-
-// HandleHeader is the header of a request about a message that was popped: AckMessage, and with
-// "invisibleTime" ChangeInvisibleTime.
-func (m *PoppedMessage) HandleHeader() map[string]string { return m.handleHeader() }
 
 // Renewed builds the new handle from a ChangeInvisibleTime response header.
 func (m *PoppedMessage) Renewed(ext map[string]string) string {

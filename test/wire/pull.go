@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"context"
 	"strconv"
 	"testing"
@@ -33,12 +34,8 @@ type Pulled struct {
 // Pull asks for messages with the subscription in the request. A client that
 // is in no group can do so, because the broker creates the group.
 func (c *Conn) Pull(ctx context.Context, p Pull) (Pulled, error) {
-	if p.MaxMsgNums == 0 {
-		p.MaxMsgNums = 32
-	}
-	if p.ExpressionType == "" {
-		p.ExpressionType = "TAG"
-	}
+	p.MaxMsgNums = cmp.Or(p.MaxMsgNums, 32)
+	p.ExpressionType = cmp.Or(p.ExpressionType, "TAG")
 	if p.Subscription == "" && p.ExpressionType == "TAG" {
 		p.Subscription = "*"
 	}
@@ -99,9 +96,16 @@ func (c *Conn) PullAll(tb testing.TB, p Pull) []Message {
 // MaxOffset asks for the end of a queue (30); an unknown one has 0.
 func (c *Conn) MaxOffset(tb testing.TB, topic string, queueID int) int64 {
 	tb.Helper()
-	answer := c.Call(tb, GetMaxOffset, map[string]string{"topic": topic, "queueId": strconv.Itoa(queueID)}, nil)
-	require.Equal(tb, answer.Code, Success, "max offset of %s@%d: %v", topic, queueID, answer)
-	return answer.Int64(tb, "offset")
+	return c.MustCall(tb, GetMaxOffset, map[string]string{"topic": topic, "queueId": strconv.Itoa(queueID)}, nil).Int64(tb, "offset")
+}
+
+// Stored is the sum of the ends of a topic's first queues.
+func (c *Conn) Stored(tb testing.TB, topic string, queues int) (sum int64) {
+	tb.Helper()
+	for queue := range queues {
+		sum += c.MaxOffset(tb, topic, queue)
+	}
+	return sum
 }
 
 // Settle waits until a queue ends at end: the real broker appends to the

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 	"testing"
@@ -23,15 +24,9 @@ type Query struct {
 // Query sends QUERY_MESSAGE (12) and returns what was found, with the answer.
 func (c *Conn) Query(tb testing.TB, q Query) ([]Message, *Frame) {
 	tb.Helper()
-	if q.MaxNum == 0 {
-		q.MaxNum = 32
-	}
-	if q.End == 0 {
-		q.End = math.MaxInt64
-	}
 	header := map[string]string{
-		"topic": q.Topic, "key": q.Key, "maxNum": strconv.Itoa(q.MaxNum),
-		"beginTimestamp": strconv.FormatInt(q.Begin, 10), "endTimestamp": strconv.FormatInt(q.End, 10),
+		"topic": q.Topic, "key": q.Key, "maxNum": strconv.Itoa(cmp.Or(q.MaxNum, 32)),
+		"beginTimestamp": strconv.FormatInt(q.Begin, 10), "endTimestamp": strconv.FormatInt(cmp.Or(q.End, math.MaxInt64), 10),
 	}
 	if q.IndexType != "" {
 		header["indexType"] = q.IndexType
@@ -40,9 +35,7 @@ func (c *Conn) Query(tb testing.TB, q Query) ([]Message, *Frame) {
 		header["_UNIQUE_KEY_QUERY"] = q.Unique
 	}
 	answer := c.Call(tb, QueryMessage, header, nil)
-	messages, err := Messages(answer.Body)
-	require.NoError(tb, err)
-	return messages, answer
+	return require.Value(Messages(answer.Body))(tb), answer
 }
 
 // View reads a message by its CommitLog offset (33).
@@ -52,10 +45,15 @@ func (c *Conn) View(tb testing.TB, offset int64) (Message, *Frame) {
 	if answer.Code != Success {
 		return Message{}, answer
 	}
-	list, err := Messages(answer.Body)
-	if err == nil && len(list) != 1 {
-		err = errNoMessage
-	}
-	require.NoError(tb, err, "view of %d", offset)
+	list := require.Value(Messages(answer.Body))(tb)
+	require.Len(tb, list, 1, "view of %d", offset)
 	return list[0], answer
+}
+
+// MustView is View that ends the test unless the code is 0.
+func (c *Conn) MustView(tb testing.TB, offset int64) Message {
+	tb.Helper()
+	m, answer := c.View(tb, offset)
+	require.Equal(tb, answer.Code, Success, "view of %d: %v", offset, answer)
+	return m
 }

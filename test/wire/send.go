@@ -24,12 +24,8 @@ type Send struct {
 
 // Header is the header of SEND_MESSAGE_V2 (310) with its one-letter names.
 func (s Send) Header() map[string]string {
-	queues := s.DefaultQueues
-	if queues == 0 {
-		queues = 4
-	}
 	return map[string]string{
-		"a": "wire", "b": s.Topic, "c": "TBW102", "d": strconv.Itoa(queues), "e": strconv.Itoa(s.QueueID),
+		"a": "wire", "b": s.Topic, "c": "TBW102", "d": strconv.Itoa(cmp.Or(s.DefaultQueues, 4)), "e": strconv.Itoa(s.QueueID),
 		"f": strconv.Itoa(s.SysFlag), "g": strconv.FormatInt(cmp.Or(s.Born, time.Now()).UnixMilli(), 10), "h": strconv.Itoa(s.Flag),
 		"i": s.Properties, "j": "0", "k": "false", "m": "false",
 	}
@@ -53,8 +49,7 @@ type Sent struct {
 // MustSend stores a message and ends the test unless the code is 0.
 func (c *Conn) MustSend(tb testing.TB, s Send) Sent {
 	tb.Helper()
-	answer := c.Send(tb, s)
-	require.Equal(tb, answer.Code, Success, "send to %s: %v", s.Topic, answer)
+	answer := c.MustCall(tb, SendMessageV2, s.Header(), s.Body)
 	sent := Sent{
 		MsgID:       answer.Ext["msgId"],
 		QueueID:     answer.Int(tb, "queueId"),

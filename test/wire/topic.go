@@ -1,11 +1,10 @@
 package wire
 
 import (
-	"encoding/json"
 	"strconv"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 )
 
 // Topic is a topic's configuration as UPDATE_AND_CREATE_TOPIC (17) takes it.
@@ -21,6 +20,11 @@ type Topic struct {
 // CreateTopic sends t and returns the answer.
 func (c *Conn) CreateTopic(tb testing.TB, t Topic) *Frame {
 	tb.Helper()
+	return c.Call(tb, CreateTopic, t.Header(), nil)
+}
+
+// Header returns the fields of the request that creates the topic.
+func (t Topic) Header() map[string]string {
 	ext := map[string]string{
 		"topic": t.Name, "defaultTopic": "TBW102", "readQueueNums": strconv.Itoa(t.Read),
 		"writeQueueNums": strconv.Itoa(t.Write), "perm": strconv.Itoa(t.Perm),
@@ -29,14 +33,23 @@ func (c *Conn) CreateTopic(tb testing.TB, t Topic) *Frame {
 	if t.Attributes != "" {
 		ext["attributes"] = t.Attributes
 	}
-	return c.Call(tb, CreateTopic, ext, nil)
+	return ext
 }
 
 // MustCreateTopic makes a readable and writable topic of n queues.
 func (c *Conn) MustCreateTopic(tb testing.TB, name string, n int) {
 	tb.Helper()
-	answer := c.CreateTopic(tb, Topic{Name: name, Read: n, Write: n, Perm: ReadWrite})
-	require.Equal(tb, answer.Code, Success, "create topic %s: %v", name, answer)
+	c.CreateTopic(tb, Topic{Name: name, Read: n, Write: n, Perm: ReadWrite}).Must(tb)
+}
+
+// Fill makes a topic of one queue that holds n messages.
+func (c *Conn) Fill(tb testing.TB, topic string, n int) {
+	tb.Helper()
+	c.MustCreateTopic(tb, topic, 1)
+	for range n {
+		c.MustSend(tb, Send{Topic: topic, Body: []byte("x")})
+	}
+	c.Settle(tb, topic, 0, int64(n))
 }
 
 // Route is the answer of a name server about a topic.
@@ -60,9 +73,18 @@ func (c *Conn) Route(tb testing.TB, topic string) (Route, *Frame) {
 	answer := c.Call(tb, GetRouteByTopic, map[string]string{"topic": topic, "acceptStandardJsonOnly": "true"}, nil)
 	var route Route
 	if answer.Code == Success {
-		if err := json.Unmarshal(answer.Body, &route); err != nil {
-			tb.Fatalf("route of %s: %v, body %q", topic, err, answer.Body)
-		}
+		answer.Decode(tb, &route)
 	}
 	return route, answer
+}
+
+// AwaitRoute waits until a name server has a topic's route.
+func (c *Conn) AwaitRoute(tb testing.TB, topic string) (route Route) {
+	tb.Helper()
+	await.Until(tb, "the route of "+topic, func() bool {
+		var answer *Frame
+		route, answer = c.Route(tb, topic)
+		return answer.Code == Success
+	})
+	return route
 }

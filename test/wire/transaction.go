@@ -5,6 +5,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Request codes of transactions.
@@ -83,10 +85,8 @@ func (c *Conn) Question(tb testing.TB, group string, within time.Duration) (q Qu
 			if f.Code != CheckTransactionState {
 				continue
 			}
-			messages, err := Messages(f.Body)
-			if err != nil || len(messages) != 1 {
-				tb.Fatalf("the body of a question: %d messages, %v", len(messages), err)
-			}
+			messages := require.Value(Messages(f.Body))(tb)
+			require.Len(tb, messages, 1, "the body of a question")
 			return Question{
 				Half: Half{Group: group, UniqKey: f.Ext["msgId"], QueueOffset: f.Int64(tb, "tranStateTableOffset"),
 					CommitLogOffset: f.Int64(tb, "commitLogOffset")},

@@ -64,10 +64,7 @@ func TestFrame_BothHeadersComeBack(t *testing.T) {
 	encoded := require.Value(f.Encode())(t)
 	for name, b := range map[string][]byte{"JSON": encoded, "binary": f.EncodeBinary()} {
 		got, err := ReadFrame(bytes.NewReader(b))
-		if err != nil {
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
+		require.NoError(t, err, name)
 		if got.Code != f.Code || got.Flag != f.Flag || got.Opaque != f.Opaque || got.Remark != f.Remark ||
 			!maps.Equal(got.Ext, f.Ext) || !bytes.Equal(got.Body, f.Body) {
 			t.Errorf("%s: %+v, want %+v", name, got, f)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
 
@@ -45,18 +46,12 @@ func (g *Group) NameServers() []string {
 }
 
 // Endpoints returns the gRPC addresses of a combined cluster.
-func (g *Group) Endpoints() (addrs []string) {
-	for _, n := range g.Controllers {
-		addrs = append(addrs, fmt.Sprintf("%s:%d", n.IP, proxyPort))
-	}
-	return addrs
+func (g *Group) Endpoints() []string {
+	return lists.Map(g.Controllers, func(n *Node) string { return fmt.Sprintf("%s:%d", n.IP, proxyPort) })
 }
 
 func (n *Node) addrOf(part peer.Part) string { return fmt.Sprintf("%s:%d", n.IP, ports[part]) }
 
-func addrsOf(part peer.Part, nodes []*Node) (addrs []string) {
-	for _, n := range nodes {
-		addrs = append(addrs, n.addrOf(part))
-	}
-	return addrs
+func addrsOf(part peer.Part, nodes []*Node) []string {
+	return lists.Map(nodes, func(n *Node) string { return n.addrOf(part) })
 }

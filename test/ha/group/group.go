@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/lab"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -71,9 +72,7 @@ type Group struct {
 func Start(tb testing.TB, opts Options) *Group {
 	tb.Helper()
 	g := &Group{Network: lab.NewNetwork(tb), BrokerName: Name, tb: tb, opts: opts, nodes: new([]*Node)}
-	var err error
-	g.Dir, err = os.MkdirTemp("", "wheelmq-group-")
-	require.NoError(g.tb, err)
+	g.Dir = require.Value(os.MkdirTemp("", "wheelmq-group-"))(tb)
 	tb.Cleanup(func() {
 		if tb.Failed() {
 			tb.Logf("the servers' output and stores are in %s", g.Dir)
@@ -196,20 +195,9 @@ func (g *Group) Await(what string, try func() error) {
 	}
 }
 
-// Addrs returns the nodes' addresses.
-func Addrs(nodes []*Node) (addrs []string) {
-	for _, n := range nodes {
-		addrs = append(addrs, n.Addr)
-	}
-	return addrs
-}
-
 // Hosts returns the nodes' hosts.
-func Hosts(nodes ...*Node) (hosts []*lab.Host) {
-	for _, n := range nodes {
-		hosts = append(hosts, n.Host)
-	}
-	return hosts
+func Hosts(nodes ...*Node) []*lab.Host {
+	return lists.Map(nodes, func(n *Node) *lab.Host { return n.Host })
 }
 
 // Without returns all nodes but one.

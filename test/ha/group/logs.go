@@ -62,9 +62,7 @@ func (g *Group) ForgetLog(before int64) { g.logStart = before }
 // LogFiles returns the paths of the broker's log files, oldest first.
 func (n *Node) LogFiles() []string {
 	n.group.tb.Helper()
-	files, err := filepath.Glob(filepath.Join(n.Store, "commitlog", "0*"))
-	require.NoError(n.group.tb, err)
-	return files
+	return require.Value(filepath.Glob(filepath.Join(n.Store, "commitlog", "0*")))(n.group.tb)
 }
 
 // logFile returns the file that begins at the log offset start, up to the log offset end.

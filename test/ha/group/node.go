@@ -41,8 +41,7 @@ func (n *Node) Start() {
 	if n.Running() {
 		return
 	}
-	args, err := n.part.Command(g.tb.Context(), n.Kind, n.Home, n.Conf)
-	require.NoError(g.tb, err)
+	args := require.Value(n.part.Command(g.tb.Context(), n.Kind, n.Home, n.Conf))(g.tb)
 	if n.Kind == peer.Ours {
 		args[0] = cmp.Or(n.Binary, g.opts.Binary, args[0])
 	}
@@ -113,25 +112,18 @@ func (n *Node) signal(s os.Signal) {
 // CopyStore copies the store to a new directory.
 func (n *Node) CopyStore(to string) {
 	n.group.tb.Helper()
-	_, err := n.group.run("cp", "--archive", "--sparse=always", n.Store, to)
-	require.NoError(n.group.tb, err)
+	require.Value(n.group.run("cp", "--archive", "--sparse=always", n.Store, to))(n.group.tb)
 }
 
 // WheelMQ runs a command of WheelMQ on the test's host and returns its output.
 func (g *Group) WheelMQ(args ...string) string {
 	g.tb.Helper()
-	out, err := g.TryWheelMQ(args...)
-	require.NoError(g.tb, err)
-	return out
+	return require.Value(g.TryWheelMQ(args...))(g.tb)
 }
 
 // TryWheelMQ is WheelMQ for a command that may fail.
 func (g *Group) TryWheelMQ(args ...string) (string, error) {
-	bin, err := peer.Binary()
-	if err != nil {
-		return "", err
-	}
-	return g.run(bin, args...)
+	return g.run(require.Value(peer.Binary())(g.tb), args...)
 }
 
 func (g *Group) run(program string, args ...string) (string, error) {
@@ -165,7 +157,6 @@ func (n *Node) checkAlive() {
 func (n *Node) outputFile() string { return n.Home + ".log" }
 
 func (n *Node) lastOutput() []byte {
-	out, err := os.ReadFile(n.outputFile())
-	require.NoError(n.group.tb, err)
+	out := require.Value(os.ReadFile(n.outputFile()))(n.group.tb)
 	return out[max(0, len(out)-2000):]
 }

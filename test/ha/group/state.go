@@ -129,7 +129,7 @@ func (g *Group) InSync() (master *Node, err error) {
 			return nil, fmt.Errorf("%s (%s) is not in sync: %+v", b, b.Addr, state)
 		}
 	}
-	i := slices.Index(Addrs(g.Brokers), state.MasterAddress)
+	i := slices.IndexFunc(g.Brokers, func(b *Node) bool { return b.Addr == state.MasterAddress })
 	if i < 0 {
 		return nil, fmt.Errorf("the group has no master: %+v", state)
 	}

@@ -1,12 +1,13 @@
 package lab
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Disk is a small file system in memory.
@@ -19,8 +20,8 @@ type Disk struct {
 func Mount(tb testing.TB, dir string, megabytes int) *Disk {
 	tb.Helper()
 	needNamespaces(tb)
-	must(tb, run("", "mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", megabytes), "disk", dir))
-	tb.Cleanup(func() { must(tb, run("", "umount", "--lazy", dir)) })
+	require.NoError(tb, run("", "mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", megabytes), "disk", dir))
+	tb.Cleanup(func() { require.NoError(tb, run("", "umount", "--lazy", dir)) })
 	return &Disk{tb: tb, ballast: filepath.Join(dir, "ballast")}
 }
 
@@ -28,18 +29,16 @@ func Mount(tb testing.TB, dir string, megabytes int) *Disk {
 func (d *Disk) Fill() {
 	d.tb.Helper()
 	f, err := os.OpenFile(d.ballast, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	must(d.tb, err)
+	require.NoError(d.tb, err)
 	defer f.Close()
 	for block := make([]byte, 1<<20); err == nil; {
 		_, err = f.Write(block)
 	}
-	if !errors.Is(err, syscall.ENOSPC) {
-		must(d.tb, err)
-	}
+	require.ErrorIs(d.tb, err, syscall.ENOSPC)
 }
 
 // Free undoes Fill.
 func (d *Disk) Free() {
 	d.tb.Helper()
-	must(d.tb, os.RemoveAll(d.ballast))
+	require.NoError(d.tb, os.RemoveAll(d.ballast))
 }

@@ -16,8 +16,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // insideEnv marks the run of the test binary inside the namespaces.
@@ -102,9 +100,4 @@ func needNamespaces(tb testing.TB) {
 	if errUnavailable != nil {
 		tb.Skipf("this test needs Linux with user and network namespaces, unshare and ip: %v", errUnavailable)
 	}
-}
-
-func must(tb testing.TB, err error) {
-	tb.Helper()
-	require.NoError(tb, err, "lab")
 }

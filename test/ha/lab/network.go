@@ -6,6 +6,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // maxHosts includes the test's own host.
@@ -52,9 +55,8 @@ func NewNetwork(tb testing.TB) *Network {
 // AddHost creates a host.
 func (n *Network) AddHost() *Host {
 	n.tb.Helper()
-	if n.hosts++; n.hosts > maxHosts {
-		n.tb.Fatalf("lab: a network has at most %d hosts", maxHosts)
-	}
+	n.hosts++
+	require.AtMost(n.tb, n.hosts, maxHosts, "hosts of a network")
 	h := n.host(n.hosts)
 	h.device, h.namespace = "eth0", fmt.Sprintf("net%dhost%d", n.id, n.hosts)
 	n.Client.ip("netns add " + h.namespace)
@@ -92,11 +94,7 @@ func (n *Network) configure(h *Host) {
 // Drop discards the packets from one host to others. The opposite direction stays open.
 func (n *Network) Drop(from *Host, to ...*Host) {
 	n.tb.Helper()
-	var commands []string
-	for _, h := range to {
-		commands = append(commands, from.neighbour(h, nobody))
-	}
-	from.ip(commands...)
+	from.ip(lists.Map(to, func(h *Host) string { return from.neighbour(h, nobody) })...)
 	n.cuts[from] = append(n.cuts[from], to...)
 }
 
@@ -113,11 +111,7 @@ func (n *Network) Cut(h *Host, others ...*Host) {
 func (n *Network) Heal() {
 	n.tb.Helper()
 	for from, to := range n.cuts {
-		var commands []string
-		for _, h := range to {
-			commands = append(commands, from.neighbour(h, h.mac))
-		}
-		from.ip(commands...)
+		from.ip(lists.Map(to, func(h *Host) string { return from.neighbour(h, h.mac) })...)
 	}
 	clear(n.cuts)
 }
@@ -129,7 +123,7 @@ func (h *Host) neighbour(other *Host, mac string) string {
 // ip runs commands of ip(8) on the host.
 func (h *Host) ip(commands ...string) {
 	h.tb.Helper()
-	must(h.tb, run(strings.Join(commands, "\n")+"\n", h.command("ip", "-batch", "-")...))
+	require.NoError(h.tb, run(strings.Join(commands, "\n")+"\n", h.command("ip", "-batch", "-")...))
 }
 
 // command returns the command line that runs args on the host, under the same pid.

@@ -3,6 +3,8 @@ package lab
 import (
 	"os"
 	"os/exec"
+
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // Process is a program that runs on a host.
@@ -16,12 +18,12 @@ type Process struct {
 func (h *Host) Start(dir, output string, args ...string) *Process {
 	h.tb.Helper()
 	out, err := os.OpenFile(output, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
-	must(h.tb, err)
+	require.NoError(h.tb, err)
 	defer out.Close()
 	args = h.command(args...)
 	p := &Process{cmd: exec.Command(args[0], args[1:]...), done: make(chan struct{})}
 	p.cmd.Dir, p.cmd.Stdout, p.cmd.Stderr = dir, out, out
-	must(h.tb, p.cmd.Start())
+	require.NoError(h.tb, p.cmd.Start())
 	go func() {
 		p.err = p.cmd.Wait()
 		close(p.done)

@@ -5,7 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"strconv"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq/test/ha/group"
@@ -57,34 +57,48 @@ func (p *puller) takeQueue(ctx context.Context, c *wire.Conn) error {
 	if !bytes.Contains(answer.Body, []byte(Topic)) {
 		return fmt.Errorf("queue %d is not locked: %s", p.queue, answer.Body)
 	}
-	answer, err = call(ctx, c, wire.QueryConsumerOffset, p.offsetHeader(), nil)
-	if err != nil && (answer == nil || answer.Code != wire.QueryNotFound) {
-		return err
-	}
-	p.offset = number(answer, "offset")
-	return nil
+	p.offset, err = committed(ctx, c, p.request())
+	return err
 }
 
-func (p *puller) offsetHeader() map[string]string {
-	return map[string]string{"consumerGroup": p.group, "topic": Topic, "queueId": strconv.Itoa(p.queue)}
+func (p *puller) request() wire.Pull {
+	return wire.Pull{Group: p.group, Topic: Topic, QueueID: p.queue, Offset: p.offset, Suspend: longPoll}
+}
+
+// committed returns a group's offset in the queue of a pull, or 0.
+func committed(ctx context.Context, c *wire.Conn, p wire.Pull) (int64, error) {
+	answer, err := call(ctx, c, wire.QueryConsumerOffset, wire.Fields("consumerGroup=%s topic=%s queueId=%d", p.Group, p.Topic, p.QueueID), nil)
+	if err != nil && (answer == nil || answer.Code != wire.QueryNotFound) {
+		return 0, err
+	}
+	return number(answer, "offset"), nil
+}
+
+// commit commits the offset at which a pull begins.
+func commit(ctx context.Context, c *wire.Conn, p wire.Pull) error {
+	header := wire.Fields("consumerGroup=%s topic=%s queueId=%d commitOffset=%d", p.Group, p.Topic, p.QueueID, p.Offset)
+	_, err := call(ctx, c, wire.UpdateConsumerOffset, header, nil)
+	return err
+}
+
+// pull makes an error of an answer that does not say where to go on.
+func pull(ctx context.Context, c *wire.Conn, p wire.Pull) (wire.Pulled, error) {
+	got, err := c.Pull(ctx, p)
+	if err == nil && !slices.Contains([]int{wire.Success, wire.PullNotFound, wire.PullRetryImmediately, wire.PullOffsetMoved}, got.Code) {
+		err = fmt.Errorf("pull: %v", got.Frame)
+	}
+	return got, err
 }
 
 func (p *puller) pull(ctx context.Context, c *wire.Conn) error {
-	got, err := c.Pull(ctx, wire.Pull{Group: p.group, Topic: Topic, QueueID: p.queue, Offset: p.offset, Suspend: longPoll})
+	got, err := pull(ctx, c, p.request())
 	at := time.Now()
 	if err != nil {
 		return err
 	}
-	switch got.Code {
-	case wire.Success, wire.PullNotFound, wire.PullRetryImmediately, wire.PullOffsetMoved:
-		p.offset = got.NextBeginOffset
-	default:
-		return fmt.Errorf("pull: %v", got.Frame)
-	}
+	p.offset = got.NextBeginOffset
 	if len(got.Messages) > 0 {
-		header := p.offsetHeader()
-		header["commitOffset"] = strconv.FormatInt(p.offset, 10)
-		_, err = call(ctx, c, wire.UpdateConsumerOffset, header, nil)
+		err = commit(ctx, c, p.request())
 	}
 	for _, m := range got.Messages {
 		p.recordDelivery(p.group, delivery(m, at, err == nil))
@@ -106,11 +120,6 @@ type popper struct {
 	group   string
 	random  *rand.Rand
 	dropped map[string]bool
-}
-
-// consume is a session.
-func (p *popper) consume(_ context.Context, c *wire.Conn) (func(context.Context) error, error) {
-	return func(ctx context.Context) error { return p.pop(ctx, c) }, nil
 }
 
 func (p *popper) pop(ctx context.Context, c *wire.Conn) error {

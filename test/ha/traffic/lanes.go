@@ -7,7 +7,6 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -38,8 +37,7 @@ func (t *Traffic) setUpLanes() {
 		c.MustCreateGroup(t.tb, wire.Group{Name: name})
 	}
 	for _, name := range []string{gray, blue} {
-		answer := c.Call(t.tb, wire.UpdateSubscriptionGroup, nil, laneRequest(name, "closed"))
-		require.Equal(t.tb, answer.Code, wire.Success, "create the lane %s: %v", name, answer)
+		c.MustCall(t.tb, wire.UpdateSubscriptionGroup, nil, laneRequest(name, "closed"))
 	}
 }
 
@@ -139,30 +137,18 @@ type lanePuller struct {
 	request wire.Pull
 }
 
-func (p *lanePuller) header() map[string]string {
-	return map[string]string{"consumerGroup": p.request.Group, "topic": p.request.Topic, "queueId": strconv.Itoa(p.request.QueueID)}
-}
-
 // consume is a session.
 func (p *lanePuller) consume(ctx context.Context, c *wire.Conn) (func(context.Context) error, error) {
-	answer, err := call(ctx, c, wire.QueryConsumerOffset, p.header(), nil)
-	if err != nil && (answer == nil || answer.Code != wire.QueryNotFound) {
-		return nil, err
-	}
-	p.request.Offset, p.request.Suspend = number(answer, "offset"), time.Second
-	return func(ctx context.Context) error { return p.pull(ctx, c) }, nil
+	offset, err := committed(ctx, c, p.request)
+	p.request.Offset, p.request.Suspend = offset, time.Second
+	return func(ctx context.Context) error { return p.pull(ctx, c) }, err
 }
 
 func (p *lanePuller) pull(ctx context.Context, c *wire.Conn) error {
 	began, slow := time.Now(), p.request.Group == laneGroup(gray)
-	got, err := c.Pull(ctx, p.request)
+	got, err := pull(ctx, c, p.request)
 	if err != nil {
 		return err
-	}
-	switch got.Code {
-	case wire.Success, wire.PullNotFound, wire.PullRetryImmediately, wire.PullOffsetMoved:
-	default:
-		return fmt.Errorf("pull: %v", got.Frame)
 	}
 	var deliveries []history.LaneDelivery
 	for _, m := range got.Messages {
@@ -178,12 +164,11 @@ func (p *lanePuller) pull(ctx context.Context, c *wire.Conn) error {
 	if slow {
 		pause(ctx, batchPause)
 	}
-	if err == nil && got.NextBeginOffset != p.request.Offset {
-		header := p.header()
-		header["commitOffset"] = strconv.FormatInt(got.NextBeginOffset, 10)
-		_, err = call(ctx, c, wire.UpdateConsumerOffset, header, nil)
-	}
+	moved := got.NextBeginOffset != p.request.Offset
 	p.request.Offset = got.NextBeginOffset
+	if err == nil && moved {
+		err = commit(ctx, c, p.request)
+	}
 	for i := range deliveries {
 		deliveries[i].Confirmed = err == nil && time.Since(began) < inTime
 	}

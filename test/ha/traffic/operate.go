@@ -120,7 +120,8 @@ func (o *operator) script(name string) []request {
 	type header = map[string]string
 	of := func(kind string) history.Subject { return history.Subject{Kind: kind, Name: name} }
 	serial := o.serial.Add(1)
-	retries, queueCount := fmt.Sprint(serial), fmt.Sprint(1+serial%7)
+	retries, queueCount := fmt.Sprint(serial), int(1+serial%7)
+	topic := wire.Topic{Name: name, Read: queueCount, Write: queueCount, Perm: wire.ReadWrite}
 	send := wire.Send{Topic: name}.Header()
 	user := func(code int32, status string) request {
 		body := fmt.Sprintf(`{"username":%q,"password":"password","userStatus":%q}`, name, status)
@@ -134,10 +135,7 @@ func (o *operator) script(name string) []request {
 	script := []request{
 		user(remoting.AuthCreateUser, "enable"),
 		{wire.UpdateSubscriptionGroup, nil, fmt.Sprintf(`{"groupName":%q,"retryMaxTimes":%s}`, name, retries), values{of(groupKind): retries}},
-		{wire.CreateTopic, header{
-			"topic": name, "defaultTopic": "TBW102", "readQueueNums": queueCount, "writeQueueNums": queueCount, "perm": "6",
-			"topicFilterType": "SINGLE_TAG", "topicSysFlag": "0", "order": "false",
-		}, "", values{of(topicKind): queueCount}},
+		{wire.CreateTopic, topic.Header(), "", values{of(topicKind): fmt.Sprint(queueCount)}},
 		{wire.SendMessageV2, send, "first", values{of(messagesKind): "1"}},
 		{wire.SendMessageV2, send, "second", values{of(messagesKind): "2"}},
 		reset("2"),

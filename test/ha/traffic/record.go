@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/ha/history"
 )
 
@@ -72,15 +73,10 @@ func (r *record) seal() {
 }
 
 // Served returns the sends that began after a time and were acknowledged by the master in the route.
-func (r *record) Served(since time.Time) (sends []history.Send) {
+func (r *record) Served(since time.Time) []history.Send {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, s := range r.served {
-		if s.Began.After(since) {
-			sends = append(sends, s)
-		}
-	}
-	return sends
+	return lists.Where(r.served, func(s history.Send) bool { return s.Began.After(since) })
 }
 
 // FirstAcknowledged returns the time of the first SEND_OK, from any broker, for a send that began after a time.

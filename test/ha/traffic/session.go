@@ -130,7 +130,7 @@ type router struct {
 func (c *clients) startRouter(g *group.Group, topic string) *router {
 	r := &router{parent: c.ctx, topic: topic, brokerName: g.BrokerName, addr: g.Brokers[0].Addr}
 	r.current, r.outdate = context.WithCancel(c.ctx)
-	c.start("route of "+g.BrokerName, inTurn(c.ctx, g.NameServers()), r.poll)
+	c.start("route of "+g.BrokerName, inTurn(c.ctx, g.NameServers()), stepping(r.poll))
 	return r
 }
 
@@ -141,26 +141,24 @@ func (r *router) master() (string, context.Context) {
 	return r.addr, r.current
 }
 
-// poll is a session with the name server.
-func (r *router) poll(_ context.Context, c *wire.Conn) (func(context.Context) error, error) {
-	return func(ctx context.Context) error {
-		pause(ctx, routeEvery)
-		ctx, cancel := context.WithTimeout(ctx, dialTimeout) // another name server may answer
-		defer cancel()
-		header := map[string]string{"topic": r.topic, "acceptStandardJsonOnly": "true"}
-		answer, err := call(ctx, c, wire.GetRouteByTopic, header, nil)
-		if err != nil {
-			return err
-		}
-		var route wire.Route
-		err = json.Unmarshal(answer.Body, &route)
-		for _, b := range route.Brokers {
-			if b.BrokerName == r.brokerName {
-				r.follow(b.Addrs["0"])
-			}
-		}
+// poll asks a name server.
+func (r *router) poll(ctx context.Context, c *wire.Conn) error {
+	pause(ctx, routeEvery)
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout) // another name server may answer
+	defer cancel()
+	header := map[string]string{"topic": r.topic, "acceptStandardJsonOnly": "true"}
+	answer, err := call(ctx, c, wire.GetRouteByTopic, header, nil)
+	if err != nil {
 		return err
-	}, nil
+	}
+	var route wire.Route
+	err = json.Unmarshal(answer.Body, &route)
+	for _, b := range route.Brokers {
+		if b.BrokerName == r.brokerName {
+			r.follow(b.Addrs["0"])
+		}
+	}
+	return err
 }
 
 func (r *router) follow(addr string) {

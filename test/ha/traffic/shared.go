@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -76,10 +75,7 @@ func (p *sharedPuller) pull(ctx context.Context, c *wire.Conn) error {
 		p.update(func(h *history.History) { h.Shared.Deliveries = append(h.Shared.Deliveries, delivery(m, at, true)) })
 	}
 	// A drain waits for this offset.
-	_, err = call(ctx, c, wire.UpdateConsumerOffset, map[string]string{
-		"consumerGroup": push, "topic": sharedTopic, "queueId": "0", "commitOffset": strconv.FormatInt(p.offset, 10),
-	}, nil)
-	return err
+	return commit(ctx, c, wire.Pull{Group: push, Topic: sharedTopic, Offset: p.offset})
 }
 
 // sharedProducer sends timers to one group, and replaces and cancels those that went to either.

@@ -144,7 +144,7 @@ func (t *Traffic) startConsumers(master target) {
 		t.addConsumer(name, name != pop)
 		if name == pop || name == popOrdered {
 			p := &popper{Traffic: t, group: name, random: t.newRandom(), dropped: make(map[string]bool)}
-			t.others.start(name, master, p.consume)
+			t.others.start(name, master, stepping(p.pop))
 			continue
 		}
 		for queue := range queues {

@@ -28,13 +28,10 @@ func (t *Traffic) startWitnesses() {
 	}
 	for _, b := range t.brokers.Brokers {
 		next := slices.Clone(witnessed)
-		t.others.start("witness at "+b.Name, fixed(t.others.ctx, b.Addr),
-			func(_ context.Context, c *wire.Conn) (func(context.Context) error, error) {
-				return func(ctx context.Context) error {
-					pause(ctx, batchPause)
-					return t.witness(ctx, c, b.Name, next)
-				}, nil
-			})
+		t.others.start("witness at "+b.Name, fixed(t.others.ctx, b.Addr), stepping(func(ctx context.Context, c *wire.Conn) error {
+			pause(ctx, batchPause)
+			return t.witness(ctx, c, b.Name, next)
+		}))
 	}
 }
 

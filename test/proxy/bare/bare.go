@@ -61,17 +61,13 @@ func New(tb testing.TB, conn *grpc.ClientConn) *Client {
 // Call makes a unary call of c, such as c.QueryRoute.
 func Call[Req, Resp any](c *Client, rpc func(context.Context, Req, ...grpc.CallOption) (Resp, error), req Req) Resp {
 	c.tb.Helper()
-	resp, err := rpc(c.Context, req)
-	require.NoError(c.tb, err)
-	return resp
+	return require.Value(rpc(c.Context, req))(c.tb)
 }
 
 // Want fails the test unless a status has the code.
 func (c *Client) Want(code v2.Code, status *v2.Status) {
-	if status.GetCode() != code {
-		c.tb.Helper()
-		c.tb.Fatalf("status %v, want %v", status, code)
-	}
+	c.tb.Helper()
+	require.Equal(c.tb, status.GetCode(), code, status)
 }
 
 // Name returns the resource for a topic or a group.
@@ -155,11 +151,9 @@ func Consumer(group, topic string) *v2.Settings {
 // Announce opens a telemetry stream, sends settings and returns the server's.
 func (c *Client) Announce(settings *v2.Settings) (v2.MessagingService_TelemetryClient, *v2.Settings) {
 	c.tb.Helper()
-	stream, err := c.Telemetry(c.Context)
-	require.NoError(c.tb, err)
+	stream := require.Value(c.Telemetry(c.Context))(c.tb)
 	require.NoError(c.tb, stream.Send(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
-	reply, err := stream.Recv()
-	require.NoError(c.tb, err)
+	reply := require.Value(stream.Recv())(c.tb)
 	c.Want(v2.Code_OK, reply.Status)
 	return stream, reply.GetSettings()
 }

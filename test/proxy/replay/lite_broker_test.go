@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -30,11 +31,7 @@ type record struct {
 	Properties     map[string]string
 }
 
-const (
-	sendBack    = 36
-	sendMessage = 310
-	popLite     = 200070
-)
+const popLite = 200070
 
 // brokerPlayer sends our broker what RocketMQ's proxy has sent its own.
 type brokerPlayer struct {
@@ -67,7 +64,7 @@ func replayLiteBroker(t *testing.T, observed *differences) {
 			} else {
 				p.judge(frame, responses[frame.Opaque], got)
 			}
-			if frame.Code == sendMessage {
+			if frame.Code == wire.SendMessageV2 {
 				p.wake(waiting, responses)
 			}
 		case frame.Kind == "response" && waiting[frame.Opaque] != nil:
@@ -93,7 +90,7 @@ func (p *brokerPlayer) call(request *brokerFrame) *wire.Frame {
 	if request.Code == popLite {
 		ext["bornTime"], ext["pollTime"] = "0", "0"
 	}
-	if request.Code == sendBack {
+	if request.Code == wire.ConsumerSendMsgBack {
 		ext["offset"] = p.ours[ext["offset"]]
 	}
 	if handle := strings.Fields(ext["extraInfo"]); len(handle) > logOffsetField && p.ours[handle[1]] != "" {
@@ -123,12 +120,8 @@ func (p *brokerPlayer) judge(request, recorded *brokerFrame, got *wire.Frame) {
 }
 
 func (p *brokerPlayer) judgeNotice(recorded *brokerFrame) {
-	select {
-	case got := <-p.conn.Requests():
-		p.compare("broker's notice", recorded.fields(), (&brokerFrame{Code: got.Code, Ext: got.Ext}).fields())
-	case <-time.After(patience):
-		p.t.Fatalf("the request %d does not come", recorded.Code)
-	}
+	got := await.Receive(p.t, fmt.Sprint("the request ", recorded.Code), p.conn.Requests())
+	p.compare("broker's notice", recorded.fields(), (&brokerFrame{Code: got.Code, Ext: got.Ext}).fields())
 }
 
 // fields masks times and positions in the log. The lite topics of one pop come in any order.

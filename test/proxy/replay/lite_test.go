@@ -3,7 +3,6 @@ package replay
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"testing"
 
@@ -82,7 +81,6 @@ func announceEvicted(t *testing.T, s *stream) {
 	settings := bare.Consumer("exclusive_mrti_g", "exclusive_mrti")
 	settings.ClientType = v2.ClientType_LITE_PUSH_CONSUMER.Enum()
 	require.NoError(t, s.SendMsg(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: settings}}))
-	if answer := s.next(false); answer.outcome() != "OK" {
-		t.Fatal(slices.Collect(maps.Values(answer)))
-	}
+	answer := s.next(false)
+	require.Equal(t, answer.outcome(), "OK", answer)
 }

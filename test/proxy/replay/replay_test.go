@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/test/wire"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -76,15 +76,10 @@ func (f *fixture) start(t *testing.T) *wheelmqtest.Broker {
 	if f.idle == nil {
 		keys = append(keys, "grpcClientConsumerMinLongPollingTimeoutMillis=200", "grpcClientConsumerMaxLongPollingTimeoutMillis=200")
 	}
-	options := []wheelmqtest.Option{wheelmqtest.VirtualClock()}
-	for _, key := range keys {
-		options = append(options, wheelmqtest.Set(key))
-	}
-	mq := wheelmqtest.Start(t, options...)
+	mq := wheelmqtest.Start(t, append(lists.Map(keys, wheelmqtest.Set), wheelmqtest.VirtualClock())...)
 	admin := wire.Dial(t, mq.BrokerAddr())
 	for _, topic := range f.topics {
-		reply := admin.CreateTopic(t, topic)
-		require.Equal(t, reply.Code, wire.Success, "create topic %s: %v", topic.Name, reply)
+		admin.CreateTopic(t, topic).Must(t)
 	}
 	for _, group := range f.groups {
 		admin.MustCreateGroup(t, group)

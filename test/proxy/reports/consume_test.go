@@ -3,7 +3,6 @@ package reports
 import (
 	"context"
 	"encoding/json"
-	"strings"
 	"testing"
 	"time"
 
@@ -93,9 +92,7 @@ func TestVisibleToTools(t *testing.T) {
 	mq, c := start(t)
 	c.Announce(bare.Consumer(group, topic))
 	c.MustSend(bare.Message(topic, "m"))
-	if _, reply := wire.Dial(t, mq.NameServerAddr()).Route(t, "%RETRY%"+group); reply.Code != wire.Success {
-		t.Errorf("route of the retry topic: %v", reply)
-	}
+	wire.Dial(t, mq.NameServerAddr()).MustCall(t, wire.GetRouteByTopic, wire.Fields("topic=%s", "%RETRY%"+group), nil)
 	admin, header := wire.Dial(t, mq.BrokerAddr()), map[string]string{"consumerGroup": group}
 	reply := admin.Call(t, int(remoting.GetConsumerConnectionList), header, nil)
 	var online struct {
@@ -107,9 +104,7 @@ func TestVisibleToTools(t *testing.T) {
 		t.Errorf("connections: %v %s", reply, reply.Body)
 	}
 	c.Ack(group, receive(t, c, poll(), 1)[0])
-	if reply := admin.Call(t, int(remoting.GetConsumeStats), header, nil); !strings.Contains(string(reply.Body), `"consumerOffset":1`) {
-		t.Errorf("progress: %v %s", reply, reply.Body)
-	}
+	assert.Contains(t, string(admin.MustCall(t, int(remoting.GetConsumeStats), header, nil).Body), `"consumerOffset":1`)
 }
 
 // The answer has half a second to arrive, which a stall can take. So the client polls on, as a consumer does.

@@ -7,6 +7,7 @@ import (
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
@@ -33,9 +34,8 @@ func TestBatchOrder(t *testing.T) {
 	}
 	stored := mq.WaitMessages(topic, sent, patience)
 	for i, m := range stored {
-		if string(m.Body) != strconv.Itoa(i) || m.QueueID != stored[0].QueueID {
-			t.Errorf("message %s is number %d, in queue %d", m.Body, i, m.QueueID)
-		}
+		assert.Equal(t, string(m.Body), strconv.Itoa(i))
+		assert.Equal(t, m.QueueID, stored[0].QueueID, "the queue of message %d", i)
 	}
 }
 
