@@ -29,9 +29,7 @@ func TestKVConfig_SurvivesRestart(t *testing.T) {
 	v, _ := p.must(remoting.GetKVConfig, []string{"namespace", "N", "key", "k"}, nil).Ext.Get("value")
 	assert.Equal(t, string(v), `v "ü"`)
 	assert.Equal(t, string(p.must(remoting.GetKVListByNamespace, []string{"namespace", "N"}, nil).Body), `{"table":{"k":"v \"ü\""}}`)
-	got := p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "gone"}, nil)
-	assert.Equal(t, got.Code, remoting.QueryNotFound)
-	assert.Equal(t, got.Remark, "No config item, Namespace: N Key: gone")
+	wantAnswer(t, p.call(remoting.GetKVConfig, []string{"namespace", "N", "key", "gone"}, nil), remoting.QueryNotFound, "No config item, Namespace: N Key: gone")
 
 	require.NoError(t, os.WriteFile(path, []byte("\x00\x00"), 0o600))
 	p = start(t, "", open).dial("127.0.0.1")
@@ -46,24 +44,18 @@ func TestConfig_OrderedTopics(t *testing.T) {
 	assert.Equal(t, string(brokerA.register(p).Body), `{"table":{"T":"broker-a:2"}}`)
 	route, _ := p.route("T")
 	assert.False(t, strings.Contains(route, "orderTopicConf"), "order configuration although it is off")
-	got := p.call(remoting.UpdateNamesrvConfig, nil, []byte("orderMessageEnable=true\nkvConfigPath=/x\n"))
-	assert.Equal(t, got.Code, remoting.NoPermission)
-	assert.Equal(t, got.Remark, "Can not update config in black list.")
+	wantAnswer(t, p.call(remoting.UpdateNamesrvConfig, nil, []byte("orderMessageEnable=true\nkvConfigPath=/x\n")), remoting.NoPermission, "Can not update config in black list.")
 	for body, want := range map[string]string{
 		"orderMessageEnable=true\nnoSuchKey=1\n": "nothing is changed: noSuchKey is unknown",
 		"orderMessageEnable=perhaps":             `nothing is changed: orderMessageEnable="perhaps": want true or false`,
 		"scanNotActiveBrokerInterval=1":          "nothing is changed: scanNotActiveBrokerInterval has no effect on this server",
 	} {
-		if got := p.call(remoting.UpdateNamesrvConfig, nil, []byte(body)); got.Code != remoting.InvalidParameter || got.Remark != want {
-			t.Errorf("%q: %d %q, want 29 %q", body, got.Code, got.Remark, want)
-		}
+		wantAnswer(t, p.call(remoting.UpdateNamesrvConfig, nil, []byte(body)), remoting.InvalidParameter, want)
 	}
 	p.must(remoting.UpdateNamesrvConfig, nil, []byte("orderMessageEnable=true\nenableAllTopicList = false\nscanNotActiveBrokerInterval=5000\n"))
 	route, _ = p.route("T")
 	assert.Contains(t, route, `"orderTopicConf":"broker-a:2"`)
-	if got := p.call(206, nil, nil); got.Code != remoting.SystemError || got.Remark != "disable" {
-		t.Errorf("topic list: %d %q", got.Code, got.Remark)
-	}
+	wantAnswer(t, p.call(206, nil, nil), remoting.SystemError, "disable")
 	text := string(p.must(remoting.GetNamesrvConfig, nil, nil).Body)
 	assert.True(t, strings.Contains(text, "\norderMessageEnable=true\n") && !strings.Contains(text, "noSuchKey"), "configuration:\n%s", text)
 }

@@ -3,7 +3,6 @@ package namesrv
 import (
 	"bufio"
 	"cmp"
-	"context"
 	"encoding/binary"
 	"hash/crc32"
 	"io"
@@ -58,9 +57,7 @@ func start(t *testing.T, profile string, prepare func(*Server)) *fixture {
 	require.NoError(t, err)
 	require.NoError(t, f.sock.Start())
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), deadline)
-		defer cancel()
-		assert.NoError(t, f.sock.Close(ctx))
+		assert.NoError(t, f.sock.Close(await.Deadline(t)))
 		assert.NoError(t, f.ns.Close())
 	})
 	return f
@@ -122,6 +119,13 @@ func (p *peer) must(code int32, fields []string, body []byte) *remoting.Command 
 	reply := p.call(code, fields, body)
 	require.Equal(p.t, reply.Code, remoting.Success, "request %d: code %d, %s", code, reply.Code, reply.Remark)
 	return reply
+}
+
+// wantAnswer checks the code and the remark of a reply.
+func wantAnswer(t *testing.T, reply *remoting.Command, code int32, remark string) {
+	t.Helper()
+	assert.Equal(t, reply.Code, code, reply.Remark)
+	assert.Equal(t, reply.Remark, remark)
 }
 
 func (p *peer) route(topic string) (string, bool) {

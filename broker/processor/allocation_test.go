@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/testlog"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -44,7 +44,7 @@ func (s *idleSocket) WriteNow([][]byte) bool {
 func TestHeldPull_AllocatesNothing(t *testing.T) {
 	const runs = 2000
 	l, socket := newLab(t), new(idleSocket)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	router := quietRouter(l.routes)
 	var frames [][]byte
 	for offset := range runs + 1 {
 		cmd := remoting.Command{Code: remoting.PullMessage, Version: remoting.Version}
@@ -55,9 +55,7 @@ func TestHeldPull_AllocatesNothing(t *testing.T) {
 	var ex remoting.Exchange
 	n := testing.AllocsPerRun(runs, func() {
 		ex.Begin(socket)
-		if err := remoting.Decode(frames[socket.replies], &ex.Req); err != nil {
-			t.Fatal(err)
-		}
+		require.NoError(t, remoting.Decode(frames[socket.replies], &ex.Req))
 		router.Serve(&ex)
 		l.store.Put(&record, nil)
 		l.polls.Attend()
@@ -81,7 +79,7 @@ func (s *signallingSocket) SendCopy([]byte) error {
 
 // deferredAllocations counts the allocations of a request that is answered after cause has run.
 func deferredAllocations(t *testing.T, routes []remoting.Route, code int32, header ext, cause func()) float64 {
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	router := quietRouter(routes)
 	socket := &signallingSocket{replied: make(chan struct{}, 1)}
 	ex := remoting.Exchange{Req: remoting.Command{Code: code, Version: remoting.Version, Body: []byte("x")}}
 	setFields(&ex.Req, header)

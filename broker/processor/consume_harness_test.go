@@ -75,7 +75,7 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 	ex.Req.Code, ex.Req.Opaque, ex.Req.Version = code, 7, remoting.Version
 	setFields(&ex.Req, fields)
 	ex.Req.Body = []byte(body)
-	remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
+	quietRouter(routes).Serve(&ex)
 	if ex.Deferred() {
 		return nil
 	}
@@ -89,12 +89,29 @@ func request(t testing.TB, routes []remoting.Route, c *conn, code int32, fields 
 	return &reply
 }
 
+// succeeded checks that a reply has the code 0, and returns the reply.
+func succeeded(t testing.TB, reply *remoting.Command) *remoting.Command {
+	t.Helper()
+	wantReply(t, reply, remoting.Success, "")
+	return reply
+}
+
+// with returns the fields with some of them changed.
+func (e ext) with(change ext) ext {
+	all := maps.Clone(e)
+	maps.Copy(all, change)
+	return all
+}
+
+func quietRouter(routes []remoting.Route) *remoting.Router {
+	return remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
+}
+
 // wantReply checks a reply's code and remark; "" is any remark.
 func wantReply(t testing.TB, reply *remoting.Command, code int32, remark string) {
 	t.Helper()
 	require.True(t, reply != nil, "the reply is deferred")
-	assert.Equal(t, reply.Code, code, "code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
-	assert.False(t, remark != "" && reply.Remark != remark, "code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
+	assert.True(t, reply.Code == code && (remark == "" || reply.Remark == remark), "code %d %q, want %d %q", reply.Code, reply.Remark, code, remark)
 }
 
 func field(cmd *remoting.Command, name string) string {

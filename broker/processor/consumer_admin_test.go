@@ -10,9 +10,7 @@ import (
 
 func (l *lab) admin(code int32, fields ext) *remoting.Command {
 	l.t.Helper()
-	reply := request(l.t, l.routes, &conn{}, code, fields, "")
-	wantReply(l.t, reply, remoting.Success, "")
-	return reply
+	return succeeded(l.t, request(l.t, l.routes, &conn{}, code, fields, ""))
 }
 
 func TestWhoConsumesATopic(t *testing.T) {

@@ -28,8 +28,7 @@ func TestQueryWithoutAnOffset(t *testing.T) {
 	l := parallelLab(t)
 	l.put("T", 0, "", "history")
 	const boot = "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first"
-	reply := l.query("new", "T", "0")
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, l.query("new", "T", "0"))
 	assert.Equal(t, field(reply, "offset"), "0", "a new group begins at")
 	wantReply(t, l.query("new", "T", "0", "setZeroIfNotFound", "false"), remoting.QueryNotFound,
 		"Not found, do not set to zero, maybe this group boot first")
@@ -67,8 +66,7 @@ func TestCommits(t *testing.T) {
 	wantReply(t, l.query("g", "T", "0", "setZeroIfNotFound", "false"), remoting.QueryNotFound, "")
 	for _, step := range []struct{ commit, want string }{{"999", "999"}, {"-5", "0"}, {"3", "3"}, {"1", "1"}} {
 		wantReply(t, l.commit("g", "T", step.commit), remoting.Success, "")
-		reply := l.query("g", "T", "0", "setZeroIfNotFound", "false")
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, l.query("g", "T", "0", "setZeroIfNotFound", "false"))
 		assert.Equal(t, field(reply, "offset"), step.want, "after a commit of %s", step.commit)
 	}
 }

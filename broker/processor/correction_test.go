@@ -31,8 +31,7 @@ func TestCorrectionOffsets(t *testing.T) {
 		{ext{"topic": "T", "compareGroup": "left"}, `{"0":1,"1":7}`},
 		{ext{"topic": "none", "compareGroup": "g"}, `{}`},
 	} {
-		reply := request(t, routes, &conn{}, remoting.QueryCorrectionOffset, tt.fields, "")
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, request(t, routes, &conn{}, remoting.QueryCorrectionOffset, tt.fields, ""))
 		assert.Equal(t, string(reply.Body), `{"correctionOffsets":`+tt.want+`}`, tt.fields)
 	}
 	assert.Equal(t, l.offsets.Query([]byte("left"), []byte("T"), 0), 1, "a group that was left out has offset")

@@ -39,8 +39,7 @@ const javaHeartbeat = `{"clientID":"me","consumerDataSet":[{"consumeFromWhere":"
 func TestHeartbeatRegisters(t *testing.T) {
 	c := newClients(t)
 	me := &conn{id: 1}
-	reply := request(t, c.routes, me, remoting.HeartBeat, nil, javaHeartbeat)
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, c.routes, me, remoting.HeartBeat, nil, javaHeartbeat))
 	assert.Equal(t, field(reply, "IS_SUPPORT_HEART_BEAT_V2"), "true")
 	assert.Equal(t, field(reply, "IS_SUB_CHANGE"), "true")
 	assert.True(t, c.topics["%RETRY%g"] != nil, "the group has no retry topic")
@@ -50,8 +49,7 @@ func TestHeartbeatRegisters(t *testing.T) {
 		t.Errorf("the new member is sent %+v, want one oneway notification of g", sent)
 	}
 
-	members := request(t, c.routes, me, remoting.GetConsumerListByGroup, ext{"consumerGroup": "g"}, "")
-	wantReply(t, members, remoting.Success, "")
+	members := succeeded(t, request(t, c.routes, me, remoting.GetConsumerListByGroup, ext{"consumerGroup": "g"}, ""))
 	assert.Equal(t, string(members.Body), `{"consumerIdList":["me"]}`, "members")
 	connections := request(t, c.routes, me, remoting.GetConsumerConnectionList, ext{"consumerGroup": "g"}, "")
 	const want = `{"connectionSet":[{"clientAddr":"127.0.0.1:4000","clientId":"me","language":"JAVA","version":513}],` +
@@ -94,11 +92,9 @@ func TestGoClientsSendHashesAsText(t *testing.T) {
 
 func TestBrokenHeartbeats(t *testing.T) {
 	c := newClients(t)
-	for _, body := range []string{"", "{bad json", "[]", "null"} {
+	request(t, c.routes, &conn{id: 1}, remoting.HeartBeat, nil, "null") // an empty heartbeat: nobody to register
+	for _, body := range []string{"", "{bad json", "[]"} {
 		reply := request(t, c.routes, &conn{id: 1}, remoting.HeartBeat, nil, body)
-		if body == "null" {
-			continue // an empty heartbeat: nobody to register
-		}
 		wantReply(t, reply, remoting.SystemError, "")
 		assert.NotEqual(t, reply.Remark, "", "body %q: no remark", body)
 	}

@@ -30,8 +30,7 @@ func TestLockRequests(t *testing.T) {
 		{"c1 unlocks", remoting.UnlockBatchMQ, ask("c1"), ""},
 		{"c2 locks at last", remoting.LockBatchMQ, ask("c2"), `{"lockOKMQSet":[` + queue + `]}`},
 	} {
-		reply := request(t, routes, &conn{}, step.code, nil, step.body)
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, request(t, routes, &conn{}, step.code, nil, step.body))
 		assert.Equal(t, string(reply.Body), step.want, step.name)
 	}
 	wantReply(t, request(t, routes, &conn{}, remoting.LockBatchMQ, nil, "{"), remoting.SystemError, "")

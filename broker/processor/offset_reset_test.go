@@ -1,7 +1,6 @@
 package processor_test
 
 import (
-	"maps"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/client"
@@ -13,8 +12,7 @@ import (
 
 func (l *lab) reset(change ext) *remoting.Command {
 	l.t.Helper()
-	fields := ext{"topic": "T", "group": "g", "timestamp": "-1", "isForce": "true", "queueId": "-1", "offset": "-1"}
-	maps.Copy(fields, change)
+	fields := ext{"topic": "T", "group": "g", "timestamp": "-1", "isForce": "true", "queueId": "-1", "offset": "-1"}.with(change)
 	return request(l.t, l.routes, &conn{}, remoting.InvokeBrokerToResetOffset, fields, "")
 }
 
@@ -30,8 +28,7 @@ func TestResetOffset(t *testing.T) {
 	const key = `{"offsetTable":{{"brokerName":"broker-a","queueId":0,"topic":"T"}:`
 	const second = `,{"brokerName":"broker-a","queueId":1,"topic":"T"}:0}}`
 	for _, tc := range []struct{ timestamp, want string }{{"-1", "2"}, {"0", "0"}, {"1900000000000", "2"}, {"1700000000000", "0"}} {
-		reply := l.reset(ext{"timestamp": tc.timestamp})
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, l.reset(ext{"timestamp": tc.timestamp}))
 		assert.Equal(t, string(reply.Body), key+tc.want+second, "timestamp %s", tc.timestamp)
 		l.wantOffset("g", "T", "0", tc.want)
 	}

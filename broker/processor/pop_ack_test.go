@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
-	"maps"
 	"strings"
 	"testing"
 
@@ -12,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -33,8 +31,7 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 		l.putEach(1, "a", "b", "c")
 		done := func(code int32, fields ext, body string) *remoting.Command {
 			t.Helper()
-			all := ext{"consumerGroup": "g", "topic": "T"}
-			maps.Copy(all, fields)
+			all := ext{"consumerGroup": "g", "topic": "T"}.with(fields)
 			return exchange(t, l.routes, code, all, body)
 		}
 		got := l.pop(nil)
@@ -44,8 +41,7 @@ func TestPopAck_EndsTheFlight(t *testing.T) {
 		assert.Equal(t, l.pops.InFlight("g", "T"), 1, "sync %v: in flight", sync)
 		change := poppedHandle(got, "2")
 		change["invisibleTime"] = "1000"
-		reply := done(remoting.ChangeMessageInvisibleTime, change, "")
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, done(remoting.ChangeMessageInvisibleTime, change, ""))
 		assert.Equal(t, field(reply, "invisibleTime"), "1000", "sync %v", sync)
 		assert.Equal(t, field(reply, "reviveQid"), field(got, "reviveQid"), "sync %v", sync)
 	}
@@ -72,8 +68,7 @@ func TestPopAck_Refused(t *testing.T) {
 			{ext{"extraInfo": "0 1 x 3 0 broker-a"}, remoting.SystemError, ""},
 			{ext{}, remoting.Success, ""},
 		} {
-			fields := ext{"consumerGroup": "g", "topic": "T", "queueId": "0", "offset": "0", "extraInfo": good, "invisibleTime": "1000"}
-			maps.Copy(fields, c.fields)
+			fields := ext{"consumerGroup": "g", "topic": "T", "queueId": "0", "offset": "0", "extraInfo": good, "invisibleTime": "1000"}.with(c.fields)
 			wantReply(t, request(t, l.routes, &conn{}, code, fields, ""), c.want, c.remark)
 		}
 	}
@@ -106,18 +101,8 @@ func TestPopAck_ServesWithoutAllocating(t *testing.T) {
 	l := newPopLab(t)
 	l.put("T", 0, "", "a")
 	got := l.pop(nil)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
-	var ex remoting.Exchange
-	ex.Req.Code = remoting.AckMessage
-	setFields(&ex.Req, ext{"consumerGroup": "g", "topic": "T"})
-	setFields(&ex.Req, poppedHandle(got, "0"))
-	c := &conn{}
-	allocations := testing.AllocsPerRun(100, func() {
-		ex.Begin(c)
-		router.Serve(&ex)
-	})
-	assert.Equal(t, allocations, 0)
-	assert.Equal(t, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
+	handle := poppedHandle(got, "0").with(ext{"consumerGroup": "g", "topic": "T"})
+	assert.Equal(t, testing.AllocsPerRun(100, served(t, l.routes, remoting.AckMessage, handle, nil)), 0)
 }
 
 func TestPopAck_OfARetryTopicPoppedDirectly(t *testing.T) {

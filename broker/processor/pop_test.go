@@ -2,7 +2,6 @@ package processor_test
 
 import (
 	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 	"testing"
@@ -73,8 +72,7 @@ func (l *popLab) request(c *conn, code int32, fields ext) *remoting.Command {
 	all := ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "-1", "maxMsgNums": "32", "invisibleTime": "60000", "pollTime": "0",
 		"bornTime": strconv.FormatInt(l.wire.NowMillis(), 10), "initMode": "0",
-	}
-	maps.Copy(all, fields)
+	}.with(fields)
 	return request(l.t, l.routes, c, code, all, "")
 }
 
@@ -321,7 +319,7 @@ func parallelPopLab(t *testing.T, change ...func(*processor.PopOptions)) *popLab
 // BenchmarkPopAndAck pops 32 messages and acknowledges each separately. One operation is one message.
 func BenchmarkPopAndAck(b *testing.B) {
 	l := newPopLab(b)
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	router := quietRouter(l.routes)
 	c := &conn{id: 1}
 	l.putMany(b.N, "", "0123456789012345678901234567890123456789")
 	pop := ext{

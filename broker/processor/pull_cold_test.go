@@ -139,9 +139,8 @@ func TestColdPull_ReadsWhatItNeeds(t *testing.T) {
 			l := newColdLab(t)
 			l.fill(c.messages, c.gapKiB)
 			l.takeAll(int64(c.messages))
-			if got := l.disk.counts(); got.reads == 0 || got.reads > c.reads || got.readBytes > c.readBytes {
-				t.Errorf("%d reads of %d bytes, want at most %d of %d", got.reads, got.readBytes, c.reads, c.readBytes)
-			}
+			got := l.disk.counts()
+			assert.True(t, got.reads > 0 && got.reads <= c.reads && got.readBytes <= c.readBytes, "%+v, want at most %+v", got, c)
 		})
 	}
 }

@@ -15,19 +15,11 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // putWith stores a record of T with a property a.
-func (l *lab) putWith(a, body string) {
-	l.t.Helper()
-	record := message.Record{
-		Topic: "T", Body: []byte(body), Properties: message.PropertyAppend(nil, "a", a), BornHost: (&conn{}).RemoteAddr(), StoreHost: (&conn{}).LocalAddr(),
-	}
-	res, _ := l.store.Put(&record, nil)
-	require.True(l.t, res.OK(), "put: %+v", res)
-}
+func (l *lab) putWith(a, body string) { l.putRecord("T", 0, properties("a", a), body) }
 
 func bySQL(expression string) ext { return ext{"expressionType": "SQL92", "subscription": expression} }
 
@@ -100,8 +92,7 @@ func TestHeldPullBySQL_IsWokenByProperties(t *testing.T) {
 	l := parallelLab(t)
 	l.putWith("1", "0")
 	c := &conn{id: 1}
-	change := held(20, "a = 7")
-	change["expressionType"] = "SQL92"
+	change := held(20, "").with(bySQL("a = 7"))
 	require.Equal(t, l.pull(c, 1, change), nil, "answered at once")
 	l.putWith("1", "1")
 	l.putWith("abc", "2")
@@ -117,8 +108,7 @@ func TestPullBySlowSQL_IsReadElsewhere(t *testing.T) {
 	l.putWith("1", "0")
 	l.putWith("7", "1")
 	c := &conn{id: 1}
-	change := held(20, "a = 7"+strings.Repeat(" OR a = 8", 100))
-	change["expressionType"] = "SQL92"
+	change := held(20, "").with(bySQL("a = 7" + strings.Repeat(" OR a = 8", 100)))
 	require.Equal(t, l.pull(c, 0, change), nil, "answered by the event loop")
 	wantPulled(t, answered(t, c), remoting.Success, "FOUND", 2, 0, 2, "1")
 	require.Equal(t, l.pull(c, 2, change), nil, "not held at the end")

@@ -1,7 +1,6 @@
 package processor_test
 
 import (
-	"maps"
 	"strconv"
 	"testing"
 
@@ -113,13 +112,18 @@ func (l *lab) serve(change ...func(*processor.PullOptions)) {
 // put stores a record and returns its place in the log.
 func (l *lab) put(topicName string, queueID int32, tag, body string) store.PutResult {
 	l.t.Helper()
-	record := message.Record{
-		Topic: topicName, QueueID: queueID, Body: []byte(body), BornHost: (&conn{}).RemoteAddr(), StoreHost: (&conn{}).LocalAddr(),
-	}
+	var props string
 	if tag != "" {
-		record.Properties = message.PropertyAppend(nil, message.PropertyTags, tag)
+		props = properties(message.PropertyTags, tag)
 	}
-	res, _ := l.store.Put(&record, nil)
+	return l.putRecord(topicName, queueID, props, body)
+}
+
+func (l *lab) putRecord(topicName string, queueID int32, props, body string) store.PutResult {
+	l.t.Helper()
+	res, _ := l.store.Put(&message.Record{
+		Topic: topicName, QueueID: queueID, Body: []byte(body), Properties: []byte(props), BornHost: (&conn{}).RemoteAddr(), StoreHost: (&conn{}).LocalAddr(),
+	}, nil)
 	require.True(l.t, res.OK(), "put: %+v", res)
 	return res
 }
@@ -137,12 +141,10 @@ func (l *lab) pull(c *conn, at int64, change ext) *remoting.Command {
 }
 
 func (l *lab) pullFields(at int64, change ext) ext {
-	fields := ext{
+	return ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": strconv.FormatInt(at, 10), "maxMsgNums": "32",
 		"sysFlag": "4", "commitOffset": "0", "suspendTimeoutMillis": "0", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
-	}
-	maps.Copy(fields, change)
-	return fields
+	}.with(change)
 }
 
 func wantPulled(t testing.TB, reply *remoting.Command, code int32, remark string, next, first, end int64, bodies ...string) {

@@ -3,7 +3,6 @@ package processor_test
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 	"sync"
@@ -18,7 +17,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -179,31 +177,15 @@ func BenchmarkPull32(b *testing.B) {
 	l := newLab(b)
 	l.join(client.Clustering, "T", "TagA || TagB", 1)
 	l.putMany(64, "TagA", strings.Repeat("x", 128))
-	router := remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()})
 	fields := ext{
 		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "16", "maxMsgNums": "32", "sysFlag": "3",
 		"commitOffset": "16", "suspendTimeoutMillis": "15000", "subVersion": "1", "expressionType": "TAG", "maxMsgBytes": "262144",
 	}
-	cmd := remoting.Command{Code: remoting.PullMessage}
-	setFields(&cmd, fields)
-	frame := remoting.AppendCommand(nil, &cmd)
-	var (
-		ex  remoting.Exchange
-		c   = &conn{}
-		out []byte
-	)
+	require.Equal(b, field(request(b, l.routes, &conn{}, remoting.PullMessage, fields, ""), "nextBeginOffset"), "48")
+	serve := served(b, l.routes, remoting.PullMessage, fields, nil)
 	b.ReportAllocs()
 	for b.Loop() {
-		ex.Begin(c)
-		if err := remoting.Decode(frame, &ex.Req); err != nil {
-			b.Fatal(err)
-		}
-		router.Serve(&ex)
-		out = remoting.AppendReplyHead(out[:0], ex.Req.Opaque, &ex.Reply)
-		if next := ex.Reply.Ext.Value("nextBeginOffset"); string(next) != "48" {
-			b.Fatalf("the next offset is %s, want 48: %s", next, ex.Reply.Remark)
-		}
-		ex.Reply.Release()
+		serve()
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/32, "ns/msg")
 }
@@ -244,8 +226,7 @@ func TestPullBeforeItsHeartbeat(t *testing.T) {
 				l.join(client.Clustering, "T", tt.remembered, 7)
 				l.clients.ConnClosed(&conn{id: 99})
 			}
-			change := ext{"sysFlag": "0", "subscription": ""}
-			maps.Copy(change, tt.change)
+			change := ext{"sysFlag": "0", "subscription": ""}.with(tt.change)
 			reply := l.pull(&conn{}, 0, change)
 			if tt.code != 0 {
 				wantReply(t, reply, tt.code, "")

@@ -1,6 +1,7 @@
 package processor_test
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"strconv"
@@ -10,9 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -20,12 +19,7 @@ func TestQueryByKey(t *testing.T) {
 	l := parallelLab(t)
 	differences := rig.Made(difference.NewSet("5.5.0"))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 3 }, Differences: differences}).Routes()
-	put := func(body, properties string) {
-		t.Helper()
-		rec := &message.Record{Topic: "T", Body: []byte(body), Properties: []byte(properties)}
-		res, _ := l.store.Put(rec, nil)
-		require.True(t, res.OK(), res)
-	}
+	put := func(body, properties string) { l.putRecord("T", 0, properties, body) }
 	put("first", "UNIQ_KEY\x01u1\x02KEYS\x01a b\x02TAGS\x01T1\x02")
 	put("second", "UNIQ_KEY\x01u2\x02KEYS\x01b\x02TAGS\x01T1\x02")
 	put("third", "KEYS\x01AaAa T1\x02")
@@ -55,8 +49,7 @@ func TestQueryByKey(t *testing.T) {
 		"its millisecond": {ext{"key": "a", "beginTimestamp": now, "endTimestamp": now}, "first"},
 		"no time at all":  {ext{"key": "a", "beginTimestamp": "1", "endTimestamp": "0"}, ""},
 	} {
-		fields := ext{"topic": "T", "key": "", "maxNum": "32", "beginTimestamp": "0", "endTimestamp": "9223372036854775807"}
-		maps.Copy(fields, c.fields)
+		fields := ext{"topic": "T", "key": "", "maxNum": "32", "beginTimestamp": "0", "endTimestamp": "9223372036854775807"}.with(c.fields)
 		reply := request(t, routes, &conn{}, remoting.QueryMessage, fields, "")
 		if c.want == "" {
 			wantReply(t, reply, remoting.QueryNotFound, "can not find message, maybe time range not correct")
@@ -92,11 +85,8 @@ func TestQueryByKey_FitsAFrame(t *testing.T) {
 	l := parallelLab(t)
 	differences := rig.Made(difference.NewSet(""))
 	routes := (&processor.Query{Index: l.store, DefaultMaxNum: func() int { return 32 }, Differences: differences}).Routes()
-	rec := &message.Record{Topic: "T", Body: make([]byte, 3<<20), Properties: []byte("KEYS\x01large\x02")}
 	for i := range 7 {
-		rec.Body[0] = byte(i)
-		res, _ := l.store.Put(rec, nil)
-		require.True(t, res.OK(), res)
+		l.putRecord("T", 0, "KEYS\x01large\x02", string(bytes.Repeat([]byte{byte(i)}, 3<<20)))
 	}
 	reply := request(t, routes, &conn{}, remoting.QueryMessage,
 		ext{"topic": "T", "key": "large", "maxNum": "64", "beginTimestamp": "0", "endTimestamp": "9223372036854775807"}, "")

@@ -20,9 +20,7 @@ func TestSend_TimerGetsARecallHandle(t *testing.T) {
 		l := newSendLab(t, sync)
 		send := func(props string) *remoting.Command {
 			t.Helper()
-			reply := exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, props), "x")
-			wantReply(t, reply, remoting.Success, "")
-			return reply
+			return succeeded(t, exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, props), "x"))
 		}
 		at := clock.Real{}.NowMillis() + 60_000
 		reply := send(properties("UNIQ_KEY", "K1", "TIMER_DELIVER_MS", strconv.FormatInt(at, 10)))
@@ -42,8 +40,7 @@ func TestRecall(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
 		l := newSendLab(t, sync)
-		sent := exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, properties("UNIQ_KEY", "K1", "TIMER_DELAY_SEC", "60")), "x")
-		wantReply(t, sent, remoting.Success, "")
+		sent := succeeded(t, exchange(t, l.routes, remoting.SendMessageV2, sendHeader("T", 3, properties("UNIQ_KEY", "K1", "TIMER_DELAY_SEC", "60")), "x"))
 		target := l.stored(message.TopicTimer, 0, 0)
 		for i := range 2 {
 			reply := exchange(t, l.routes, remoting.RecallMessage,

@@ -6,7 +6,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/processor"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -14,7 +13,7 @@ func TestRefusedCodesSayWhy(t *testing.T) {
 	t.Parallel()
 	routes := processor.Refused()
 	require.NotEqual(t, len(routes), 0, "nothing is refused")
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	router := quietRouter(routes)
 	for _, route := range routes {
 		var ex remoting.Exchange
 		ex.Begin(&conn{})

@@ -3,7 +3,6 @@ package processor_test
 import (
 	"context"
 	"errors"
-	"maps"
 	"strings"
 	"testing"
 
@@ -76,12 +75,9 @@ func TestConsumeDirectlyIsRelayed(t *testing.T) {
 	})
 	id := string(message.AppendOffsetID(nil, (&conn{}).LocalAddr(), stored.CommitLogOffset))
 	fields := ext{"consumerGroup": "g", "clientId": "me", "msgId": id, "topic": "T", "brokerName": "another"}
-	answer := l.relayed(remoting.ConsumeMessageDirectly, fields)
-	wantReply(t, answer, remoting.Success, "")
+	answer := succeeded(t, l.relayed(remoting.ConsumeMessageDirectly, fields))
 	assert.Equal(t, string(answer.Body), `{"consumeResult":"CR_SUCCESS"}`, "answered")
-	want := maps.Clone(fields)
-	maps.Copy(want, ext{"brokerName": "broker-a", "topicSysFlag": "2", "groupSysFlag": "4"})
-	for key, value := range want {
+	for key, value := range fields.with(ext{"brokerName": "broker-a", "topicSysFlag": "2", "groupSysFlag": "4"}) {
 		assert.Equal(t, field(asked, key), value, "the client is asked with %s", key)
 	}
 	assert.EqualSlices(t, bodiesOf(asked), []string{"for you"})
@@ -105,8 +101,7 @@ func TestConsumerStatusOfAGroup(t *testing.T) {
 	l.talks(3, "strange", func(*remoting.Command) (*remoting.Command, error) { return &remoting.Command{Code: 1}, nil })
 	const java = `{"consumerTable":{"java":{{"brokerName":"broker-a","queueId":1,"topic":"T"}:5}},"messageQueueTable":{}}`
 	for _, clientID := range []string{"", "java"} {
-		answer := l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": clientID})
-		wantReply(t, answer, remoting.Success, "")
+		answer := succeeded(t, l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": clientID}))
 		assert.Equal(t, string(answer.Body), java, "of %q", clientID)
 	}
 	got := string(l.relayed(remoting.InvokeBrokerToGetConsumerStatus, ext{"topic": "T", "group": "g", "clientAddr": "nobody"}).Body)

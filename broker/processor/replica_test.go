@@ -19,8 +19,7 @@ func TestReplica(t *testing.T) {
 		ConsumerOffsets: func() ([]byte, error) { return json.Marshal(l.offsets.Snapshot()) },
 		DelayOffsets:    func() ([]byte, error) { return nil, errors.New("closed") }, Store: l.store,
 	}).Routes()
-	reply := request(t, routes, &conn{}, remoting.GetAllConsumerOffset, nil, "")
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, routes, &conn{}, remoting.GetAllConsumerOffset, nil, ""))
 	var offsets struct {
 		OffsetTable map[string]map[string]int64 `json:"offsetTable"`
 	}

@@ -1,7 +1,6 @@
 package processor_test
 
 import (
-	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -17,20 +16,20 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// producing is the connection of a client that can be asked.
+// producing is the connection of a client that keeps what it is asked.
 type producing struct {
-	conn
-	asked  chan *remoting.Command
-	answer func() (*remoting.Command, error)
+	talker
+	asked chan *remoting.Command
 }
 
-func (p *producing) Call(_ context.Context, code int32, ext *remoting.ExtWriter, body []byte) (*remoting.Command, error) {
-	cmd := new(remoting.Command)
-	if err := remoting.Decode(remoting.AppendRequest(nil, code, 1, 0, ext, body), cmd); err != nil {
-		return nil, err
+func newProducing(id uint64) *producing {
+	p := &producing{asked: make(chan *remoting.Command, 1)}
+	p.id = id
+	p.answer = func(cmd *remoting.Command) (*remoting.Command, error) {
+		p.asked <- cmd
+		return &remoting.Command{}, nil
 	}
-	p.asked <- cmd
-	return p.answer()
+	return p
 }
 
 // replyLab is a sendLab with request-reply, and one requester "me".
@@ -41,8 +40,7 @@ type replyLab struct {
 }
 
 func newReplyLab(t *testing.T, sync, stored bool) *replyLab {
-	l := &replyLab{sendLab: newSendLab(t, sync), me: &producing{asked: make(chan *remoting.Command, 1)}}
-	l.me.answer = func() (*remoting.Command, error) { return &remoting.Command{}, nil }
+	l := &replyLab{sendLab: newSendLab(t, sync), me: newProducing(0)}
 	clients := rig.Made(client.New(client.Options{WireClock: clock.Real{}, Log: testlog.Quiet()}))
 	t.Cleanup(func() { require.NoError(t, clients.Close()) })
 	clients.Heartbeat(l.me, &client.Beat{ClientID: "me", Producers: []string{"p", "q"}})
@@ -69,8 +67,7 @@ func TestReply(t *testing.T) {
 	t.Parallel()
 	for _, sync := range []bool{false, true} {
 		l := newReplyLab(t, sync, true)
-		got := l.reply(t, properties("REPLY_TO_CLIENT", "me", "CORRELATION_ID", "c"), "answer")
-		wantReply(t, got, remoting.Success, "")
+		got := succeeded(t, l.reply(t, properties("REPLY_TO_CLIENT", "me", "CORRELATION_ID", "c"), "answer"))
 		push := <-l.me.asked
 		assert.Equal(t, push.Code, remoting.PushReplyMessageToClient, "pushed")
 		assert.Equal(t, string(push.Body), "answer", "pushed")
@@ -86,19 +83,18 @@ func TestReply(t *testing.T) {
 func TestReply_BeforeTheHeartbeat(t *testing.T) {
 	t.Parallel()
 	l := newReplyLab(t, false, true)
-	early := &producing{asked: make(chan *remoting.Command, 1), answer: l.me.answer, conn: conn{id: 8}}
+	early := newProducing(8)
 	ask := func(c remoting.Conn) {
 		var ex remoting.Exchange
 		ex.Begin(c)
 		ex.Req.Code, ex.Req.Body = remoting.SendMessageV2, []byte("x")
 		setFields(&ex.Req, sendHeader("T", 0, properties("REPLY_TO_CLIENT", "early", "CORRELATION_ID", "c")))
-		remoting.NewRouter(l.routes, remoting.RouterOptions{Log: testlog.Quiet()}).Serve(&ex)
+		quietRouter(l.routes).Serve(&ex)
 		require.Equal(t, ex.Reply.Code, remoting.Success, ex.Reply.Remark)
 	}
 	ask(early)
 	ask(&conn{id: 9}) // another client forwards the request
-	got := l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
-	wantReply(t, got, remoting.Success, "")
+	got := succeeded(t, l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer"))
 	push := <-early.asked
 	assert.Equal(t, string(push.Body), "answer", "pushed")
 	l.clients.ConnClosed(early)
@@ -109,8 +105,7 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 func TestReply_IsNotStoredUnlessAsked(t *testing.T) {
 	t.Parallel()
 	l := newReplyLab(t, false, false)
-	got := l.reply(t, properties("REPLY_TO_CLIENT", "me"), "answer")
-	wantReply(t, got, remoting.Success, "")
+	got := succeeded(t, l.reply(t, properties("REPLY_TO_CLIENT", "me"), "answer"))
 	if extOf(got, "msgId") != "0" || extOf(got, "queueId") != "0" || l.storedReplies() != 0 {
 		t.Errorf("msgId %q, %d replies stored", extOf(got, "msgId"), l.storedReplies())
 	}
@@ -120,7 +115,7 @@ func TestReply_SaysWhyNobodyGotIt(t *testing.T) {
 	t.Parallel()
 	for _, tt := range []struct {
 		name, props, body, remark string
-		answer                    func() (*remoting.Command, error)
+		answer                    func(*remoting.Command) (*remoting.Command, error)
 		code                      int32
 		stored                    int64
 	}{
@@ -129,12 +124,12 @@ func TestReply_SaysWhyNobodyGotIt(t *testing.T) {
 			remark: "push reply message fail, channel of <x> not found.", stored: 1},
 		{name: "does not want it", props: properties("REPLY_TO_CLIENT", "me"), body: "x", code: remoting.SystemError, stored: 1,
 			remark: "push reply message to me fail: code 1: unknown request",
-			answer: func() (*remoting.Command, error) {
+			answer: func(*remoting.Command) (*remoting.Command, error) {
 				return &remoting.Command{Code: remoting.SystemError, Remark: "unknown request"}, nil
 			}},
 		{name: "does not answer", props: properties("REPLY_TO_CLIENT", "me"), body: "x", code: remoting.SystemError, stored: 1,
 			remark: "push reply message to me fail: client: gone",
-			answer: func() (*remoting.Command, error) { return nil, errors.New("gone") }},
+			answer: func(*remoting.Command) (*remoting.Command, error) { return nil, errors.New("gone") }},
 		{name: "no body", props: properties("REPLY_TO_CLIENT", "me"), code: remoting.MessageIllegal},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -88,8 +88,7 @@ func TestBrokerConfig(t *testing.T) {
 		Stats: l.stats, Store: l.store, WireClock: l.wire,
 		Config: func() (string, string) { return "brokerId=0\n", `{"counter":0}` },
 	}).Routes()
-	reply = request(t, routes, &conn{}, remoting.GetBrokerConfig, nil, "")
-	wantReply(t, reply, remoting.Success, "")
+	reply = succeeded(t, request(t, routes, &conn{}, remoting.GetBrokerConfig, nil, ""))
 	assert.Equal(t, string(reply.Body), "brokerId=0\n")
 	assert.Equal(t, field(reply, "version"), `{"counter":0}`)
 }

@@ -112,8 +112,7 @@ func extOf(reply *remoting.Command, key string) string {
 func TestSend_StoresTheMessageWithTheBrokersProperties(t *testing.T) {
 	l := parallelSendLab(t, false)
 	props := properties("TAGS", "A", "POP_CK", "x", "CLUSTER", "forged", "UNIQ_KEY", "KEY1")
-	reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 2, props), "hello")
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 2, props), "hello"))
 	for key, want := range map[string]string{
 		"queueId": "2", "queueOffset": "0", "transactionId": "KEY1", "MSG_REGION": "DefaultRegion", "TRACE_ON": "true",
 		"msgId": "7F00000100002A9F0000000000000000",
@@ -162,8 +161,7 @@ func TestSend_Refusals(t *testing.T) {
 
 func TestSend_Delayed_ReportsTheRealQueue(t *testing.T) {
 	l := parallelSendLab(t, false)
-	reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("D", 1, properties("DELAY", "99")), "x")
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("D", 1, properties("DELAY", "99")), "x"))
 	assert.Equal(t, extOf(reply, "queueId"), "1")
 	assert.Equal(t, extOf(reply, "queueOffset"), "0")
 	v := l.stored(message.TopicSchedule, 17, 0)
@@ -190,8 +188,7 @@ func TestSend_Batch(t *testing.T) {
 	l := parallelSendLab(t, false)
 	header := sendHeader("Batch", 1, "")
 	header["m"] = "true"
-	reply := request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, batch("a", "", "b", properties("TAGS", "B"), "c", ""))
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, l.routes, &conn{}, remoting.SendBatchMessage, header, batch("a", "", "b", properties("TAGS", "B"), "c", "")))
 	assert.Len(t, strings.Split(extOf(reply, "msgId"), ","), 3, "ids")
 	for i, body := range []string{"a", "b", "c"} {
 		v := l.stored("Batch", 1, int64(i))
@@ -224,11 +221,9 @@ func TestSend_SyncFlush_AnswersWhenDurable(t *testing.T) {
 	l := parallelSendLab(t, true)
 	c := &conn{}
 	require.Equal(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, ""), "x"), nil)
-	reply := answered(t, c)
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, answered(t, c))
 	assert.Equal(t, extOf(reply, "queueOffset"), "0")
-	reply = request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x")
-	wantReply(t, reply, remoting.Success, "")
+	reply = succeeded(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x"))
 }
 
 func TestSend_RetryBeyondItsTimes_GoesToTheDeadLetters(t *testing.T) {
@@ -276,7 +271,7 @@ func BenchmarkSend(b *testing.B) {
 
 // served returns a function that takes a request from its frame to its reply's, as an event loop does.
 func served(tb testing.TB, routes []remoting.Route, code int32, header map[string]string, body []byte) func() {
-	router := remoting.NewRouter(routes, remoting.RouterOptions{Log: testlog.Quiet()})
+	router := quietRouter(routes)
 	cmd := remoting.Command{Code: code, Version: remoting.Version, Body: body}
 	setFields(&cmd, header)
 	frame, c := remoting.AppendCommand(nil, &cmd), &conn{}
@@ -309,8 +304,7 @@ func TestSend_PriorityIsTheQueue(t *testing.T) {
 		{"negative", properties("_SYS_MSG_PRIORITY_", "-1"), 0, "-1"},
 		{"ordered", properties("_SYS_MSG_PRIORITY_", "2", "__SHARDINGKEY", "k"), 0, ""},
 	} {
-		reply := request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 0, tt.props), "x")
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("T", 0, tt.props), "x"))
 		require.Equal(t, extOf(reply, "queueId"), strconv.Itoa(int(tt.queue)), tt.name)
 		offset := rig.Made(strconv.ParseInt(extOf(reply, "queueOffset"), 10, 64))
 		v := l.stored("T", tt.queue, offset)

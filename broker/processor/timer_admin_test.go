@@ -22,14 +22,12 @@ func TestTimerAdmin(t *testing.T) {
 	}
 	resume := func() (int64, int64, error) { return 1796041558000, 6, nil }
 	routes := (&processor.TimerAdmin{State: state, Topics: topics, Resume: resume}).Routes()
-	reply := request(t, routes, &conn{}, remoting.GetTimerCheckPoint, nil, "")
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, request(t, routes, &conn{}, remoting.GetTimerCheckPoint, nil, ""))
 	var got [7]int64
 	require.NoError(t, binary.Read(bytes.NewReader(reply.Body), binary.BigEndian, &got))
 	require.Equal(t, len(reply.Body), 56)
 	assert.Equal(t, got, [7]int64{1796041558000, 0, 6, 6, 0, 1796041554046, 11}, "checkpoint")
-	reply = request(t, routes, &conn{}, remoting.GetTimerMetrics, nil, "")
-	wantReply(t, reply, remoting.Success, "")
+	reply = succeeded(t, request(t, routes, &conn{}, remoting.GetTimerMetrics, nil, ""))
 	const want = `{"dataVersion":{"counter":11,"stateVersion":0,"timestamp":1796041554046},"timingCount":{"A":{"count":0,"timeStamp":0},"PT":{"count":5,"timeStamp":1796041554046}}}`
 	assert.Equal(t, string(reply.Body), want, "metrics")
 }

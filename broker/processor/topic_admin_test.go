@@ -147,8 +147,7 @@ func TestGroupListAndForbidden(t *testing.T) {
 		if readable != "" {
 			fields["readable"] = readable
 		}
-		reply := request(t, routes, &conn{}, remoting.UpdateAndGetGroupForbidden, fields, "")
-		wantReply(t, reply, remoting.Success, "")
+		reply := succeeded(t, request(t, routes, &conn{}, remoting.UpdateAndGetGroupForbidden, fields, ""))
 		got := string(reply.Body)
 		assert.Equal(t, got, `{"group":"g","readable":`+want+`,"topic":"`+topicName+`"}`, "%s %s", topicName, readable)
 	}

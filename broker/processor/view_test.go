@@ -18,8 +18,7 @@ func TestViewOfARecord(t *testing.T) {
 	view := func(offset int64) *remoting.Command {
 		return request(t, l.routes, &conn{}, remoting.ViewMessageByID, ext{"offset": strconv.FormatInt(offset, 10)}, "")
 	}
-	reply := view(place.CommitLogOffset)
-	wantReply(t, reply, remoting.Success, "")
+	reply := succeeded(t, view(place.CommitLogOffset))
 	got := rig.Made(message.ParseVerify(reply.Body))
 	assert.Equal(t, fmt.Sprintf("%s in %s/%d", got.Body, got.Topic, got.QueueID), "second in T/1")
 	wantReply(t, view(1<<50), remoting.SystemError, "can not find message by the offset, 1125899906842624")
