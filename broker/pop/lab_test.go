@@ -78,6 +78,19 @@ func opened(t *testing.T) *lab {
 	return l
 }
 
+// reopen restarts on a disk.
+func (l *lab) reopen(disk *region.Memory) {
+	l.close()
+	l.disk = disk
+	l.open()
+}
+
+// left returns what a crash leaves of the disk, while the journal's files stay as they are.
+func (l *lab) left(crash func() *region.Memory) (disk *region.Memory) {
+	l.service.Hold(func() { disk = crash() })
+	return disk
+}
+
 func (l *lab) open() {
 	l.t.Helper()
 	log, said := test.NewNullLogger()

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"pgregory.net/rapid"
@@ -100,12 +101,14 @@ func (m *model) expire() {
 	}
 }
 
-func (m *model) sendSome(rt *rapid.T) {
+func (m *model) sendSome(rt *rapid.T) { m.sendTo(rt, "T", &m.bodies) }
+
+func (m *model) sendTo(rt *rapid.T, topicName string, bodies *[]string) {
 	for range rapid.IntRange(1, 5).Draw(rt, "messages") {
 		m.sent++
 		body := strconv.Itoa(m.sent)
-		m.send("T", 0, body)
-		m.bodies = append(m.bodies, body)
+		m.send(topicName, 0, body)
+		*bodies = append(*bodies, body)
 	}
 }
 
@@ -257,8 +260,7 @@ func (m *model) compare(rt *rapid.T) {
 			first = min(first, f.due)
 		}
 	}
-	for _, b := range m.ordered.block {
-		_ = b
+	if len(m.ordered.block) > 0 {
 		first = min(first, next) // a block expires only with its last message
 	}
 	require.AtMost(rt, next, first, "the next is due at %d, want %d", next-startMs, first-startMs)
@@ -285,25 +287,14 @@ func (m *model) drain(rt *rapid.T) {
 	require.True(rt, fmt.Sprint(got) == fmt.Sprint(m.dead), "dead: %v, want %v", got, m.dead)
 }
 
-func (m *model) restart(*rapid.T) {
-	m.close()
-	m.open()
-	m.settled()
-}
+func (m *model) restart(*rapid.T) { m.reopen(m.disk) }
 
-// reopen restarts on another disk.
 func (m *model) reopen(disk *region.Memory) {
-	m.close()
-	m.disk = disk
-	m.open()
+	m.lab.reopen(disk)
 	m.settled()
 }
 
-func (m *model) kill(*rapid.T) {
-	var disk *region.Memory
-	m.service.Hold(func() { disk = m.disk.Killed() })
-	m.reopen(disk)
-}
+func (m *model) kill(*rapid.T) { m.reopen(m.left(m.disk.Killed)) }
 
 // killAmid kills the server when some of the copies that are due are stored.
 func (m *model) killAmid(rt *rapid.T) {
@@ -314,7 +305,7 @@ func (m *model) killAmid(rt *rapid.T) {
 	var disk *region.Memory
 	after := func() {
 		if left--; left == 0 {
-			m.service.Hold(func() { disk = m.disk.Killed() })
+			disk = m.left(m.disk.Killed)
 		}
 	}
 	m.afterPut.Store(&after)
@@ -332,20 +323,11 @@ func (m *model) cutPower(rt *rapid.T) {
 		require.NoError(m.t, m.service.Save())
 		require.NoError(m.t, m.offsets.Save())
 	}
-	var disk *region.Memory
-	seed := rapid.Uint64().Draw(rt, "seed")
-	m.service.Hold(func() { disk = m.disk.PowerCut(rand.New(rand.NewPCG(seed, 0))) })
-	m.reopen(disk)
+	rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(rt, "seed"), 0))
+	m.reopen(m.left(func() *region.Memory { return m.disk.PowerCut(rng) }))
 }
 
-func (m *model) sendOrdered(rt *rapid.T) {
-	for range rapid.IntRange(1, 5).Draw(rt, "messages") {
-		m.sent++
-		body := strconv.Itoa(m.sent)
-		m.send("O", 0, body)
-		m.ordered.bodies = append(m.ordered.bodies, body)
-	}
-}
+func (m *model) sendOrdered(rt *rapid.T) { m.sendTo(rt, "O", &m.ordered.bodies) }
 
 func (m *model) popOrdered(rt *rapid.T) {
 	m.tick()
@@ -353,10 +335,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 	n, ms := rapid.IntRange(1, 4).Draw(rt, "n"), invisible(rt)
 	attempt := rapid.SampledFrom([]string{"", "a", "b"}).Draw(rt, "attempt")
 	same := attempt != "" && attempt == o.attempt && len(o.block) > 0
-	blocked := false
-	for _, b := range o.block {
-		blocked = blocked || !b.acked && b.due > m.clock.NowMillis()
-	}
+	blocked := slices.ContainsFunc(o.block, func(b orderedMessage) bool { return !b.acked && b.due > m.clock.NowMillis() })
 	got := m.popAs(inOrder, n, ms, true, attempt)
 	if len(o.acked) > 0 && slices.Max(o.acked) > o.next {
 		open := lists.Count(o.block, func(b orderedMessage) bool { return !b.acked })
@@ -371,7 +350,7 @@ func (m *model) popOrdered(rt *rapid.T) {
 	if blocked && !same {
 		want = nil
 	}
-	require.Equal(rt, bodies(got), fmt.Sprint(bodiesOf(want)))
+	require.Equal(rt, bodies(got), strings.Join(want, " "))
 	if len(got) == 0 {
 		return
 	}
@@ -405,11 +384,6 @@ func (m *model) resetOrdered(rt *rapid.T) {
 	o.next, o.block, o.acked = max(0, o.next-rapid.IntRange(0, 2).Draw(rt, "back")), nil, nil
 	m.offsets.Reset("G", "O", 0, int64(o.next))
 	m.popOrdered(rt)
-}
-
-func bodiesOf(list []string) string {
-	handles := lists.Map(list, func(b string) handle { return handle{body: b} })
-	return bodies(handles)
 }
 
 func (m *model) anyOrdered(rt *rapid.T) (b *orderedMessage, h handle, valid bool) {

@@ -128,9 +128,9 @@ func TestPop_InOrderAQueueIsBlockedUntilAllIsAcknowledged(t *testing.T) {
 	assert.Equal(t, handles[1].times, 0)
 	l.ack(handles[1])
 	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 1, "the offset passes an open message")
-	if l.ack(handles[0]); l.offsets.Query([]byte("G"), []byte("T"), 0) != 3 || l.visible.Load() != 2 {
-		t.Error("all is acknowledged, and the queue is blocked")
-	}
+	l.ack(handles[0])
+	assert.Equal(t, l.offsets.Query([]byte("G"), []byte("T"), 0), 3, "the offset when all is acknowledged")
+	assert.Equal(t, l.visible.Load(), 2, "told this many times")
 	wantBodies(t, l.popAs(window, 2, 5000, true, "three"), "d")
 }
 
@@ -200,8 +200,7 @@ func TestPop_WithoutOrderBehindOrder(t *testing.T) {
 	l.turn(1000)
 	wantBodies(t, l.pop(window, 3, 60_000), "a b c")
 	assert.False(t, l.ack(late[0]), "a late acknowledgement has an effect")
-	l.close()
-	l.open()
+	l.reopen(l.disk)
 	assert.False(t, l.ack(late[1]), "a late acknowledgement has an effect after a restart")
 	wantBodies(t, l.pop(window, 8, 60_000), "d")
 }

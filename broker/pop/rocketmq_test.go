@@ -81,8 +81,7 @@ func TestHandOver_OfAnOrderThatIsTakenOver(t *testing.T) {
 	assert.ErrorIs(t, rig.Err(l.disk.ReadFile("config/"+pop.OrderFile)), fs.ErrNotExist, "%s is still there", pop.OrderFile)
 	for range 2 {
 		wantBodies(t, l.popAs(window, 3, 5000, true, "three"), "")
-		l.close()
-		l.open()
+		l.reopen(l.disk)
 	}
 	l.turn(5000)
 	wantBodies(t, l.popAs(window, 3, 5000, true, "three"), "")
@@ -121,8 +120,7 @@ func TestImport_WhatTheRealBrokerHadInFlightIsTakenOver(t *testing.T) {
 	l.record("ck", checkpointOf(0, popTime, 2, "[]"))
 	l.record("ack", fmt.Sprintf(`{"ao":0,"bn":"broker-a","c":"G","pt":%d,"q":0,"so":0,"t":"T"}`, popTime))
 	l.offsets.Commit([]byte("G"), []byte("T"), 0, 6)
-	l.close()
-	l.open() // the revive topic is there from the beginning
+	l.reopen(l.disk) // the revive topic is there from the beginning
 	l.settle()
 	assert.Equal(t, l.service.InFlight("G", "T"), 1, "in flight")
 	assert.False(t, l.ack(handle{key: window, offset: 5, popTime: popTime}), "what nobody knows of is acknowledged with effect")

@@ -3,13 +3,13 @@ package schedule_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
 
 	"github.com/sirupsen/logrus"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,10 +24,7 @@ func TestService_ConcurrentSenders(t *testing.T) {
 	for s := range senders {
 		wg.Go(func() {
 			for i := range each {
-				props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(1+i%2))
-				rec := message.Record{Topic: "T", QueueID: 2, Body: fmt.Appendf(nil, "%d/%d", s, i), Properties: props}
-				_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-				assert.NoError(t, err)
+				l.append("T", 1+i%2, fmt.Sprintf("%d/%d", s, i))
 			}
 		})
 	}
@@ -52,13 +49,7 @@ func TestService_ConcurrentSenders(t *testing.T) {
 		}
 		return nil
 	}))
-	for _, v := range l.read("T") {
-		at, pending := due[v.body]
-		assert.True(t, pending, v.body)
-		assert.AtLeast(t, v.stored, at, v.body)
-		delete(due, v.body)
-	}
-	assert.Equal(t, len(due), 0, "messages are lost")
+	wantOnceAndNotEarly(t, l.read("T"), due)
 }
 
 // Deleted units are logged as lost, and the rest are delivered.
@@ -68,21 +59,19 @@ func TestService_QueueCutUnderIt(t *testing.T) {
 		l.put("T", 2, strconv.Itoa(i))
 	}
 	l.put("T", 1, "of another level")
-	l.awaitAt(1000, "the other level", 1)
+	l.awaitAt(1000, "T", 1)
 	l.await("five are counted", func() bool { return l.service.PendingOf()["T"] == 5 })
 	l.store.Queue([]byte(message.TopicSchedule), 1).SetMin(3)
-	l.awaitAt(3000, "what is left", 3)
+	l.awaitAt(3000, "T", 3)
 	for i, want := range []string{"of another level", "3", "4"} {
 		assert.Equal(t, l.read("T")[i].body, want, "message %d", i)
 	}
 	l.await("progress", func() bool { return l.service.Offsets()[1].Delivered == 5 })
 	l.await("what is lost does not count", func() bool { return l.service.PendingOf()["T"] == 0 })
-	for _, e := range l.said.AllEntries() {
-		if e.Level == logrus.WarnLevel && e.Data["lost"] == int64(3) && e.Data["level"] == int64(2) {
-			return
-		}
-	}
-	t.Error("the log does not say that three messages of level 2 are lost")
+	told := slices.ContainsFunc(l.said.AllEntries(), func(e *logrus.Entry) bool {
+		return e.Level == logrus.WarnLevel && e.Data["lost"] == int64(3) && e.Data["level"] == int64(2)
+	})
+	assert.True(t, told, "the log does not say that three messages of level 2 are lost")
 }
 
 // For any file content, the service starts, stays within the queues and finishes.
@@ -95,12 +84,7 @@ func FuzzOffsetFile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, file []byte) {
 		l := labWith(t)
-		for i := range 5 {
-			l.put("T", 1, strconv.Itoa(i))
-			l.put("T", 2, strconv.Itoa(i))
-		}
-		l.awaitAt(1000, "level 1", 5)
-		l.close()
+		l.leaveFiveDeliveredAndFivePending()
 		require.NoError(t, os.WriteFile(l.file(), file, 0o600))
 		l.open()
 		for _, o := range l.service.Offsets() {

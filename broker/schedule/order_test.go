@@ -85,7 +85,7 @@ func TestService_RemovedLevel_IsListed(t *testing.T) {
 		t.Errorf("the log says %v, want a warning about level 3", e)
 	}
 	assert.Equal(t, fmt.Sprint(l.service.Pinned()), "0 true", "at, pending")
-	l.awaitAt(86_400_000, "delivery", 1)
+	l.awaitAt(86_400_000, "T", 1)
 	l.await("progress", func() bool { _, pending := l.service.Pinned(); return !pending })
 	l.close()
 	l.open()
@@ -140,8 +140,7 @@ func TestService_Kill_ParksNothingTwice(t *testing.T) {
 	l.leave("")
 	l.open()
 	l.put("Last", 1, "x")
-	l.clock.Set(startMs + 10_000)
-	l.await("the last message", func() bool { return l.count("Last") == 1 })
+	l.awaitAt(10_000, "Last", 1)
 	assert.Equal(t, parked(), 5)
 	assert.Equal(t, l.count("T"), 5)
 }
@@ -162,7 +161,7 @@ func TestService_LongSearch_TellsHowFar(t *testing.T) {
 	for i := range n {
 		l.put("T", 1, strconv.Itoa(i))
 	}
-	l.awaitAt(1000, "delivery", n)
+	l.awaitAt(1000, "T", n)
 	l.close()
 	l.leave("")
 	l.wireClock = &hasty{}

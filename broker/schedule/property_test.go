@@ -12,7 +12,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -44,7 +43,7 @@ func TestService_AnySequence_DeliversOnceInTime(t *testing.T) {
 		m.wantCounted()
 		l.clock.Set(l.clock.NowMillis() + 2*86_400_000)
 		m.wantDelivered(rt)
-		m.wantOnceAndNotEarly(rt)
+		wantOnceAndNotEarly(rt, append(m.read("T0"), m.read("T1")...), m.due)
 	})
 }
 
@@ -184,9 +183,9 @@ func (m *model) wantCounted() {
 	})
 }
 
-func (m *model) wantOnceAndNotEarly(rt *rapid.T) {
-	left := maps.Clone(m.due)
-	for _, v := range append(m.read("T0"), m.read("T1")...) {
+func wantOnceAndNotEarly(rt assert.T, got []delivered, due map[string]int64) {
+	left := maps.Clone(due)
+	for _, v := range got {
 		at, sent := left[v.body]
 		assert.True(rt, sent, "message %s is delivered twice or was never sent", v.body)
 		assert.AtLeast(rt, v.stored, at, v.body)
@@ -203,10 +202,7 @@ type delivered struct {
 
 func (l *lab) put(topicName string, level int, body string) {
 	l.t.Helper()
-	props := message.PropertyAppend(nil, message.PropertyDelay, strconv.Itoa(level))
-	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: props}
-	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-	require.NoError(l.t, err)
+	rec := l.append(topicName, level, body)
 	l.await("the group commit", func() bool { return rig.End(l.store, rec.Topic, rec.QueueID) > rec.QueueOffset })
 }
 
@@ -217,6 +213,15 @@ func (l *lab) read(topicName string) (list []delivered) {
 		list = append(list, delivered{string(v.Body), v.StoreTimestamp})
 	}
 	return list
+}
+
+func (l *lab) leaveFiveDeliveredAndFivePending() {
+	for i := range 5 {
+		l.put("T", 1, strconv.Itoa(i))
+		l.put("T", 2, strconv.Itoa(i))
+	}
+	l.awaitAt(1000, "T", 5)
+	l.close()
 }
 
 // TestService_OffsetFile starts from every state of delayOffset.json with five delivered and five pending messages.
@@ -244,12 +249,7 @@ func TestService_OffsetFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := parallelLab(t)
-			for i := range 5 {
-				l.put("T", 1, strconv.Itoa(i))
-				l.put("T", 2, strconv.Itoa(i))
-			}
-			l.awaitAt(1000, "level 1", 5)
-			l.close()
+			l.leaveFiveDeliveredAndFivePending()
 			if c.file != "keep" {
 				l.leave(c.file)
 			}
@@ -263,8 +263,7 @@ func TestService_OffsetFile(t *testing.T) {
 			for level := 1; level <= 2; level++ {
 				l.put("Last", level, "x")
 			}
-			l.clock.Set(startMs + 20_000)
-			l.await("the last ones", func() bool { return l.count("Last") == 2 })
+			l.awaitAt(20_000, "Last", 2)
 			assert.Equal(t, l.count("T"), c.want, "messages are in the topic")
 		})
 	}

@@ -157,10 +157,16 @@ func (l *lab) Park(*message.Record, string, string) error {
 
 func (l *lab) send(topicName string, level int) {
 	l.t.Helper()
-	props := headers.Properties(message.PropertyDelay, strconv.Itoa(level), message.PropertyTags, "TagA")
-	rec := message.Record{Topic: topicName, QueueID: 2, Body: fmt.Appendf(nil, "level %d", level), Properties: props}
+	l.append(topicName, level, fmt.Sprint("level ", level), message.PropertyTags, "TagA")
+}
+
+// append stores a message with more properties, and does not wait until it is readable.
+func (l *lab) append(topicName string, level int, body string, more ...string) message.Record {
+	props := headers.Properties(append([]string{message.PropertyDelay, strconv.Itoa(level)}, more...)...)
+	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: props}
 	_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-	require.NoError(l.t, err)
+	assert.NoError(l.t, err)
+	return rec
 }
 
 func (l *lab) count(topicName string) int64 { return rig.End(l.store, topicName, 2) }
@@ -170,11 +176,11 @@ func (l *lab) await(what string, cond func() bool) {
 	await.Until(l.t, what, cond)
 }
 
-// awaitAt sets the clock to ms after the start, and waits for a number of messages in T.
-func (l *lab) awaitAt(ms int64, what string, messages int64) {
+// awaitAt sets the clock to ms after the start, and waits for a number of messages in a topic.
+func (l *lab) awaitAt(ms int64, topicName string, messages int64) {
 	l.t.Helper()
 	l.clock.Set(startMs + ms)
-	l.await(what, func() bool { return l.count("T") == messages })
+	l.await(fmt.Sprintf("%d messages in %s at +%d", messages, topicName, ms), func() bool { return l.count(topicName) == messages })
 }
 
 func TestService_DeliversAtTheDueMillisecond(t *testing.T) {
@@ -201,11 +207,10 @@ func TestService_ARefusedLevelDelaysNoOther(t *testing.T) {
 	l.refuse.Store(new("Busy"))
 	l.send("Busy", 1)
 	l.send("T", 2)
-	l.awaitAt(3000, "the other level", 1)
+	l.awaitAt(3000, "T", 1)
 	require.Equal(t, l.count("Busy"), 0, "a refused message was delivered")
 	l.refuse.Store(nil)
-	l.clock.Set(startMs + 60_000)
-	l.await("the refused message", func() bool { return l.count("Busy") == 1 })
+	l.awaitAt(60_000, "Busy", 1)
 	require.Equal(t, l.parked.Load(), 0, "messages were parked for a passing refusal")
 }
 
@@ -214,7 +219,7 @@ func TestService_ParksWhatItsTargetRefusesForGood(t *testing.T) {
 	l.topics.Remove("Gone")
 	l.send("Gone", 1)
 	l.send("T", 1)
-	l.awaitAt(1000, "the message behind", 1)
+	l.awaitAt(1000, "T", 1)
 	require.Equal(t, l.parked.Load(), 1, "messages were parked")
 }
 
@@ -222,13 +227,11 @@ func TestService_DeliversToATopicThatOnlyTheTableLost(t *testing.T) {
 	l := parallelLab(t)
 	l.send("Lost", 1)
 	l.send("Lost", 2)
-	l.clock.Set(startMs + 1000)
-	l.await("the first message", func() bool { return l.count("Lost") == 1 })
+	l.awaitAt(1000, "Lost", 1)
 	l.close()
 	l.topics.Remove("Lost")
 	l.open()
-	l.clock.Set(startMs + 3000)
-	l.await("the second message", func() bool { return l.count("Lost") == 2 })
+	l.awaitAt(3000, "Lost", 2)
 	require.Equal(t, l.parked.Load(), 0, "messages were parked")
 }
 
@@ -247,13 +250,13 @@ func TestService_CleanRestart_DeliversWhatPends(t *testing.T) {
 		l.send("T", 1)
 		l.send("T", 2)
 	}
-	l.awaitAt(1000, "level 1", 10)
+	l.awaitAt(1000, "T", 10)
 	l.close()
 	l.clock.Set(startMs + 100_000)
 	l.open()
 	l.await("level 2", func() bool { return l.count("T") == 20 })
 	l.send("T", 1)
-	l.awaitAt(101_000, "a new message", 21)
+	l.awaitAt(101_000, "T", 21)
 }
 
 func TestHook_ClampsAndRefuses(t *testing.T) {

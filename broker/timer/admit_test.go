@@ -74,6 +74,12 @@ func describe(t *testing.T, a *Admission, rec *message.Record) string {
 	return string(value)
 }
 
+// dueOf is describe for a message to topic T.
+func dueOf(t *testing.T, a *Admission, pairs ...any) string {
+	t.Helper()
+	return describe(t, a, &message.Record{Topic: "T", Properties: properties(pairs...)})
+}
+
 func TestAdmission_WhenAMessageIsDue(t *testing.T) {
 	t.Parallel()
 	at := func(ms int64) string { return strconv.FormatInt(nowMs+ms, 10) }
@@ -145,9 +151,9 @@ func TestAdmission_NotEnabled(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.Enabled = false })
 	for _, b := range []int{10, -10} {
-		assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", b)}), "code 1", "%d s", b)
+		assert.Equal(t, dueOf(t, a, "TIMER_DELAY_SEC", b), "code 1", "%d s", b)
 	}
-	assert.Equal(t, describe(t, a, &message.Record{Topic: "T", Properties: properties("KEYS", "k")}), "", "without a timer")
+	assert.Equal(t, dueOf(t, a, "KEYS", "k"), "", "without a timer")
 }
 
 func TestAdmission_StartDeliverTime(t *testing.T) {
@@ -198,16 +204,14 @@ func TestAdmission_SteppedWall(t *testing.T) {
 
 func TestAdmission_Room(t *testing.T) {
 	t.Parallel()
-	rec := &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_600))}
-	assert.Equal(t, describe(t, admission(t, nil), rec), "code 13", "a message whose copy would not fit")
-	rec = &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_400))}
-	assert.NotEqual(t, describe(t, admission(t, nil), rec), "code 13", "a message that has room is refused")
+	assert.Equal(t, dueOf(t, admission(t, nil), "TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_600)), "code 13", "a message whose copy would not fit")
+	assert.NotEqual(t, dueOf(t, admission(t, nil), "TIMER_DELAY_SEC", 1, "big", strings.Repeat("x", 32_400)), "code 13", "a message that has room is refused")
 }
 
 func TestAdmission_LimitIn64Bits(t *testing.T) {
 	t.Parallel()
 	a := admission(t, func(o *AdmissionOptions) { o.MaxDelayMs = 2592000 * 1000 })
-	got := describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592000)})
+	got := dueOf(t, a, "TIMER_DELAY_SEC", 2592000)
 	assert.NotEqual(t, got, "code 13", "30 days are refused under a limit of 30 days")
 	err := a.Admit(&message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 2592001)})
 	assert.ErrorContains(t, err, "2592000000ms", "a second more")
@@ -223,8 +227,7 @@ func TestAdmission_VirtualClock_CancelByProperty(t *testing.T) {
 			return nowMs - nowMs%1000 + 9000, topic == "T" && string(key) == "K"
 		}
 	})
-	relative := &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 9, "TIMER_DEL_UNIQKEY", "K")}
-	assert.Equal(t, describe(t, a, relative), strconv.FormatInt(nowMs-nowMs%1000+9001, 10), "with a delay: cancels at")
+	assert.Equal(t, dueOf(t, a, "TIMER_DELAY_SEC", 9, "TIMER_DEL_UNIQKEY", "K"), strconv.FormatInt(nowMs-nowMs%1000+9001, 10), "with a delay: cancels at")
 	for key, want := range map[string]string{
 		"K": strconv.FormatInt(nowMs-nowMs%1000+9001, 10), "T+K": strconv.FormatInt(nowMs-nowMs%1000+9001, 10),
 		"other": strconv.FormatInt(nowMs+7000, 10),
@@ -280,7 +283,7 @@ func TestCongestion(t *testing.T) {
 	share := 0.0
 	a.congestion.random = func() float64 { return share }
 	send := func(ahead int64) string {
-		return describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", nowMs+ahead)})
+		return dueOf(t, a, "TIMER_DELIVER_MS", nowMs+ahead)
 	}
 	admitted := func(ahead int64, tries int) (n int) {
 		for range tries {
@@ -294,8 +297,7 @@ func TestCongestion(t *testing.T) {
 	assert.Equal(t, admitted(10_000, 10), 2, "admitted where 3 waited before")
 	share = 0.999
 	assert.Equal(t, admitted(15_000, 20), 8, "admitted at the best luck, want twice the limit")
-	cancel := &message.Record{Topic: "T", Properties: properties("TIMER_DELIVER_MS", nowMs+15_000, "TIMER_DEL_UNIQKEY", "K")}
-	assert.NotEqual(t, describe(t, a, cancel), "code 1", "a cancel is refused since its second is full")
+	assert.NotEqual(t, dueOf(t, a, "TIMER_DELIVER_MS", nowMs+15_000, "TIMER_DEL_UNIQKEY", "K"), "code 1", "a cancel is refused since its second is full")
 	a.opts.Clock.(*clock.Virtual).Set(nowMs + 120_000)
 	send(200_000)
 	assert.Equal(t, len(a.congestion.seconds), 1, "seconds are counted when all but one are past")
@@ -305,7 +307,7 @@ func TestCongestion_NoLimitCountsNothing(t *testing.T) {
 	t.Parallel()
 	a := admission(t, nil)
 	for range 10 {
-		describe(t, a, &message.Record{Topic: "T", Properties: properties("TIMER_DELAY_SEC", 5)})
+		dueOf(t, a, "TIMER_DELAY_SEC", 5)
 	}
 	assert.True(t, a.congestion.seconds == nil, "seconds are counted without a limit")
 }

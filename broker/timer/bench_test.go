@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -18,8 +17,7 @@ func (l *lab) pend(n int, dueMs func(i int) int64) {
 	for i := range n {
 		rec = message.Record{Topic: "T", QueueID: 2, Body: body, Scratch: rec.Scratch,
 			Properties: message.PropertyAppend(message.PropertyAppend(nil, "TIMER_DELAY_MS", fmt.Sprint(dueMs(i))), "UNIQ_KEY", "7F0000010A2B63947C6B0123456789AB")}
-		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-		require.NoError(l.t, err)
+		l.put(&rec, appender.FromClient)
 	}
 }
 

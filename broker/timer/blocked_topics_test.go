@@ -50,17 +50,17 @@ func TestService_TopicRefusedForDays_DelaysNoFarTimer(t *testing.T) {
 		master.refuse.Store(new("Busy"))
 		master.send("Busy", "a", delay(1000))
 		for i := range int64(16) {
-			master.send("T", "far", delay((i+1)*5*hourMs))
+			master.send("T", "far", delay((i+1)*5*hour))
 		}
 		master.settle()
 		for _, n := range []int64{1, 2, 3, 4, 5, 6, 15} {
-			master.settleAt(startMs + n*5*hourMs)
+			master.settleAt(startMs + n*5*hour)
 			require.Equal(t, master.count("T"), n)
 		}
 		standby.catchUp(master)
 		assert.Equal(t, standby.service.Count(), 2, "the standby: messages")
 		standby.promote()
-		standby.settleAt(startMs + 80*hourMs)
+		standby.settleAt(startMs + 80*hour)
 		assert.Equal(t, standby.count("T"), 16)
 		assert.Equal(t, standby.count("Busy"), 1)
 	}

@@ -7,13 +7,14 @@ import (
 	"math"
 	"math/rand/v2"
 	"runtime"
+	"slices"
 	"strconv"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -131,14 +132,13 @@ func changeCrash(t *testing.T, seed uint64, power bool) {
 	l.inOrder = true
 	l.open()
 	l.runOut()
-	chains(t, l)
+	once(t, l)
 	l.close()
 }
 
 // changes sends near and far messages and reschedules them.
 func changes(l *lab, p *trap, rng *rand.Rand) {
 	ctx := context.Background()
-	var ids []timer.ID
 	for i := range 10 {
 		for n := range rng.IntN(8) {
 			ahead := 1 + rng.Int64N(9000)
@@ -148,10 +148,7 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 			l.send("T", fmt.Sprintf("%d.%d", i, n), at(l.clock.NowMillis()+ahead))
 		}
 		l.settle()
-		ids = ids[:0]
-		for p := range l.service.Pending() {
-			ids = append(ids, p.ID())
-		}
+		ids := lists.Map(slices.Collect(l.service.Pending()), func(p timer.PendingTimer) timer.ID { return p.ID() })
 		for range min(len(ids), rng.IntN(6)) {
 			id := ids[rng.IntN(len(ids))]
 			var err error
@@ -170,32 +167,6 @@ func changes(l *lab, p *trap, rng *rand.Rand) {
 			assert.False(l.t, err != nil && !errors.Is(err, timer.ErrNotPending) && !errors.Is(err, timer.ErrTooLate), err)
 		}
 		p.saveSometimesAndGoOn(rng)
-	}
-}
-
-// chains checks the number of copies for each chain of superseding records.
-func chains(t *testing.T, l *lab) {
-	copies, messages, superseded := map[int64]int{}, map[int64]string{}, map[int64]bool{}
-	require.NoError(t, l.store.Scan(0, func(v *message.View) error {
-		if source, ok := due.SourceOf(v.Properties, l.store.Epoch()); ok {
-			copies[source]++
-			return nil
-		}
-		sup, changed := message.SupersedesOf(v.Properties)
-		if changed {
-			superseded[sup.LogOffset] = true
-		}
-		if !changed || sup.Generation > 0 {
-			messages[v.CommitLogOffset] = string(v.Body)
-		}
-		return nil
-	}))
-	for offset, body := range messages {
-		want := 1
-		if superseded[offset] {
-			want = 0
-		}
-		assert.Equal(t, copies[offset], want, "message %s at %d: copies", body, offset)
 	}
 }
 
@@ -238,9 +209,8 @@ func TestService_Change_Meanwhile(t *testing.T) {
 				if settle {
 					l.settle()
 				}
-				if err := goOn(); !errors.Is(err, c.want) && !(c.want != nil && errors.Is(err, timer.ErrTooLate)) {
-					t.Errorf("%v, want %v", err, c.want)
-				}
+				err := goOn()
+				assert.True(t, errors.Is(err, c.want) || (c.want != nil && errors.Is(err, timer.ErrTooLate)), "%v, want %v", err, c.want)
 			})
 		}
 	}

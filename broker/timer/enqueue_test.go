@@ -63,8 +63,7 @@ func TestService_PoisonStopsNobody(t *testing.T) {
 	const ofT = "REAL_TOPIC=T REAL_QID=2 __WMQ_DUE="
 	for _, props := range []string{"__WMQ_DUE=1800000000500", "REAL_TOPIC=T __WMQ_DUE=w", ofT + "soon", ofT + "9223372036854775807"} {
 		rec := message.Record{Topic: message.TopicTimer, Body: []byte("x"), Properties: rig.Props(props)}
-		_, _, err := l.appender.Put(&rec, appender.FromScheduler, nil)
-		require.NoError(t, err)
+		l.put(&rec, appender.FromScheduler)
 	}
 	l.send("T", "b", delay(1000))
 	l.clock.Set(startMs + 1000)

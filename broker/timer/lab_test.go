@@ -193,6 +193,19 @@ func key(k string) property { return property{"UNIQ_KEY", k} }
 
 func cancels(k string) property { return property{"TIMER_DEL_UNIQKEY", k} }
 
+func encoded(props []property) (text []byte) {
+for _, p := range props {
+text = message.PropertyAppend(text, p[0], p[1])
+}
+return text
+}
+
+// put stores a record without waiting for it.
+func (l *lab) put(rec *message.Record, origin appender.Origin) {
+_, _, err := l.appender.Put(rec, origin, nil)
+require.NoError(l.t, err)
+}
+
 // send stores a message and waits until it is readable.
 func (l *lab) send(topicName, body string, props ...property) message.Record {
 	l.t.Helper()
@@ -200,11 +213,7 @@ func (l *lab) send(topicName, body string, props ...property) message.Record {
 }
 
 func (l *lab) trySend(topicName, body string, props ...property) (message.Record, error) {
-	var text []byte
-	for _, p := range props {
-		text = message.PropertyAppend(text, p[0], p[1])
-	}
-	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: text}
+	rec := message.Record{Topic: topicName, QueueID: 2, Body: []byte(body), Properties: encoded(props)}
 	if _, _, err := l.appender.Put(&rec, appender.FromClient, nil); err != nil {
 		return rec, err
 	}

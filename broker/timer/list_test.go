@@ -119,8 +119,6 @@ func TestService_ClosedListsNothing(t *testing.T) {
 	require.NoError(t, l.store.Close())
 }
 
-const findDayMs = 86_400_000
-
 func newFinderLab(t *testing.T) (*lab, *timer.Finder) {
 	l := labWith(t, func(l *lab) { l.indexed = true })
 	f := timer.NewFinder(l.service)
@@ -154,9 +152,9 @@ func TestFinder_FindsADueMessageWhileItsTopicRefusesIt(t *testing.T) {
 // No index leads from such a message to its cancel.
 func TestFinder_ReadsTheDayOfAMessageWithoutKeys(t *testing.T) {
 	l, f := newFinderLab(t)
-	l.send("T", "keyless", delay(100*findDayMs))
+	l.send("T", "keyless", delay(100*24*hour))
 	for n := range 200 {
-		l.send("T", "other", delay(100*findDayMs+1), key(fmt.Sprint(n)))
+		l.send("T", "other", delay(100*24*hour+1), key(fmt.Sprint(n)))
 	}
 	id := l.idOf("keyless")
 	for _, want := range []int{1, 0} {

@@ -37,8 +37,7 @@ func hugeSecond(t *testing.T, l *lab, ahead int64) {
 	for i := range many {
 		props := message.PropertyAppend(nil, "TIMER_DELIVER_MS", fmt.Sprint(due-int64(i%3)))
 		rec := message.Record{Topic: "T", QueueID: 2, Body: fmt.Appendf(body[:0], "%08d", i), Properties: message.PropertyAppend(props, "UNIQ_KEY", fmt.Sprint("K", i))}
-		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-		require.NoError(t, err)
+		l.put(&rec, appender.FromClient)
 	}
 	for i := range 20 {
 		l.send("U", fmt.Sprint(i), at(due-3000+int64(i)*100))

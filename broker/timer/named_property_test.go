@@ -18,8 +18,6 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-const hourMs = 3_600_000
-
 // berlinNights lists the runs of "30 2 * * *" in Berlin from 27 March 2027, through both changes of summer time.
 var berlinNights = func() (list []int64) {
 	for day := range 360 {
@@ -97,13 +95,13 @@ func TestNamed_AnySequence_MatchesTheModel(t *testing.T) {
 
 func newNamedModel(rt *rapid.T, sync bool) *namedModel {
 	l := newLabIn(rt)
-	l.clock = clock.NewVirtual(berlinNights[rapid.SampledFrom([]int{1, 218}).Draw(rt, "night")] - hourMs)
+	l.clock = clock.NewVirtual(berlinNights[rapid.SampledFrom([]int{1, 218}).Draw(rt, "night")] - hour)
 	l.wall = &walled{Virtual: l.clock}
 	l.sync, l.inOrder = sync, rapid.Bool().Draw(rt, "inOrder")
 	l.saveMs = rapid.SampledFrom([]int64{1, 1_000_000}).Draw(rt, "saveMs")
 	l.namesMemory = rapid.SampledFrom([]int{1 << 10, 4 << 10, 0}).Draw(rt, "namesMemory") // a small table has many runs
 	m := &namedModel{model: model{lab: l}, timers: map[string]*namedOne{}}
-	m.horizon = rapid.SampledFrom([]int64{4000, 3 * hourMs, 60 * hourMs}).Draw(rt, "horizon")
+	m.horizon = rapid.SampledFrom([]int64{4000, 3 * hour, 60 * hour}).Draw(rt, "horizon")
 	l.open()
 	return m
 }

@@ -157,10 +157,10 @@ func TestNamed_Recall_EndsTheSeries(t *testing.T) {
 		l.send("T", "m", key("U"), repeats("@every 5h"))
 	}
 	l.expectBy(0, "", 1)
-	l.send("T", "0", cancels("U"), delay(5*hourMs))
+	l.send("T", "0", cancels("U"), delay(5*hour))
 	got := l.named("U")
 	assert.Equal(t, got.Key, "", "%+v is still listed", got)
-	l.expectBy(20*hourMs, "", 0)
+	l.expectBy(20*hour, "", 0)
 }
 
 func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
@@ -175,7 +175,7 @@ func TestNamed_TopicRefusesAndIsDeleted(t *testing.T) {
 }
 
 func TestNamed_PausedForYears_IsKept(t *testing.T) {
-	const later = 1000 * 24 * hourMs
+	const later = 1000 * 24 * hour
 	l := parallelLab(t)
 	l.send("T", "m", name("k"), delay(1000))
 	l.pause("k", true)
@@ -215,7 +215,7 @@ func TestNamed_WithoutLogAndCheckpoint_IsRebuiltFromFarFiles(t *testing.T) {
 	l.open()
 	got := l.named("")
 	assert.True(t, got.Key == "k", "the first timer is %+v, want k", got)
-	l.expectBy(200*hourMs, "new+360000000 new+720000000 ", 1)
+	l.expectBy(200*hour, "new+360000000 new+720000000 ", 1)
 }
 
 func TestNamed_CheckpointBeforeTheCancelRecord_KeepsTheReplacement(t *testing.T) {
@@ -244,8 +244,8 @@ func TestNamed_MovingTheBlockedRunOfAnEndedSeries_DoesNotReviveIt(t *testing.T) 
 
 func TestNamed_PausesAfterAStepPastItsEnd(t *testing.T) {
 	l := parallelLab(t, withWall)
-	l.send("T", "m", name("k"), repeats("@every 1h"), property{"WMQ_REPEAT_UNTIL", fmt.Sprint(startMs + 2*hourMs)})
-	l.wall.ahead.Store(2 * hourMs)
+	l.send("T", "m", name("k"), repeats("@every 1h"), property{"WMQ_REPEAT_UNTIL", fmt.Sprint(startMs + 2*hour)})
+	l.wall.ahead.Store(2 * hour)
 	l.pause("k", true)
 	assert.True(t, l.named("k").Paused, "the series is not paused")
 }
@@ -364,7 +364,7 @@ func TestSeries_WhoseLaterMatchesAreAllSkipped_EndsAfterAStart(t *testing.T) {
 	l := parallelLab(t, func(l *lab) { l.clock = clock.NewVirtual(time.Date(2006, 3, 12, 0, 0, 0, 0, time.UTC).UnixMilli()) })
 	l.send("T", "m", name("k"), repeats("TZ=America/New_York quartz: 0 30 2 ? 3 SUN#2"))
 	l.close()
-	l.clock.Set(l.clock.NowMillis() + 24*hourMs)
+	l.clock.Set(l.clock.NowMillis() + 24*hour)
 	l.open()
 	l.settle()
 	assert.Equal(t, l.count("T"), 1)

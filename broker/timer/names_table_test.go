@@ -91,7 +91,7 @@ func TestNames_Checkpoint_WritesOnlyTheChanges(t *testing.T) {
 func TestNames_ListedByACleanStop_MoveToTheTableUnderPowerCuts(t *testing.T) {
 	l := parallelLab(t, crowded)
 	l.namesMemory = 4 << 10
-	l.sendOrders(0, 300, "m", 10*hourMs)
+	l.sendOrders(0, 300, "m", 10*hour)
 	l.send("T", "run", name("series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "4"})
 	l.send("T", "paused", name("paused"), delay(1000))
 	l.pause("paused", true)
@@ -143,7 +143,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 			l := parallelLab(t, crowded)
 			l.send("T", "run", name("a series"), repeats("@every 1s"), property{"WMQ_REPEAT_TIMES", "2"})
 			l.sendOrders(0, 100, "old", 50_000)
-			l.sendOrders(100, 200, "old", 100*hourMs)
+			l.sendOrders(100, 200, "old", 100*hour)
 			l.saveAll()
 			l.asleep = what == "a listing" // the loop would find the damage first
 			l.powerCut(func() {
@@ -160,7 +160,7 @@ func TestNames_DamagedTable_IsRebuiltAndLosesNoName(t *testing.T) {
 			for i := range 200 {
 				l.send("T", "-", name(order(i)), property{"WMQ_TIMER_CANCEL", "true"})
 			}
-			l.expectBy(200*hourMs, "run+1000 run+2000 ", 0)
+			l.expectBy(200*hour, "run+1000 run+2000 ", 0)
 			assert.Contains(t, l.errors(), "the table of timer keys is damaged", "the log")
 		})
 	}
@@ -182,7 +182,7 @@ func TestNames_UnreadableRecord_EndsItsName(t *testing.T) {
 func TestNames_Replaced_LeavesCountsAtOnce(t *testing.T) {
 	l := parallelLab(t, crowded)
 	l.sendOrders(0, 5, "old", 30_000)
-	l.sendOrders(5, 10, "old", 5*hourMs)
+	l.sendOrders(5, 10, "old", 5*hour)
 	l.settle()
 	l.refuse.Store(new(message.TopicTimer)) // the cancel records cannot be written yet
 	l.sendOrders(3, 7, "new", 200_000)
@@ -277,7 +277,7 @@ func TestNames_TableCannotBeWritten_StopsSendsButNoDelivery(t *testing.T) {
 		l.files = func(fs region.FS) region.FS { return noRoomForNames{fs} }
 	})
 	l.send("T", "m", name("k"), delay(1000))
-	l.sendOrders(0, 200, "later", hourMs)
+	l.sendOrders(0, 200, "later", hour)
 	l.expectBy(2000, "m+1000 ", 200)
 	assert.False(t, l.service.NameReady("T", message.PropertyAppend(nil, "WMQ_TIMER_KEY", "k"), true), "a send may fill the memory further")
 	l.await("bad health", func() bool {
@@ -290,15 +290,15 @@ func TestSiftKeys_FindsEachWantedKey_InBoundedSteps(t *testing.T) {
 	l.service.SiftInSteps(8, 20)
 	asked := 0
 	odd := func(k string) bool { asked++; return k[len(k)-1]%2 == 1 }
-	l.sendOrders(0, 100, "m", hourMs)
+	l.sendOrders(0, 100, "m", hour)
 	want := map[string]bool{}
 	for i := 1; i < 140; i += 2 {
 		want[order(i)] = true
 	}
 	for round, all := 0, false; !all || len(want) > 0; round++ {
 		if round == 3 { // more than the sieve holds, some of them behind its position
-			l.sendOrders(100, 140, "m", hourMs)
-			l.sendOrders(1, 2, "again", hourMs)
+			l.sendOrders(100, 140, "m", hour)
+			l.sendOrders(1, 2, "again", hour)
 			want[order(1)] = true
 		}
 		l.settle()

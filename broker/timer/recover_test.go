@@ -31,8 +31,7 @@ func (l *lab) fill(size int) {
 	body := make([]byte, 16<<10)
 	for n := 0; n < size; n += len(body) {
 		rec := message.Record{Topic: "Other", Body: body}
-		_, _, err := l.appender.Put(&rec, appender.FromClient, nil)
-		require.NoError(l.t, err)
+		l.put(&rec, appender.FromClient)
 	}
 }
 
@@ -285,26 +284,29 @@ func history(l *lab, p *trap, rng *rand.Rand) {
 	}
 }
 
-// once checks the number of copies of every timer record.
+// once checks that each timer record has one copy, or none if it is cancelled or superseded.
 func once(t *testing.T, l *lab) {
-	copies := map[int64]int{}
-	bodies := map[int64]string{}
-	gone := map[string]bool{}
+	copies, bodies := map[int64]int{}, map[int64]string{}
+	cancelled, superseded := map[string]bool{}, map[int64]bool{}
 	require.NoError(t, l.store.Scan(0, func(v *message.View) error {
 		if source, ok := due.SourceOf(v.Properties, l.store.Epoch()); ok {
 			copies[source]++
 			return nil
 		}
-		if k, ok := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey); ok {
-			gone[string(k)] = true
-		} else if string(v.Topic) == message.TopicTimer {
+		sup, changed := message.SupersedesOf(v.Properties)
+		if changed {
+			superseded[sup.LogOffset] = true
+		}
+		if k, ok := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey); ok && !changed {
+			cancelled[string(k)] = true
+		} else if string(v.Topic) == message.TopicTimer && (!changed || sup.Generation > 0) {
 			bodies[v.CommitLogOffset] = string(v.Body)
 		}
 		return nil
 	}))
 	for offset, body := range bodies {
 		want := 1
-		if gone[body] {
+		if cancelled[body] || superseded[offset] {
 			want = 0
 		}
 		assert.Equal(t, copies[offset], want, "message %s at %d: copies", body, offset)
@@ -313,7 +315,7 @@ func once(t *testing.T, l *lab) {
 
 func TestService_StopDuringARebuild_DoublesNothing(t *testing.T) {
 	l := parallelLab(t)
-	l.send("T", "far", delay(5*hourMs))
+	l.send("T", "far", delay(5*hour))
 	l.settleAndClose()
 	l.must(l.disk.Remove("timer/checkpoint"))
 	l.asleep = true
@@ -321,7 +323,7 @@ func TestService_StopDuringARebuild_DoublesNothing(t *testing.T) {
 	l.close()
 	l.asleep = false
 	l.open()
-	l.expectBy(6*hourMs, "far+18000000 ", 0)
+	l.expectBy(6*hour, "far+18000000 ", 0)
 }
 
 // After the last delivery, the end of its second must wake the loop and release the commit log.

@@ -15,7 +15,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/timer/rocketmq"
 )
 
@@ -26,22 +25,19 @@ type real struct {
 }
 
 // put stores a record of the timer topic as the real broker does.
-func (r *real) put(s *store.Store, outMs int64, body string, props ...property) message.Record {
+func (r *real) put(outMs int64, body string, props ...property) message.Record {
 	r.l.t.Helper()
-	text := message.PropertyAppend(nil, message.PropertyTimerOutMs, strconv.FormatInt(outMs, 10))
-	for _, p := range append(props, property{"REAL_TOPIC", "T"}, property{"REAL_QID", "2"}) {
-		text = message.PropertyAppend(text, p[0], p[1])
-	}
-	rec := message.Record{Topic: message.TopicTimer, Body: []byte(body), Properties: text}
-	res, _ := s.Put(&rec, nil)
+	props = append([]property{{message.PropertyTimerOutMs, strconv.FormatInt(outMs, 10)}}, props...)
+	rec := message.Record{Topic: message.TopicTimer, Body: []byte(body), Properties: encoded(append(props, realTopic...))}
+	res, _ := r.l.store.Put(&rec, nil)
 	require.True(r.l.t, res.OK(), res)
 	return rec
 }
 
 // enqueue gives a record its unit of the timer log.
-func (r *real) enqueue(s *store.Store, rec message.Record, slotMs int64) {
+func (r *real) enqueue(rec message.Record, slotMs int64) {
 	r.l.t.Helper()
-	u, ok := s.Queue([]byte(message.TopicTimer), 0).Unit(rec.QueueOffset)
+	u, ok := r.l.store.Queue([]byte(message.TopicTimer), 0).Unit(rec.QueueOffset)
 	require.True(r.l.t, ok, "the record has no unit")
 	b := binary.BigEndian.AppendUint32(nil, 52)
 	b = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(b, math64), 1)
@@ -50,6 +46,9 @@ func (r *real) enqueue(s *store.Store, rec message.Record, slotMs int64) {
 	b = binary.BigEndian.AppendUint32(b, uint32(u.Size))
 	r.log = append(r.log, append(b, make([]byte, 12)...)...)
 }
+
+// realTopic is where a pending record is due.
+var realTopic = []property{{"REAL_TOPIC", "T"}, {"REAL_QID", "2"}}
 
 const math64 = 1<<64 - 1 // -1: no unit before it in its slot
 
@@ -70,20 +69,25 @@ func (r *real) leave(readMs, queueOffset int64) {
 	r.l.must(r.l.store.Close())
 }
 
+// leftByTheRealBroker returns a lab whose store is open without a service, for a test that runs beside others.
+func leftByTheRealBroker(t *testing.T) (*lab, *real) {
+	t.Parallel()
+	l := newLabIn(t)
+	return l, openReal(l)
+}
+
 // openReal opens the store without a service.
-func openReal(l *lab) (*real, *store.Store) {
+func openReal(l *lab) *real {
 	l.off = true
 	l.open()
 	l.off = false
 	l.must(l.service.Close())
-	return &real{l: l}, l.store
+	return &real{l: l}
 }
 
 // RocketMQ's pending timers are delivered once and on time. RocketMQ is locked out until none is left.
 func TestService_TakesOverFromTheRealBroker(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	r, s := openReal(l)
+	l, r := leftByTheRealBroker(t)
 	for i, p := range []struct {
 		out   int64
 		props []property
@@ -96,9 +100,9 @@ func TestService_TakesOverFromTheRealBroker(t *testing.T) {
 		{3000, []property{key("C"), cancels("K"), at(startMs + 3001)}},
 		{9 * 3600_000, []property{at(startMs + 9*3600_000 + 5)}},
 	} {
-		r.enqueue(s, r.put(s, startMs+p.out, fmt.Sprint(i), p.props...), startMs+p.out)
+		r.enqueue(r.put(startMs+p.out, fmt.Sprint(i), p.props...), startMs+p.out)
 	}
-	r.put(s, startMs+4000, "not enqueued", at(startMs+4100))
+	r.put(startMs+4000, "not enqueued", at(startMs+4100))
 	r.leave(startMs-1000, 7)
 	l.open()
 	l.settle()
@@ -137,9 +141,9 @@ func TestService_ThereAndBack(t *testing.T) {
 	l.settleAt(startMs + 500)
 	l.close() // within the second that "a" was due in
 	l.wantBlocked(false)
-	r, s := openReal(l)
-	r.put(s, startMs+600, "delivered by the real broker")
-	r.enqueue(s, r.put(s, startMs+3000, "b", at(startMs+3200)), startMs+3000)
+	r := openReal(l)
+	r.put(startMs+600, "delivered by the real broker")
+	r.enqueue(r.put(startMs+3000, "b", at(startMs+3200)), startMs+3000)
 	r.leave(startMs+2000, 3)
 	l.open()
 	l.settleAt(startMs + 4000)
@@ -150,12 +154,10 @@ func TestService_ThereAndBack(t *testing.T) {
 
 // A replay of the timer queue skips the messages that RocketMQ delivered.
 func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	r, s := openReal(l)
+	l, r := leftByTheRealBroker(t)
 	for i := range int64(5) {
 		out := startMs + (i-3)*1000
-		r.enqueue(s, r.put(s, out, fmt.Sprint(i), at(out+500)), out)
+		r.enqueue(r.put(out, fmt.Sprint(i), at(out+500)), out)
 	}
 	r.leave(startMs, 5)
 	l.open()
@@ -170,10 +172,8 @@ func TestService_LosesTheCheckpointOfATakeOver(t *testing.T) {
 
 // A store without timers stays usable by RocketMQ.
 func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	r, s := openReal(l)
-	r.enqueue(s, r.put(s, startMs-5000, "delivered"), startMs-5000)
+	l, r := leftByTheRealBroker(t)
+	r.enqueue(r.put(startMs-5000, "delivered"), startMs-5000)
 	r.leave(startMs, 1)
 	for range 2 {
 		l.open()
@@ -185,12 +185,10 @@ func TestService_WithoutTimersNobodyIsKeptOut(t *testing.T) {
 
 // A takeover resumes after a full disk.
 func TestService_TakesOverAfterFailures(t *testing.T) {
-	t.Parallel()
-	l := newLabIn(t)
-	r, s := openReal(l)
+	l, r := leftByTheRealBroker(t)
 	for i := range 600 {
 		out := startMs + int64(i+1)*5000
-		r.enqueue(s, r.put(s, out, "x", at(out+500)), out)
+		r.enqueue(r.put(out, "x", at(out+500)), out)
 	}
 	r.leave(startMs, 600)
 	space := rig.Made(l.disk.Space())
@@ -211,9 +209,9 @@ func TestService_TakesOverAfterFailures(t *testing.T) {
 func TestService_RocketMQRecords(t *testing.T) {
 	l := parallelLab(t)
 	r := &real{l: l}
-	r.put(l.store, startMs+2000, "exact", at(startMs+2345))
-	r.put(l.store, startMs+2000, "slot", at(startMs+9999)) // another message's instant: it was forwarded
-	r.put(l.store, startMs+1000, "relative")
+	r.put(startMs+2000, "exact", at(startMs+2345))
+	r.put(startMs+2000, "slot", at(startMs+9999)) // another message's instant: it was forwarded
+	r.put(startMs+1000, "relative")
 	l.runOut()
 	assert.Equal(t, l.bodies("T"), "relative+2000 exact+2345 slot+3000 ", "delivered")
 }
@@ -275,8 +273,7 @@ func TestService_Export_Changed(t *testing.T) {
 		l.send("T", body, delay(ms), key(body))
 	}
 	ctx := context.Background()
-	_, err := l.service.Reschedule(ctx, l.idOf("moved"), startMs+50*hour)
-	require.NoError(t, err)
+	rig.Made(l.service.Reschedule(ctx, l.idOf("moved"), startMs+50*hour))
 	require.NoError(t, l.service.Cancel(ctx, l.idOf("gone")))
 	l.settle()
 	stop()
@@ -289,7 +286,7 @@ func TestService_Export_Changed(t *testing.T) {
 	l.disk, l.off = disk, true
 	l.openUntilTheEnd()
 	var got []string
-	_, err = l.service.Export(func(rec *message.Record) error {
+	_, err := l.service.Export(func(rec *message.Record) error {
 		_, own := message.SupersedesOf(rec.Properties)
 		assert.False(t, own, "%s names what it superseded", rec.Body)
 		got = append(got, string(rec.Body))

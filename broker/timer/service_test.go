@@ -155,7 +155,7 @@ func TestService_StepsOfTheWall(t *testing.T) {
 func TestService_FirstMessageAfterTheWallWasSetBack_IsOnTime(t *testing.T) {
 	l := parallelLab(t, withWall)
 	l.settle()
-	l.wall.ahead.Store(-hourMs)
+	l.wall.ahead.Store(-hour)
 	l.send("T", "a", at(l.wall.WallMillis()+1000))
-	l.expectBy(1000, fmt.Sprintf("a+%d ", 1000-hourMs), 0)
+	l.expectBy(1000, fmt.Sprintf("a+%d ", 1000-hour), 0)
 }

@@ -2,6 +2,7 @@ package timer_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -28,12 +29,12 @@ func TestStandby_WithoutAMaster_WaitsAndIsHealthy(t *testing.T) {
 	master, standby := newPair(t)
 	master.send("T", "a", delay(1000))
 	standby.catchUp(master)
-	standby.expectBy(hourMs, "", 1)
+	standby.expectBy(hour, "", 1)
 	standby.awaitHealth(health.Up, "")
 	n, late, _ := standby.service.Overdue()
 	assert.True(t, n == 0 && late == 0, "the watchdog sees %d messages %d ms late", n, late)
 	standby.promote()
-	standby.expectBy(hourMs, "a+3600000 ", 0)
+	standby.expectBy(hour, "a+3600000 ", 0)
 }
 
 func TestStandby_BlockedTopic_KeepsOnlyItsMessages(t *testing.T) {
@@ -59,10 +60,10 @@ func TestStandby_FailoverInAFarBurst(t *testing.T) {
 	const messages = 100_000
 	master, standby := newPair(t, func(l *lab) { l.inOrder, l.saveMs = false, 3000 })
 	for range messages {
-		master.send("T", "m", delay(5*hourMs))
+		master.send("T", "m", delay(5*hour))
 	}
 	master.settle()
-	master.settleAt(startMs + 5*hourMs)
+	master.settleAt(startMs + 5*hour)
 	standby.copyLog(master, 0, master.store.LogEnd()*9/10)
 	standby.settle()
 	assert.NotEqual(t, standby.service.Count(), 0)
@@ -115,7 +116,7 @@ func TestStandby_MessageFiledUnderAWrongWallClock_IsNotRepeated(t *testing.T) {
 	t.Parallel()
 	old, next := newPair(t, withWall)
 	old.refuse.Store(new("T"))
-	old.wall.ahead.Store(hourMs)
+	old.wall.ahead.Store(hour)
 	old.settle()
 	old.write(message.TopicTimer, "a", 1000)
 	next.catchUp(old)
@@ -129,7 +130,7 @@ func TestStandby_MessageFiledUnderAWrongWallClock_IsNotRepeated(t *testing.T) {
 	next.clock.Set(startMs + 9000)
 	old.catchUp(next)
 	old.promote()
-	old.expectBy(2*hourMs, "a+1000 b+2000 ", 0)
+	old.expectBy(2*hour, "a+1000 b+2000 ", 0)
 }
 
 // asRocketMQ makes a master that only stores what the test writes.
@@ -146,9 +147,7 @@ func (l *lab) write(topic, body string, dueMs int64, more ...property) {
 		more = append(more, property{"TIMER_DEQUEUE_MS", fmt.Sprint(l.clock.NowMillis())})
 	}
 	out := property{"TIMER_OUT_MS", fmt.Sprint(message.TimerOut(startMs+dueMs, 1000))}
-	for _, p := range append(more, key(body), at(startMs+dueMs), out, property{"REAL_TOPIC", "T"}, property{"REAL_QID", "2"}) {
-		rec.Properties = message.PropertyAppend(rec.Properties, p[0], p[1])
-	}
+	rec.Properties = encoded(slices.Concat(more, []property{key(body), at(startMs + dueMs), out}, realTopic))
 	res, _ := l.store.Put(&rec, nil)
 	l.must(appender.Refusal(res))
 }
@@ -180,10 +179,10 @@ func TestStandby_BehindRocketMQ_RepeatsNoCopy(t *testing.T) {
 
 func TestStandby_BehindRocketMQ_DeliversRolledMessagesOnce(t *testing.T) {
 	t.Parallel()
-	const dayMs, dueMs = 24 * hourMs, 120 * hourMs
+	const dayMs, dueMs = 24 * hour, 120 * hour
 	for _, firstFile := range []int64{0, 1} {
 		master, standby := newPair(t, asRocketMQ)
-		sentAt := []int64{0, 0, hourMs}
+		sentAt := []int64{0, 0, hour}
 		for i, ms := range sentAt {
 			master.clock.Set(startMs + ms)
 			master.write(message.TopicTimer, fmt.Sprint(i), dueMs+int64(i))
@@ -226,19 +225,19 @@ func TestPosition_StaysBeforeABlockedMessage(t *testing.T) {
 
 func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {
 	l := parallelLab(t)
-	l.send("T", "a", delay(30*hourMs), key("A"))
+	l.send("T", "a", delay(30*hour), key("A"))
 	l.settle()
 	l.service.NoteRocketMQSlave()
 	l.awaitHealth(health.Up, "")
 	end := l.store.LogEnd()
-	l.must(l.service.Cancel(t.Context(), timer.ID{Second: (startMs + 30*hourMs - 1) / 1000}))
+	l.must(l.service.Cancel(t.Context(), timer.ID{Second: (startMs + 30*hour - 1) / 1000}))
 	l.must(l.store.Scan(end, func(v *message.View) error {
 		if got, _ := message.PropertyGet(v.Properties, message.PropertyTimerDelUniqKey); string(got) != "A" {
 			return fmt.Errorf("the cancel has the properties %q", v.Properties)
 		}
 		return nil
 	}))
-	l.send("T", "b", delay(49*hourMs))
+	l.send("T", "b", delay(49*hour))
 	l.awaitHealth(health.Degraded, "lose timer messages")
 	l.send("T", "c", name("k"), repeats("@every 1h"))
 	l.awaitHealth(health.Degraded, "end recurring messages")
@@ -251,7 +250,7 @@ func TestRocketMQSlave_IsToldCancelsAndReported(t *testing.T) {
 func BenchmarkPromote(b *testing.B) {
 	master, standby := newPair(b, func(l *lab) { l.inOrder, l.saveMs, l.asleep = false, 3000, true })
 	for i := range int64(b.N) {
-		master.send("T", "m", delay(1+i*7919%(4*hourMs)))
+		master.send("T", "m", delay(1+i*7919%(4*hour)))
 	}
 	standby.copyLog(master, 0, master.store.LogEnd())
 	standby.settle()
@@ -267,7 +266,7 @@ func BenchmarkPromote(b *testing.B) {
 func overduePair(t *testing.T) (master, standby *lab) {
 	master, standby = newPair(t, func(l *lab) { l.saveMs = 1 << 40 })
 	master.refuse.Store(new("T"))
-	master.send("T", "a", delay(hourMs))
+	master.send("T", "a", delay(hour))
 	master.expectBy(60_000, "", 1)
 	standby.catchUp(master)
 	require.Value(master.service.MoveTo(t.Context(), master.idOf("a"), startMs+1500))(master.t)
@@ -284,7 +283,7 @@ func TestStandby_OverdueMessageMovedAgain_FiresOnce(t *testing.T) {
 			standby.settle()
 		}
 		standby.promote()
-		standby.expectBy(2*hourMs, "a+70000 ", 0)
+		standby.expectBy(2*hour, "a+70000 ", 0)
 	}
 }
 
@@ -300,5 +299,5 @@ func TestStandby_OverdueMessageCancelledByTheNextMaster_StaysCancelled(t *testin
 	old.catchUp(next)
 	old.refuse.Store(nil)
 	old.promote()
-	old.expectBy(2*hourMs, "", 0)
+	old.expectBy(2*hour, "", 0)
 }
