@@ -16,8 +16,7 @@ type Registry struct {
 }
 
 type contents struct {
-	others *prometheus.Registry
-	names  *prometheus.Registry // is never gathered; it refuses what clashes with a table
+	others *prometheus.Registry // also has the names of the tables, so that it refuses a clash
 
 	mu     sync.Mutex // guards tables
 	tables []*registered
@@ -31,7 +30,7 @@ type registered struct {
 
 // NewRegistry returns an empty registry.
 func NewRegistry() *Registry {
-	return &Registry{contents: &contents{others: prometheus.NewRegistry(), names: prometheus.NewRegistry()}}
+	return &Registry{contents: &contents{others: prometheus.NewRegistry()}}
 }
 
 // With returns the same registry, which adds labels to all that is registered through it.
@@ -41,14 +40,28 @@ func (r *Registry) With(labels prometheus.Labels) *Registry {
 	return &Registry{all, r.contents}
 }
 
+// namesOnly is a table that reserves its names and yields no series.
+type namesOnly struct{ *Table }
+
+// Collect implements prometheus.Collector.
+func (namesOnly) Collect(chan<- prometheus.Metric) {}
+
+// entry returns what stands for a collector in r.others. A wrapper builds every description anew, which slows the start.
+func (r *Registry) entry(c prometheus.Collector) prometheus.Collector {
+	if table, isTable := c.(*Table); isTable {
+		c = namesOnly{table}
+	}
+	if len(r.labels) == 0 {
+		return c
+	}
+	return prometheus.WrapCollectorWith(r.labels, c)
+}
+
 // Register implements prometheus.Registerer.
 func (r *Registry) Register(c prometheus.Collector) error {
-	if err := prometheus.WrapRegistererWith(r.labels, r.names).Register(c); err != nil {
-		return err
-	}
 	table, isTable := c.(*Table)
-	if !isTable {
-		return prometheus.WrapRegistererWith(r.labels, r.others).Register(c)
+	if err := r.others.Register(r.entry(c)); err != nil || !isTable {
+		return err
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,8 +83,7 @@ func (r *Registry) Unregister(c prometheus.Collector) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.tables = slices.DeleteFunc(r.tables, func(t *registered) bool { return c == t.Table })
-	prometheus.WrapRegistererWith(r.labels, r.others).Unregister(c)
-	return prometheus.WrapRegistererWith(r.labels, r.names).Unregister(c)
+	return r.others.Unregister(r.entry(c))
 }
 
 // A Snapshot is the metrics at one scrape. It refers to no service, so a slow reader holds none up.
