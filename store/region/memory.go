@@ -327,7 +327,12 @@ func (f *memoryFile) Sync(from, to int) error {
 	if f.failing || len(f.dropped) > 0 {
 		return f.syncAfterFailure(from, to)
 	}
-	copy(f.synced[from:to], f.b[from:to])
+	for at := from; at < to; at += memoryPage {
+		end := min(at+memoryPage, to)
+		if !bytes.Equal(f.synced[at:end], f.b[at:end]) { // an unwritten page takes no memory
+			copy(f.synced[at:end], f.b[at:end])
+		}
+	}
 	return nil
 }
 
