@@ -126,6 +126,8 @@ type Options struct {
 	Guard *auth.Guard
 	// Sender, if set, returns the user behind a request that has passed Before.
 	Sender func(*remoting.Exchange) []byte
+
+	journalFileSize int // of the pop journal; 0 outside tests
 }
 
 // Broker is one broker without its sockets.

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -90,7 +91,7 @@ func (l *lab) administer(r *rand.Rand) {
 // A new master has the changes in its log without asking anybody. A former master gives up those that were cut.
 func TestChanges_FollowTheLog(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
+	for seed := range uint64(fixture.Size(6, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p, r := newGroup(t), rand.New(rand.NewPCG(seed, 0))
 			for range 8 {
@@ -408,7 +409,7 @@ func (l *lab) wantQueues(held twoQueues) {
 // Whatever a master did in the part of its log that is cut, both brokers hold what the rest of the log says.
 func TestChanges_ACutLeavesNoTraceInTheQueues(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(8) {
+	for seed := range uint64(fixture.Size(8, 4)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			p, r := newGroup(t), rand.New(rand.NewPCG(seed, 1))
 			p.failover()

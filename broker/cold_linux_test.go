@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/evict"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
@@ -29,7 +30,7 @@ type diskLab struct {
 func closedDiskLab(t *testing.T) *diskLab {
 	l := &diskLab{lab: newLab(t), t: t, wire: clock.NewVirtual(startMs)}
 	l.disk, l.wireClock = nil, l.wire
-	l.config.StorePathRootDir = t.TempDir()
+	l.config.StorePathRootDir = fixture.DiskDir(t)
 	l.config.MappedFileSizeCommitLog, l.config.MaxMessageSize = 1<<20, 128<<10
 	return l
 }

@@ -11,6 +11,12 @@ import (
 // EachRecord visits every record in log order.
 func (b *Broker) EachRecord(visit func(*message.View) error) error { return b.store.Scan(0, visit) }
 
+// WithSmallJournal shrinks the files of the pop journal, which every start and every kill reads.
+func (o Options) WithSmallJournal() Options {
+	o.journalFileSize = 256 << 10
+	return o
+}
+
 // OffsetTable returns the consumer offsets.
 func (b *Broker) OffsetTable() *offset.Table { return b.offsets }
 

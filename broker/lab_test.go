@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -36,6 +37,7 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	calllimit.Raise(await.Request)
+	fixture.Thrifty()
 	goleak.VerifyTestMain(m)
 }
 
@@ -123,7 +125,7 @@ func (l *lab) assemble(at int64) {
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
 		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,
-	}))
+	}.WithSmallJournal()))
 	if l.grouped {
 		l.broker.JoinGroup()
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -25,10 +26,7 @@ var laneSeeds = flag.Int("lane.seeds", 9, "the number of seeds of TestLanes_Mode
 // message is finished by exactly one of the base and its lanes, and by the unrelated group.
 func TestLanes_Model(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(*laneSeeds) {
-		if testing.Short() && seed == 2 {
-			break
-		}
+	for seed := range uint64(fixture.Size(*laneSeeds, 2)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			w := newLaneWorld(t, seed)
 			for range 250 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -17,7 +18,7 @@ import (
 // A model of one group predicts what every pop may and must get, over random histories.
 func TestLite_Model(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(24) {
+	for seed := range uint64(fixture.Size(24, 12)) {
 		mode := []string{"lite.sub.model=Shared", exclusive, wildcard}[seed%3]
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			m := &liteModel{lab: liteLab(t, mode), random: rand.New(rand.NewPCG(seed, 0)), mode: mode, topics: make(map[string]*modelTopic)}

@@ -3,7 +3,9 @@ package broker_test
 import (
 	"bytes"
 	"errors"
+	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -55,21 +58,24 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 	}
 	model.open(0)
 	model.close()
-	for pattern, words := range said {
-		for how, mishap := range mishaps {
+	for row, pattern := range slices.Sorted(maps.Keys(said)) {
+		for column, how := range slices.Sorted(maps.Keys(mishaps)) {
+			if strings.HasPrefix(pattern, "config/") && !fixture.InShare(len(mishaps), row, column) {
+				continue // all tables have one loader
+			}
 			t.Run(pattern+" "+how, func(t *testing.T) {
 				t.Parallel()
 				l := newBusyLab(t, t.TempDir())
 				require.NoError(l.t, os.CopyFS(l.config.StorePathRootDir, os.DirFS(root)))
-				l.spoil(pattern, mishap)
+				l.spoil(pattern, mishaps[how])
 				l.open(model.clock.NowMillis())
 				defer l.close()
 				l.settle()
-				assert.Contains(t, l.said(), words, "health")
+				assert.Contains(t, l.said(), said[pattern], "health")
 				if pattern != "carried/*" {
 					l.same(l.pulled("audit"), "carried")
 				}
-				if words == rebuilt {
+				if said[pattern] == rebuilt {
 					l.wantEverythingKept()
 				}
 			})
@@ -177,7 +183,6 @@ func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 }
 
 func TestLostFile_ARestoredBackupHasLostNothing(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, true)
 	require.NoError(r.pair.t, os.MkdirAll(r.config.StorePathRootDir+"/pop", 0o700))
 	r.restart()

@@ -25,8 +25,9 @@ import (
 
 const day = 24 * time.Hour
 
-// newReserveTrial is a master and a slave whose log is kept for an hour.
+// newReserveTrial begins a parallel test with a master and a slave whose log is kept for an hour.
 func newReserveTrial(t *testing.T, onDisk bool) *trial {
+	t.Parallel()
 	return newTrialWith(t, sample{}, onDisk, func(l *lab) {
 		l.config.FileReservedTime, l.config.MessageIndexEnable = 1, onDisk
 		l.config.DiskSpaceCleanForciblyRatio, l.config.DiskSpaceWarningLevelRatio = 100, 100
@@ -112,7 +113,6 @@ func bytesBelow(t *testing.T, dirs ...string) (sum int64) {
 
 // A topic of 90 days beside a log of one hour: the disk holds little more than that topic, and all of it is read in order.
 func TestReserve_NinetyDaysBesideAnHour(t *testing.T) {
-	t.Parallel()
 	const rounds, each, step = 40, 40, 3 * day
 	r := newReserveTrial(t, true)
 	r.editTopic("audit", "+reserve.time=90d")
@@ -157,7 +157,6 @@ func TestReserve_OutlastsTheEvents(t *testing.T) {
 			continue // passLog does that on both brokers
 		}
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			r := newReserveTrial(t, name == "backup and restore")
 			r.manyRules()
 			r.editTopic("long", "+reserve.time=2160")
@@ -184,7 +183,6 @@ func TestReserve_OutlastsTheEvents(t *testing.T) {
 }
 
 func TestReserve_ASlaveHidesOnlyWhatItsMasterHas(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=1m")
 	r.send("T", 0, "old", 0)
@@ -220,7 +218,6 @@ func TestPurge_ReachesASlaveThatJoinsLater(t *testing.T) {
 }
 
 func TestReserve_CarriedMessagesArePoppedRetriedAndResent(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=90d")
 	r.editTopic(message.PrefixDLQ+"pulls", "+reserve.time=90d") // before its first dead letter
@@ -255,7 +252,6 @@ func (l *lab) wantDeadLetters(waiting, resent int64) {
 }
 
 func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, true)
 	said := test.NewLocal(r.log.(*logrus.Logger))
 	at := r.broker.Store().LogEnd()
@@ -277,7 +273,6 @@ func TestPurge_LeavesWhatWaitsAndHidesFromQueries(t *testing.T) {
 }
 
 func TestReserve_ReachesLiteTopics(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.wantRefused(r.trySetting("+message.type=LITE,+reserve.time=2"), remoting.InvalidParameter, "cannot outlive the commit log")
 	r.makeParent(",+reserve.time=1m")
@@ -294,7 +289,6 @@ func TestReserve_ReachesLiteTopics(t *testing.T) {
 }
 
 func TestReserve_ATopicMadeAnewHasNone(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=90d")
 	r.send("T", 0, "old", 0)
@@ -314,7 +308,6 @@ func TestReserve_ATopicMadeAnewHasNone(t *testing.T) {
 
 // A store of an earlier release or of RocketMQ has the attribute, but no rule.
 func TestReserve_AnOlderValueIsDormantUntilItIsSetAgain(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=1m")
 	r.send("T", 0, "m", 0)
@@ -333,7 +326,6 @@ func TestReserve_AnOlderValueIsDormantUntilItIsSetAgain(t *testing.T) {
 }
 
 func TestReserve_AnArchiveOutlivesTheTableOfTopics(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=90d")
 	r.send("T", 0, "m", 0)
@@ -392,7 +384,6 @@ func TestReserve_AHeldMessageThatIsGoneBlocksNothing(t *testing.T) {
 		"log":   func(r *trial) { r.passLog(day); r.advance(time.Millisecond) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			r := newReserveTrial(t, false)
 			r.send("T", 0, "a", 0)
 			r.send("T", 0, "b", 0)
@@ -419,7 +410,6 @@ func TestReserve_AHeldMessageThatIsGoneBlocksNothing(t *testing.T) {
 }
 
 func TestReserve_AJumpOfTheClockPassesTheExpiryBeforeTheRetry(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=1s")
 	for range 200 { // the wrong order is a race
@@ -430,7 +420,6 @@ func TestReserve_AJumpOfTheClockPassesTheExpiryBeforeTheRetry(t *testing.T) {
 }
 
 func TestReserve_TheRestOfABlockKeepsItsOrder(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.editTopic("T", "+reserve.time=1m")
 	r.send("T", 0, "a", 0)
@@ -458,7 +447,6 @@ func TestPurge_FreesALiteTopicWhoseBatchIsOut(t *testing.T) {
 }
 
 func TestReserve_LogsWhatAShorterTimeDeletesFirst(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	said := test.NewLocal(r.log.(*logrus.Logger))
 	want := func(counts string) {
@@ -489,7 +477,6 @@ func TestReserve_LogsWhatAShorterTimeDeletesFirst(t *testing.T) {
 }
 
 func TestPurge_MovesAConsumerOfASlaveOn(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.send("T", 0, "purged", 0)
 	r.send("U", 0, "deleted", 0)

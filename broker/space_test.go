@@ -157,7 +157,6 @@ func TestSpace_ALossOutlastsTheEventsUntilItEnds(t *testing.T) {
 }
 
 func TestSpace_ANewMasterDoesNotCountAgain(t *testing.T) {
-	t.Parallel()
 	r := newReserveTrial(t, false)
 	r.leaveTwoUnread()
 	r.fillLog()

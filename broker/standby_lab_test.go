@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -229,10 +230,7 @@ type failoverModel struct {
 
 func TestStandby_Model(t *testing.T) {
 	t.Parallel()
-	for seed := range *standbySeeds {
-		if testing.Short() && seed == 3 {
-			break
-		}
+	for seed := range uint64(fixture.Size(*standbySeeds, 3)) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := failoverModel{
 				pair: newPair(t), rand: rand.New(rand.NewPCG(seed, 0)), clean: seed%3 == 0,
@@ -250,7 +248,7 @@ func TestStandby_Model(t *testing.T) {
 	}
 }
 
-var standbySeeds = flag.Uint64("standby.seeds", 9, "runs of TestStandby_Model")
+var standbySeeds = flag.Int("standby.seeds", 9, "runs of TestStandby_Model")
 
 func (m *failoverModel) next(name string) string {
 	body := fmt.Sprintf("%s%04d", name, len(m.sent[name]))

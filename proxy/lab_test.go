@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"runtime/debug"
 	"strings"
 	"testing"
 	"time"
@@ -26,7 +27,10 @@ import (
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m, goleak.IgnoreCurrent()) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	goleak.VerifyTestMain(m, goleak.IgnoreCurrent())
+}
 
 // The topic and the group of all tests.
 var (

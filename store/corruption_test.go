@@ -122,7 +122,7 @@ func TestCorruption_KeepsWhatIsNotDamaged(t *testing.T) {
 			for _, clean := range []bool{true, false} {
 				t.Run(fmt.Sprintf("%s, clean end %v", c.name, clean), func(t *testing.T) {
 					t.Parallel()
-					w := base.copyTo(t, filepath.Join(t.TempDir(), "store"))
+					w := base.copyTo(t, filepath.Join(fixture.MemoryDir(t), "store"))
 					if !clean {
 						w.write(t, "abort", []byte("1"))
 					}
@@ -145,7 +145,7 @@ func (c corruption) check(t *testing.T, w wreck) {
 	}
 	s := mustOpen(t, options(w.dir))
 	c.verify(t, s, w, corrupted)
-	again := w.copyTo(t, filepath.Join(t.TempDir(), "again"))
+	again := w.copyTo(t, filepath.Join(fixture.MemoryDir(t), "again"))
 	next := corrupted
 	if c.cut > 0 {
 		next = c.cut

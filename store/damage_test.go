@@ -20,7 +20,6 @@ func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
 	t.Parallel()
 	for name, at := range map[string]int64{"size": 0, "magic": 4, "body": 100} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			s, dir := filledStore(t, 10)
 			hurt, _ := s.Put(record(10), nil)
 			fill(t, s, 11, 10)
@@ -45,7 +44,6 @@ func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
 		clean, rebuild bool
 	}{"clean": {true, false}, "killed": {false, false}, "rebuilt": {true, true}, "killed and rebuilt": {false, true}} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			s, dir := filledStore(t, 100)
 			old := s.Queue([]byte("T"), 0)
 			require.NoError(t, s.DeleteTopic("T"))

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -59,7 +60,7 @@ func TestIndex_SurvivesEveryKindOfEnd(t *testing.T) {
 		for _, clean := range []bool{true, false} {
 			t.Run(fmt.Sprintf("%s, clean %v", name, clean), func(t *testing.T) {
 				t.Parallel()
-				opts := indexOptions(t.TempDir())
+				opts := indexOptions(fixture.MemoryDir(t))
 				s := mustOpen(t, opts)
 				putKeyed(t, s, 0, n)
 				verifyIndex(t, s)
@@ -80,7 +81,7 @@ func TestIndex_SurvivesEveryKindOfEnd(t *testing.T) {
 func endOf(t *testing.T, s *store.Store, dir string, clean bool) string {
 	t.Helper()
 	if !clean {
-		copied := filepath.Join(t.TempDir(), "copy")
+		copied := filepath.Join(fixture.MemoryDir(t), "copy")
 		require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
 		dir = copied
 	}

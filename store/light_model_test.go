@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -26,10 +27,7 @@ import (
 func TestPowerCut_LightQueuesFollowTheLog(t *testing.T) {
 	t.Parallel()
 	clones, _ := strconv.Atoi(os.Getenv("WHEELMQ_CRASH_CLONES"))
-	for seed := range uint64(max(8, clones/100)) {
-		if testing.Short() && seed == 2 {
-			break
-		}
+	for seed := range uint64(fixture.Size(max(8, clones/100), 2)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			w := &lightWorld{t: t, rng: rand.New(rand.NewPCG(seed, 7)), clock: clock.NewVirtual(1_000_000), syncFlush: seed%2 == 1}
 			w.open(region.NewMemory(), false)

@@ -135,7 +135,7 @@ func TestLight_Limits(t *testing.T) {
 
 // It does not run in parallel, because it counts the heap and the allocations of the process.
 func TestLight_ManyQueuesAreCheap(t *testing.T) {
-	const n = 40_000
+	n := fixture.Size(40_000, 20_000)
 	opts := options(t.TempDir())
 	opts.CommitLogFileSize, opts.MessageIndexDisabled = 16<<20, true
 	opts.OnArrival = func(store.Arrival) {}
@@ -164,7 +164,7 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 	}
 	before := heap()
 	s = unstarted(t, opts)
-	assert.AtMost(t, heap()-before, n/4, "the objects of the queues")
+	assert.AtMost(t, heap()-before, int64(n/4), "the objects of the queues")
 	var page []string
 	require.NoError(t, s.EachLight(lightname.PrefixOf("P"), name(100), func(name string, _ store.LightQueue) bool {
 		page = append(page, name)

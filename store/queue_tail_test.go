@@ -70,7 +70,9 @@ func putRounds(t testing.TB, s *Store, queues, rounds int) {
 	}
 }
 
-func withTails(t testing.TB, queues, rounds int) (*Store, *region.Memory) {
+// withTails begins a parallel test.
+func withTails(t *testing.T, queues, rounds int) (*Store, *region.Memory) {
+	t.Parallel()
 	disk := region.NewMemory()
 	s := opened(t, disk, 1)
 	putRounds(t, s, queues, rounds)
@@ -109,7 +111,6 @@ func TestTails_ManyQueuesStayWithinTheMappings(t *testing.T) {
 }
 
 func TestTails_ACheckpointWritesNoQuietQueueAndAStopAll(t *testing.T) {
-	t.Parallel()
 	s, disk := withTails(t, 30, 2)
 	require.NoError(t, s.Flush())
 	assert.Equal(t, queueDirs(t, disk), 0, "a checkpoint has written this many queues")
@@ -153,7 +154,6 @@ func TestTails_TheBrokersOwnQueuesHaveNone(t *testing.T) {
 }
 
 func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
-	t.Parallel()
 	s, disk := withTails(t, 10, 1)
 	assert.False(t, s.tailsOverdue(), "overdue after one record each")
 	space := require.Value(disk.Space())(t)
@@ -165,7 +165,6 @@ func TestTails_AreOverdueAfterEnoughLogOrOnASmallDisk(t *testing.T) {
 }
 
 func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
-	t.Parallel()
 	s, disk := withTails(t, 5, 3)
 	for s.LogEnd() < s.commitLog.fileSize {
 		s.Put(&message.Record{Topic: "Other", Body: make([]byte, 10_000)}, nil)
@@ -177,7 +176,6 @@ func TestTails_RetentionKeepsTheEndOfAQueueThatWasInMemory(t *testing.T) {
 }
 
 func TestTails_AFullDiskLosesNothing(t *testing.T) {
-	t.Parallel()
 	s, disk := withTails(t, 50, 1)
 	disk.SetLimit(1)
 	if err := s.checkpointTails(); !errors.Is(err, region.ErrNoSpace) || s.Writable() != nil || s.fullReason() == "" {
@@ -217,7 +215,6 @@ func TestPut_RefusedByItsQueueLeavesNothingToAwait(t *testing.T) {
 
 // Damage in the part of the log that is durable, but that a start scans for the tails, does not end the log.
 func TestTails_DamageBeforeTheLastFlushKeepsTheLaterRecords(t *testing.T) {
-	t.Parallel()
 	s, disk := withTails(t, 1, 20)
 	require.NoError(t, s.Flush())
 	u, _ := s.Queue([]byte("T"), 0).Unit(5)

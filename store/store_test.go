@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"testing"
@@ -23,7 +24,10 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	goleak.VerifyTestMain(m)
+}
 
 func options(dir string) store.Options {
 	return store.Options{
@@ -63,8 +67,9 @@ func keepOpen(t testing.TB, opts store.Options) *store.Store {
 	return s
 }
 
-// filledStore returns a running store with n records.
-func filledStore(t testing.TB, n int) (s *store.Store, dir string) {
+// filledStore begins a parallel test with a running store of n records.
+func filledStore(t *testing.T, n int) (s *store.Store, dir string) {
+	t.Parallel()
 	dir = t.TempDir()
 	s = mustOpen(t, options(dir))
 	fill(t, s, 0, n)
@@ -134,7 +139,6 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 		"stale abort":           {true, func(t *testing.T, dir string) { write(t, dir, "abort", "1") }},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			s, dir := filledStore(t, n)
 			verify(t, s, n)
 			dir = endOf(t, s, dir, c.clean)
@@ -150,7 +154,6 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 }
 
 func TestStore_TornTail_IsCut(t *testing.T) {
-	t.Parallel()
 	s, dir := filledStore(t, 9)
 	last, _ := s.Put(record(9), nil)
 	mustClose(t, s)

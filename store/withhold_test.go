@@ -27,7 +27,9 @@ type stopped struct {
 	units []store.Unit
 }
 
+// stoppedStore begins a parallel test.
 func stoppedStore(t *testing.T) stopped {
+	t.Parallel()
 	st := stopped{disk: region.NewMemory()}
 	s := onDisk(t, st.disk)
 	fill(t, s, 0, withheldOf)
@@ -109,7 +111,6 @@ func checkedBytes(i int) []int64 {
 }
 
 func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
-	t.Parallel()
 	base := stoppedStore(t)
 	replica := onDisk(t, base.disk.Killed())
 	for _, i := range []int{0, 5, withheldOf - 2, withheldOf - 1} {
@@ -136,7 +137,6 @@ func TestDamagedRecord_IsWithheldFoundAndRepaired(t *testing.T) {
 }
 
 func TestRepair_RefusesAReplicaWithTheSameDamage(t *testing.T) {
-	t.Parallel()
 	base := stoppedStore(t)
 	flipLog(t, base.disk, base.units[5].CommitLogOffset+27, 1) // the queue offset
 	s, replica := onDisk(t, base.disk.Killed()), onDisk(t, base.disk)
@@ -149,7 +149,6 @@ func TestRepair_RefusesAReplicaWithTheSameDamage(t *testing.T) {
 }
 
 func TestDamagedUnit_IsCorrected(t *testing.T) {
-	t.Parallel()
 	base := stoppedStore(t)
 	const name = "consumequeue/T/0/00000000000000000000" // recovery does not read its records
 	damages := []func(*region.Memory){func(disk *region.Memory) {
@@ -171,7 +170,6 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 }
 
 func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
-	t.Parallel()
 	base := stoppedStore(t)
 	replica := onDisk(t, base.disk.Killed())
 	for _, at := range []int64{0, 2, 3, 5, 9, 35, 87, 100} {
@@ -214,7 +212,6 @@ func killedStore(t *testing.T) stopped {
 
 func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 	fixture.Large(t)
-	t.Parallel()
 	base := killedStore(t)
 	replica := onDisk(t, base.disk.Killed())
 	for i := range withheldOf {
@@ -243,7 +240,6 @@ func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
 }
 
 func TestDamageAfterAKill_WithoutAUnit(t *testing.T) {
-	t.Parallel()
 	base := killedStore(t)
 	last := base.units[slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset == withheldFileSize })-1]
 	for name, c := range map[string]struct {
@@ -285,7 +281,6 @@ func TestDamageAfterAKill_InABodyOfZeros(t *testing.T) {
 }
 
 func TestGapAfterTheCheckpoint_IsCutAndReported(t *testing.T) {
-	t.Parallel()
 	base := killedStore(t)
 	const from, to = 4096, 4096 + 512
 	log := require.Value(base.disk.Open("commitlog/00000000000000000000", 0))(t)
@@ -341,7 +336,6 @@ func TestRecord_TellsADamagedRecordFromADamagedReference(t *testing.T) {
 }
 
 func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
-	t.Parallel()
 	base := stoppedStore(t)
 	last := base.units[slices.IndexFunc(base.units, func(u store.Unit) bool { return u.CommitLogOffset == withheldFileSize })-1]
 	for at := range int64(message.BlankLength) {

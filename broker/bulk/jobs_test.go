@@ -52,7 +52,6 @@ func (r *rig) produceDead(n int) (lastID string) {
 }
 
 func TestInterruptedShiftCancelAndUndoApplyOnce(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	r.produceMixed("orders", many, 2*hour, 18)
 	r.finish(r.interrupt(r.start(control.Change{Action: bulk.Reschedule, All: true, ShiftMs: hour, Rate: slow})), many)
@@ -71,7 +70,6 @@ func TestInterruptedShiftCancelAndUndoApplyOnce(t *testing.T) {
 }
 
 func TestChangesRaceDeliveriesAndEachOther(t *testing.T) {
-	t.Parallel()
 	r := newRig(t)
 	r.produceMixed("orders", many, 1000, 1)
 	fire := r.start(control.Change{Action: bulk.Fire, All: true, Rate: 1500})
@@ -83,7 +81,6 @@ func TestChangesRaceDeliveriesAndEachOther(t *testing.T) {
 }
 
 func TestInterruptedResendSendsEachOnce(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, wheelmqtest.Topic("orders", 2))
 	r.produceDead(many)
 	all := control.Change{Action: bulk.Resend, Group: "g", All: true, Rate: slow}
@@ -102,7 +99,6 @@ func TestInterruptedResendSendsEachOnce(t *testing.T) {
 }
 
 func TestDeadLettersByPageAndID(t *testing.T) {
-	t.Parallel()
 	r := newRig(t)
 	require.Value(r.c.Resend(t.Context(), r.produceDead(8), "g", "test"))(r.t)
 	var ids []string
@@ -118,7 +114,6 @@ func TestDeadLettersByPageAndID(t *testing.T) {
 }
 
 func TestInterruptedRedriveSendsEachOnce(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	r.produceMixed("orders", many, 1000, 1)
 	r.deleteTopic("orders")
@@ -134,7 +129,6 @@ func TestInterruptedRedriveSendsEachOnce(t *testing.T) {
 }
 
 func TestPreviewPinsTheSelectionAndUndoRunsOnce(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	r.produceMixed("orders", 4, hour, 3)
 	p, err := r.c.Preview(t.Context(), control.Change{Action: bulk.Cancel, All: true})
@@ -151,7 +145,6 @@ func TestPreviewPinsTheSelectionAndUndoRunsOnce(t *testing.T) {
 }
 
 func TestHistogramOfManyTopicsRecallsAndLateness(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	for i := range 30 {
 		r.produceMixed(fmt.Sprint("t", i), i+1, 600_000, 14)
@@ -175,7 +168,6 @@ func TestHistogramOfManyTopicsRecallsAndLateness(t *testing.T) {
 }
 
 func TestInvalidRequests(t *testing.T) {
-	t.Parallel()
 	r := newRig(t)
 	r.Produce(timed("orders", 0, hour))
 	for _, c := range []control.Change{
@@ -195,7 +187,6 @@ func TestInvalidRequests(t *testing.T) {
 }
 
 func TestKeyedAndRecurringMessages(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	r.expectPending(0)
 	for i := range int64(3) {
@@ -228,7 +219,7 @@ func keyed(key string, number int, delayMs int64, more ...string) control.Produc
 func TestUndoLeavesWhatTheApplicationHasSinceCancelledOrReplaced(t *testing.T) {
 	t.Parallel()
 	for _, change := range []control.Change{{Action: bulk.Cancel, All: true}, {Action: bulk.Reschedule, All: true, ShiftMs: day}} {
-		r := newRig(t, virtual)
+		r := startRig(t, virtual)
 		r.Produce(timed("orders", 0, hour))
 		r.Produce(keyed("kept", 1, hour))
 		r.Produce(keyed("replaced", -1, hour))
@@ -249,7 +240,6 @@ func TestUndoLeavesWhatTheApplicationHasSinceCancelledOrReplaced(t *testing.T) {
 }
 
 func TestJobsBringNothingOfADeletedTopicToItsSuccessor(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual, wheelmqtest.Topic("orders", 1))
 	r.Produce(timed("orders", -1, hour))
 	cancel := r.finish(r.start(control.Change{Action: bulk.Cancel, All: true}), 1)
@@ -270,7 +260,7 @@ func TestCancelledLevelMessagesInAStoppedStore(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	t.Run("cancel", func(t *testing.T) {
-		r := newRig(t, wheelmqtest.Dir(dir))
+		r := startRig(t, wheelmqtest.Dir(dir))
 		r.produceMixed("kept", 2, hour, 18)
 		r.produceMixed("cancelled", 6, hour, 18)
 		r.finish(r.start(control.Change{Action: bulk.Cancel, Selection: control.Selection{Topic: "cancelled"}}), 6)
@@ -279,11 +269,10 @@ func TestCancelledLevelMessagesInAStoppedStore(t *testing.T) {
 	require.ErrorIs(t, err, broker.ErrNotExportable, "export")
 	assert.Contains(t, err.Error(), "3 cancelled", "export")
 	require.NoError(t, persist.At(filepath.Join(dir, "config")).Remove("delayOffset.json"))
-	assert.Len(t, newRig(t, wheelmqtest.Dir(dir)).Pending(), 2, "without the offsets file")
+	assert.Len(t, startRig(t, wheelmqtest.Dir(dir)).Pending(), 2, "without the offsets file")
 }
 
 func TestAPausedTimerHasNoDueTime(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	r.Produce(timed("orders", 0, hour))
 	recall := timed("orders", -1, hour)
@@ -300,7 +289,6 @@ func TestAPausedTimerHasNoDueTime(t *testing.T) {
 }
 
 func TestALateUndoStartsTheTimeToLive(t *testing.T) {
-	t.Parallel()
 	r := newRig(t, virtual)
 	m := timed("orders", 0, hour)
 	m.Properties[ttl.Property] = "1m"

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -32,13 +33,8 @@ type model struct {
 
 func TestChangesAndHistogramsMatchAModel(t *testing.T) {
 	t.Parallel()
-	seeds := uint64(4)
-	if testing.Short() {
-		seeds = 2
-	}
-	for seed := range seeds {
+	for seed := range uint64(fixture.Size(4, 2)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			t.Parallel()
 			// A kill of a store in memory is a power cut.
 			store := []wheelmqtest.Option{wheelmqtest.Dir(t.TempDir()), wheelmqtest.SyncFlush()}[seed%2]
 			r := newRig(t, virtual, store, wheelmqtest.Set("timerMaxDelaySec=40000000"))
@@ -65,6 +61,7 @@ func (m *model) delay() int64 {
 func (m *model) name(prefix string) string { return prefix + strconv.Itoa(m.rand.IntN(3)) }
 
 func (m *model) produce() {
+	now := m.Now().UnixMilli()
 	for range 30 {
 		delay := m.delay()
 		p := timed(m.name("t"), len(m.messages), delay)
@@ -74,7 +71,7 @@ func (m *model) produce() {
 		}
 		p.Keys, p.Tags = m.name("k"), m.name("g")
 		m.Produce(p)
-		m.messages = append(m.messages, modelled{topic: p.Topic, key: p.Keys, tag: p.Tags, due: m.Now().UnixMilli() + delay})
+		m.messages = append(m.messages, modelled{topic: p.Topic, key: p.Keys, tag: p.Tags, due: now + delay})
 	}
 }
 

@@ -1,6 +1,7 @@
 package bulk_test
 
 import (
+	"runtime/debug"
 	"strconv"
 	"testing"
 	"time"
@@ -21,7 +22,18 @@ type rig struct {
 
 var virtual = wheelmqtest.VirtualClock(time.Date(2030, 1, 1, 10, 20, 30, 0, time.UTC))
 
+func TestMain(m *testing.M) {
+	debug.SetGCPercent(400)
+	m.Run()
+}
+
+// newRig begins a parallel test.
 func newRig(t *testing.T, opts ...wheelmqtest.Option) *rig {
+	t.Parallel()
+	return startRig(t, opts...)
+}
+
+func startRig(t *testing.T, opts ...wheelmqtest.Option) *rig {
 	mq := wheelmqtest.Start(t, opts...)
 	return &rig{mq, t, mq.Control()}
 }

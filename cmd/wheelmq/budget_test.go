@@ -42,8 +42,7 @@ func (l *groupsLab) sendCompressed(s *server, topic string, size int, properties
 }
 
 func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	for _, s := range []*server{b, a, a, a} {
 		l.sendCompressed(s, "orders", 4<<20, "KEYS\x01k\x02TIMER_DELAY_SEC\x013600\x02")
 	}

@@ -6,8 +6,6 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -18,6 +16,8 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -71,8 +71,7 @@ func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
 }
 
 func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	alert, english := regexp.MustCompile(`role="alert">[^<]*`), regexp.MustCompile(`[a-z]+ [a-z]+ [a-z]+`)
 	inChinese := func(request string, status int) {
 		t.Helper()
@@ -203,7 +202,7 @@ func TestConsole_CreatesChangesAndDeletesOnAllGroups(t *testing.T) {
 }
 
 func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders x --count 8")
 	l.expect(0, "", "groups create plain")
 	l.expect(0, "skips: 8", "offsets reset plain orders --to latest --dry-run")
@@ -226,16 +225,11 @@ func TestGroups_ANewOneGetsItsStartingPoint(t *testing.T) {
 }
 
 func TestConsole_DownloadsFromAllGroups(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
-	var bodies []string
-	for n := range 2100 { // more than a batch of each group
-		bodies = append(bodies, fmt.Sprint("订单 ", n))
-	}
-	file := filepath.Join(t.TempDir(), "bodies")
-	require.NoError(t, os.WriteFile(file, []byte(strings.Join(bodies, "\n")), 0o600))
+	bodies := lists.Of(2100, func(n int) string { return fmt.Sprint("订单 ", n) }) // more than a batch of each group
+	file := fixture.File(t, "bodies", strings.Join(bodies, "\n"))
 	l.expect(0, "", "send orders --lines -p TAGS=paid --file "+file)
 	l.expect(0, "", "send orders =1+1 -p TAGS=@open -p KEYS=202612270000000001")
 	l.expect(0, "", "send orders later --count 30 --in 70h")
@@ -264,7 +258,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 	assert.AtLeast(t, m.ToSend().DeliverMs, localNow().Add(69*time.Hour).UnixMilli(), m)
 	lines("of=dead&group=billing", 31)
 	l.topic("copy")
-	require.NoError(t, os.WriteFile(file, []byte(l.visit(a, "GET /console/download?format=jsonl&of=pending", http.StatusOK)), 0o600))
+	fixture.Write(t, file, l.visit(a, "GET /console/download?format=jsonl&of=pending", http.StatusOK))
 	l.expect(0, "", "import --topic copy "+file)
 	l.expect(0, "30 copy", "timers count")
 

@@ -13,8 +13,7 @@ import (
 )
 
 func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	got := printed[topicDetails](l, "topics orders")
 	assert.True(t, got.Dedup == nil, "a topic without keys reports %+v", got.Dedup)
 	l.expect(0, "", "topics create orders --dedup-window 2h")

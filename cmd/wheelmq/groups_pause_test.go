@@ -11,8 +11,7 @@ import (
 )
 
 func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	l.expect(exitNotFound, "", "groups pause billing")
 	l.expect(0, "", "groups create billing --set max.receive.tps=50")
 	for _, s := range []*server{a, b} {

@@ -70,7 +70,7 @@ func TestGrow(t *testing.T) {
 }
 
 func TestDoctor_AcceptsAGroupThatItsConsumersCreate(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders x --count 2")
 	l.visit(a, "POST /api/v1/topics/orders/groups/fresh/receive", http.StatusOK)
 	l.expect(0, "ok group fresh is missing on", "doctor")

@@ -12,7 +12,7 @@ import (
 )
 
 func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 
 	l.expect(1, "such as 0@broker-a, or name the broker group with --broker", "parked drop 0")
 	expect(t, 1, "such as 0@broker-a", "parked redrive 0 --http "+l.nameServer.ready.HTTP)

@@ -54,7 +54,7 @@ func essence(t *testing.T, export string) (list []string) {
 
 func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 	const spreadOnes = 20
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.topic("copy")
 	l.expect(0, "", "send orders plain --count 40 --tag a --key k1 -p region=eu --ttl 1h")
 	l.expect(0, "", "send orders --file "+savedAs(t, "\xff\x00binary"))
@@ -83,7 +83,7 @@ func TestExport_ComesBackWholeOnTwoGroups(t *testing.T) {
 }
 
 func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders close --in 1h")
 	l.expect(0, "", "send orders created")
 	export := output(t, "export orders"+l.at)
@@ -91,7 +91,7 @@ func TestExport_PutsPendingMessagesBehindTheStoredOnes(t *testing.T) {
 }
 
 func TestExport_NamesWhatAShrinkHides(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.expect(0, "", "topics create orders --queues 2")
 	l.await("send orders x --queue 1", "SEND_OK")
 	l.expect(0, "", "topics create orders --queues 1")
@@ -103,7 +103,7 @@ func TestExport_NamesWhatAShrinkHides(t *testing.T) {
 // One group has more than the export sorts in memory, and the other has small messages that are due then and later.
 func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 	fixture.Large(t)
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	at := time.Now().Add(time.Hour).UnixMilli()
 	var lines strings.Builder
 	const each = 12
@@ -124,7 +124,7 @@ func TestExport_SortsLargeMessagesOfTwoGroups(t *testing.T) {
 }
 
 func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.expect(0, "due later: 1", "import -t orders "+savedAs(t, `{"text":"old","properties":{"TIMER_DELAY_SEC":"3600"}}`))
 	l.expect(0, "", "topics delete orders --yes")
 	l.topic("orders")
@@ -137,7 +137,7 @@ func TestExport_LeavesOutWhatWaitsForADeletedTopic(t *testing.T) {
 }
 
 func TestExport_NoticesMessagesThatMoveMeanwhile(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.topic("other")
 	for _, topic := range []string{"orders", "other"} {
 		l.expect(0, "", "send "+topic+" x --count 4 --in 5h")
@@ -312,7 +312,7 @@ func TestImport_TakesWhatAListOverHTTPTakes(t *testing.T) {
 }
 
 func TestImport_KeepsTheQueuesAndTheTypeAtAMove(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	places := func(topic string) (list []string) {
 		for text := range strings.Lines(output(t, "export "+topic+l.at)) {
 			line := require.Value(messageline.Parse([]byte(text)))(t)

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -40,12 +41,12 @@ type incidentLab struct {
 func newIncidentLab(t *testing.T, virtual bool) *incidentLab {
 	t.Parallel()
 	calllimit.Raise(await.Patience)
-	l := &incidentLab{groupsLab: groupsLab{T: t}, virtual: virtual, store: t.TempDir(), namesPort: freePort(t)}
-	l.names = l.serve(t.TempDir(), "")
+	l := &incidentLab{groupsLab: groupsLab{T: t}, virtual: virtual, store: fixture.MemoryDir(t), namesPort: freePort(t)}
+	l.names = l.serve(fixture.MemoryDir(t), "")
 	l.unsigned = " -n " + l.names.NameServerAddr() + " --timeout " + await.Patience.String()
 	l.at = l.unsigned + " --access-key root --secret-key hush"
-	l.a, l.b = l.serve(t.TempDir(), "brokerName=broker-a"), l.serve(l.store, "brokerName=broker-b")
-	l.slaveStore = t.TempDir()
+	l.a, l.b = l.serve(fixture.MemoryDir(t), "brokerName=broker-a"), l.serve(l.store, "brokerName=broker-b")
+	l.slaveStore = fixture.MemoryDir(t)
 	l.furnish()
 	return l
 }

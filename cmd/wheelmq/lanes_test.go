@@ -15,8 +15,7 @@ import (
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
-	l, a, b := newLabOfTwo(t, "--test-api")
-	l.topic("orders")
+	l, a, b := newOrdersLab(t, "--test-api")
 	l.expect(exitNotFound, "billing", "lanes open billing gray")
 	l.expect(0, "", "groups create billing --max-retries 3")
 	begin := func(group string) {

@@ -13,6 +13,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -42,13 +44,14 @@ func TestMain(m *testing.M) {
 	os.Unsetenv(namesrvEnv)
 	os.Unsetenv(contextEnv)
 	os.Setenv(contextsFileEnv, os.DevNull) // no test may reach the developer's cluster
+	debug.SetGCPercent(400)
 	os.Exit(m.Run())
 }
 
 func commandLine(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(os.Environ(), asCommand+"=1")
+	cmd.Env = append(os.Environ(), asCommand+"=1", "GOGC=400")
 	cmd.Dir = t.TempDir()
 	t.Cleanup(func() {
 		if cmd.Process != nil && cmd.ProcessState == nil {
@@ -254,8 +257,7 @@ func TestWhatIsWrong_IsOneLineAndExitCode1(t *testing.T) {
 	locked := t.TempDir()
 	holder := startServer(t, free("--store", locked)...)
 	t.Cleanup(func() { holder.stop(t) })
-	file := filepath.Join(t.TempDir(), "broker.conf")
-	require.NoError(t, os.WriteFile(file, []byte("maxMessageSize=big\n"), 0o600))
+	file := fixture.File(t, "broker.conf", "maxMessageSize=big\n")
 	for name, c := range map[string]struct {
 		args []string
 		want string

@@ -11,7 +11,7 @@ import (
 )
 
 func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	var old []admin.Sent
 	for _, flags := range []string{"--in 1h", "--level 18", "--in 1h -p WMQ_TIMER_KEY=old -p WMQ_REPEAT=@hourly"} {
 		old = append(old, printed[admin.Sent](l, "send orders x "+flags))

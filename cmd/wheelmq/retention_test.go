@@ -100,8 +100,7 @@ func TestServe_ExpiresFilesOnAVirtualClock(t *testing.T) {
 }
 
 func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	send := func() admin.Sent { return printed[admin.Sent](l, "send orders hello") }
 	old := send()
 	l.expect(0, "", "send orders hello --count 2") // one to each group
@@ -149,8 +148,7 @@ func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
 }
 
 func TestDisk_RanksAndReportsLossesOnAllGroups(t *testing.T) {
-	l, a, b := newLabOfTwo(t)
-	l.topic("orders")
+	l, a, b := newOrdersLab(t)
 	l.expect(0, "", "groups create billing --topic orders --start earliest")
 	l.expect(0, "", "send orders hello --count 2") // one to each group
 	l.expect(0, "", "send orders later --in 1h")

@@ -7,7 +7,6 @@ import (
 	"html"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -54,12 +54,10 @@ func startGroupsLab(t *testing.T, settings ...string) *groupsLab {
 }
 
 // newOrdersLab returns a lab in which broker-a and broker-b have the topic orders.
-func newOrdersLab(t *testing.T) (l *groupsLab, brokerA *server) {
-	l = newGroupsLab(t)
-	brokerA = l.join("broker-a")
-	l.join("broker-b")
+func newOrdersLab(t *testing.T, args ...string) (l *groupsLab, a, b *server) {
+	l, a, b = newLabOfTwo(t, args...)
 	l.topic("orders")
-	return l, brokerA
+	return l, a, b
 }
 
 func (l *groupsLab) start(args ...string) *server {
@@ -123,7 +121,7 @@ func (l *groupsLab) visit(s *server, request string, status int, want ...string)
 }
 
 func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	tie := fmt.Sprint(localNow().Unix()+3000, "000")
 	l.expect(0, "", "send orders x --count 10 --at "+tie)
 	l.expect(0, "", "send orders x --count 6 --in 40m")
@@ -187,7 +185,7 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 }
 
 func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "send %DLQ%billing x --count 7 -p RETRY_TOPIC=orders")
@@ -207,8 +205,7 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 	l.expect(0, "6 of 6 messages on broker-a, broker-b", "dlq resend billing --all")
 
 	// An answer of several pieces.
-	body := filepath.Join(t.TempDir(), "body")
-	require.NoError(t, os.WriteFile(body, make([]byte, 3<<20), 0o600))
+	body := fixture.File(t, "body", string(make([]byte, 3<<20)))
 	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
 	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
 	require.Equal(t, len(large), 3)

@@ -19,7 +19,7 @@ import (
 )
 
 func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	l.expect(0, "", "send orders far --count 2 --in 70h -p KEYS=order-1")
 	l.expect(0, "", "send orders level --count 2 --level 18 -p KEYS=order-1")
 	l.expect(0, "", "send orders named --in 70h -p WMQ_TIMER_KEY=name-1")
@@ -171,9 +171,7 @@ func TestWhy_KnowsATimerThatHasOutlivedTheLog(t *testing.T) {
 	p := printed[control.PendingPage](l, "timers list").Pending[0]
 	l.expect(0, "", "send orders "+strings.Repeat("y", 3000)+" --count 100")
 	a.stop(t)
-	if err := os.Remove(filepath.Join(dir, "commitlog", strings.Repeat("0", 20))); err != nil { // as retention does
-		t.Fatal(err)
-	}
+	require.NoError(t, os.Remove(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)))) // as retention does
 	l.join("broker-a")
 	await.Until(t, "the index of old timers", func() bool {
 		code, output := execute(strings.Fields("timers find order-1" + l.at)...)

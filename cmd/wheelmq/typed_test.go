@@ -20,7 +20,7 @@ import (
 )
 
 func TestTypedInput_IsReadOrNamed(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	sent := printed[admin.Sent](l, "send orders x --in 1h")
 	for _, command := range []string{"timers find ", "msg "} {
 		l.expect(0, sent.MsgID, command+strings.ToLower(sent.MsgID))
@@ -44,7 +44,7 @@ func TestTypedInput_IsReadOrNamed(t *testing.T) {
 }
 
 func TestLowerCaseID_SelectsItsMessageEverywhere(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	l.topic("%DLQ%billing")
 	l.expect(0, "", "groups create billing")
 	send := func(line string) (id, typed string) {
@@ -79,7 +79,7 @@ func TestLowerCaseID_SelectsItsMessageEverywhere(t *testing.T) {
 }
 
 func TestLowerCaseID_IsNoKeyInUpperCase(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	const key = "ABCDEF0123456789ABCDEF0123456789"
 	l.expect(0, "", "send orders x --in 1h --key "+key)
 	l.expect(0, "", "send orders x --in 1h -p WMQ_TIMER_KEY="+key)

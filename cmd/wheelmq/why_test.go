@@ -64,7 +64,7 @@ func TestWhy_NamesTheRestartThatMadeAMessageLate(t *testing.T) {
 }
 
 func TestWhy_AsksTheBrokerWhetherATimerWaits(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	dueMs := time.Now().Add(time.Hour).UnixMilli()
 	at, later := fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs), fmt.Sprint("-p TIMER_DELIVER_MS=", dueMs+60_000)
 	const key, yearly, request = " -p WMQ_TIMER_KEY={key}", " -p WMQ_REPEAT=@yearly", ` by a request from 127.0.0.1:\d+`
@@ -141,7 +141,7 @@ func TestWhy_CountsTheChecksOfATransaction(t *testing.T) {
 }
 
 func TestDLQ_ResendTakesAMessageID(t *testing.T) {
-	l, _ := newOrdersLab(t)
+	l, _, _ := newOrdersLab(t)
 	l.expect(0, "", "groups create billing")
 	l.topic("%DLQ%billing")
 	id := printed[admin.Sent](l, "send %DLQ%billing x -p RETRY_TOPIC=orders").MsgID
@@ -219,7 +219,7 @@ func TestWhy_NamesABlockerAndDoubtsAPassedMessage(t *testing.T) {
 }
 
 func TestWhy_KnowsOfResetsAndLosses(t *testing.T) {
-	l, a := newOrdersLab(t)
+	l, a, _ := newOrdersLab(t)
 	l.expect(0, "", "groups create billing --topic orders --start earliest")
 	l.expect(0, "", "send orders x --key passed")
 	l.expect(0, "", "offsets reset billing orders --to latest --yes")

@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -362,7 +363,7 @@ func TestDamage_NoClientGetsAWrongBody(t *testing.T) {
 		{"commitlog", 6, 12, 12}, {"consumequeue", 4, 6, 6}, {"index", 2, 12, 0}, {"timer", 4, 4, 0}, {"pop", 2, 2, 0},
 		{"checkpoint", 1, 3, 0}, {"config", 4, 2, len(sampleTopics) * sentOfEach},
 	} {
-		for seed := range uint64(rounds * kind.seeds) {
+		for seed := range uint64(rounds * fixture.Size(kind.seeds, (kind.seeds+1)/2)) {
 			t.Run(fmt.Sprint(kind.name, " seed ", seed), func(t *testing.T) {
 				dir := t.TempDir()
 				require.NoError(t, os.CopyFS(dir, os.DirFS(sample)))

@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
@@ -36,6 +37,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
+	fixture.Thrifty()
 	// gnet shares one pool of workers between all engines of a process and never ends it.
 	goleak.VerifyTestMain(m, goleak.IgnoreAnyFunction("github.com/panjf2000/ants/v2.(*poolCommon).purgeStaleWorkers"),
 		goleak.IgnoreAnyFunction("github.com/panjf2000/ants/v2.(*poolCommon).ticktock"))

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -84,8 +85,8 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 }
 
 func TestChanges_SettingsReachAFullSlave(t *testing.T) {
-	master := startFirstMember(t)
-	slave := master.startFollower(1)
+	master := startFirstMember(t, "storePathRootDir="+fixture.DiskDir(t))
+	slave := master.startFollower(1, "storePathRootDir="+fixture.DiskDir(t))
 	if slave.store().Stats().DiskRatio <= 0.01 {
 		t.Skip("no ratio makes so empty a disk count as full")
 	}
