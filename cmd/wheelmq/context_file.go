@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -84,11 +83,10 @@ func (f *contextFile) warnOfUnknown(cmd *cobra.Command, contexts ...string) {
 	for _, member := range slices.Sorted(maps.Keys(f.members)) {
 		warn(strings.ToLower(member), []string{"current", "contexts"}) // the decoder ignores their case
 	}
-	flags := sync.OnceValue(allFlagNames)
 	for _, name := range contexts {
 		for _, member := range slices.Sorted(maps.Keys(f.Contexts[name])) {
 			if !hasFlag(cmd, member) {
-				warn(member, flags())
+				warn(member, allFlagNames(cmd.Root()))
 			}
 		}
 	}

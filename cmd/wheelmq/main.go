@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -18,7 +17,7 @@ func main() { os.Exit(run(translateArgs(os.Args), os.Stdout, os.Stderr)) }
 
 // run executes one command line and returns its exit code. An error becomes one line on stderr.
 func run(args []string, stdout, stderr io.Writer) int {
-	cmd := command(args...)
+	cmd := command()
 	if asksForCompletion(args) {
 		eachCommand(cmd, addCompletion)
 	}
@@ -40,64 +39,28 @@ func run(args []string, stdout, stderr io.Writer) int {
 	return 0
 }
 
-// builders make the commands below the root, by name.
-type builders map[string]func() *cobra.Command
-
-// A commandGroup is a section of the root's help.
-type commandGroup struct {
-	title string
-	builders
-}
-
-func commandGroups() []commandGroup {
-	serving := func(name, short string, p parts) func() *cobra.Command {
-		return func() *cobra.Command { return serveCommand(name, short, p) }
-	}
-	return []commandGroup{
-		{"Servers:", builders{
-			"serve":   serving("serve", "Run name server and broker in one process", parts{}),
-			"broker":  serving("broker", "Run a broker alone, registered with namesrvAddr", parts{withoutNameServer: true}),
-			"namesrv": serving("namesrv", "Run a name server alone", parts{withoutBroker: true}),
-			"proxy":   serving("proxy", "Run the gRPC proxy alone, in front of any RocketMQ", parts{withoutNameServer: true, withoutBroker: true}),
-
-			"controller": controllerCommand, "healthcheck": healthcheckCommand, "config": configCommand,
-			"backup": backupCommand, "restore": restoreCommand, "scrub": scrubCommand, "disk": diskCommand,
-		}},
-		{"Daily work, on any RocketMQ:", builders{
-			"topics": topicsCommand, "groups": groupsCommand, "lag": lagCommand, "offsets": offsetsCommand, "users": usersCommand,
-			"acl": aclCommand, "send": sendCommand, "tail": tailCommand, "export": exportCommand, "import": importCommand,
-			"msg": msgCommand, "why": whyCommand, "doctor": doctorCommand,
-		}},
-		{"Pending and stored messages:", builders{
-			"timers": timersCommand, "parked": parkedCommand, "dlq": dlqCommand, "resend": resendCommand, "jobs": jobsCommand,
-			"lanes": lanesCommand, "store": storeCommand,
-		}},
-		{"Replicas and broker groups:", builders{
-			"cluster": clusterCommand, "grow": growCommand, "drain": drainCommand, "promote": promoteCommand, "demote": demoteCommand,
-		}},
-	}
-}
-
-// command returns the root. If the first of args names a command, the root lacks the others, which take milliseconds to build.
-func command(args ...string) *cobra.Command {
+func command() *cobra.Command {
 	root := &cobra.Command{
 		Use: "wheelmq", Short: "A RocketMQ-compatible server", Version: version, SilenceUsage: true, SilenceErrors: true,
 		Args: cobra.NoArgs, RunE: wantsCommand("serve"),
 	}
 	root.PersistentPreRunE = chooseServer
 	root.SetVersionTemplate("wheelmq {{.Version}}\n")
-	groups := commandGroups()
-	named := len(args) > 0 && slices.ContainsFunc(groups, func(g commandGroup) bool { return g.builders[args[0]] != nil })
-	for _, group := range groups {
-		root.AddGroup(&cobra.Group{ID: group.title, Title: group.title})
-		for name, build := range group.builders {
-			if !named || name == args[0] {
-				cmd := build()
-				cmd.GroupID = group.title
-				root.AddCommand(cmd)
-			}
-		}
-	}
+	addGroup(root, "Servers:",
+		serveCommand("serve", "Run name server and broker in one process", parts{}),
+		serveCommand("broker", "Run a broker alone, registered with namesrvAddr", parts{withoutNameServer: true}),
+		serveCommand("namesrv", "Run a name server alone", parts{withoutBroker: true}),
+		serveCommand("proxy", "Run the gRPC proxy alone, in front of any RocketMQ", parts{withoutNameServer: true, withoutBroker: true}),
+		controllerCommand(), healthcheckCommand(), configCommand(), backupCommand(), restoreCommand(), scrubCommand(), diskCommand(),
+	)
+	addGroup(root, "Daily work, on any RocketMQ:",
+		topicsCommand(), groupsCommand(), lagCommand(), offsetsCommand(), usersCommand(), aclCommand(),
+		sendCommand(), tailCommand(), exportCommand(), importCommand(), msgCommand(), whyCommand(), doctorCommand(),
+	)
+	addGroup(root, "Pending and stored messages:",
+		timersCommand(), parkedCommand(), dlqCommand(), resendCommand(), jobsCommand(), lanesCommand(), storeCommand(),
+	)
+	addGroup(root, "Replicas and broker groups:", clusterCommand(), growCommand(), drainCommand(), promoteCommand(), demoteCommand())
 	root.AddCommand(contextCommand(), versionCommand(), manualCommand())
 	eachCommand(root, showArgs)
 	eachCommand(root, readDecimals)
@@ -129,6 +92,14 @@ func showArgs(cmd *cobra.Command) {
 			}
 			return nil
 		}
+	}
+}
+
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
 	}
 }
 

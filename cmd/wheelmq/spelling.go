@@ -67,7 +67,7 @@ func readVerbAsName(root *cobra.Command, args []string) (usage string) {
 	if err != nil || !isLaterVerb(verb) {
 		return ""
 	}
-	trial, _, err := command(args...).Find([]string{verb.Parent().Name()}) // parsing sets flags, so it takes another tree
+	trial, _, err := command().Find([]string{verb.Parent().Name()}) // parsing sets flags, so it takes another tree
 	if err != nil {
 		return ""
 	}
@@ -152,8 +152,8 @@ func flagNames(cmd *cobra.Command) (names []string) {
 	return names
 }
 
-func allFlagNames() (names []string) {
-	eachCommand(command(), func(cmd *cobra.Command) {
+func allFlagNames(root *cobra.Command) (names []string) {
+	eachCommand(root, func(cmd *cobra.Command) {
 		cmd.LocalFlags().VisitAll(func(flag *pflag.Flag) { names = append(names, flag.Name) })
 	})
 	return names
