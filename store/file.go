@@ -18,6 +18,7 @@ type file struct {
 	name   string
 	start  int64 // offset of its first byte in the log or queue
 	size   int64 // bytes
+	queue  bool  // the file holds units
 
 	// users counts the holders, plus one while the file is mapped; 0: not mapped.
 	users   atomic.Int64
@@ -90,6 +91,10 @@ func (f *file) mapIn() (mapped bool, err error) {
 	r, err := f.fs.Open(f.name, int(f.size))
 	if err != nil {
 		return false, err
+	}
+	if f.queue {
+		// Most of a short queue's file is a hole, and the system would cache up to a hundred pages of zeros for each queue.
+		region.SkipReadAround(r)
 	}
 	f.region, f.b = r, r.Bytes()
 	f.touched.Store(true)

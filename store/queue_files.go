@@ -95,7 +95,7 @@ func (q *ConsumeQueue) fileFor(at int64) (*file, error) {
 		return nil, err
 	}
 	start := at - at%q.fileSize
-	f := newFile(q.table.fs, q.table.budget, fmt.Sprintf("%s/%020d", q.dir, start), start, q.fileSize)
+	f := q.newFile(fmt.Sprintf("%s/%020d", q.dir, start), start)
 	if len(*q.files.Load()) == 0 && at > start {
 		if err := f.fillTo(at - start); err != nil {
 			f.discard()
@@ -103,6 +103,12 @@ func (q *ConsumeQueue) fileFor(at int64) (*file, error) {
 		}
 	}
 	return f, nil
+}
+
+func (q *ConsumeQueue) newFile(name string, start int64) *file {
+	f := newFile(q.table.fs, q.table.budget, name, start, q.fileSize)
+	f.queue = true
+	return f
 }
 
 // addFile requires mu.

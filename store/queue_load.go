@@ -217,7 +217,7 @@ func (q *ConsumeQueue) loadFiles() (files []*file, err error) {
 			removed = true
 			continue
 		}
-		files = append(files, newFile(fs, q.table.budget, name, start, q.fileSize))
+		files = append(files, q.newFile(name, start))
 	}
 	if removed {
 		return files, fs.SyncDir(q.dir)

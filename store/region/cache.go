@@ -4,6 +4,9 @@ import (
 	"io"
 	"os"
 
+	"golang.org/x/sys/unix"
+
+	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
 
@@ -30,6 +33,13 @@ func CacheOf(r Region) Cache {
 		return r
 	}
 	return nil
+}
+
+// SkipReadAround makes a page fault in r read only its own page.
+func SkipReadAround(r Region) {
+	if file, ok := CacheOf(r).(*osRegion); ok {
+		kernel.Madvise.Note(unix.Madvise(file.b, unix.MADV_RANDOM))
+	}
 }
 
 // Write copies b to a reserved range. For a long range that is written once, it is cheaper than a copy to Bytes.
