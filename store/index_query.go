@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -156,7 +157,7 @@ func (k *keySearch) take(offset int64) {
 		k.collisions++
 	}
 	inTime := k.q.covers(v.StoreTimestamp) || k.q.covers(k.s.older.other(offset, v.StoreTimestamp))
-	if !has || !inTime || !k.fits(len(record.Bytes)) {
+	if !has || !inTime || k.passes(v.Properties) || !k.fits(len(record.Bytes)) {
 		record.Release()
 		return
 	}
@@ -165,6 +166,14 @@ func (k *keySearch) take(offset int64) {
 	if !k.q.Tags && !message.HasKey(v.Properties, k.q.Key) {
 		k.cancels++
 	}
+}
+
+// passes reports whether a query by timer key leaves out one of the newest removals, which names no message and no author.
+// After a burst of replacements, the broker writes so many of those that they would fill the answer.
+func (k *keySearch) passes(props []byte) bool {
+	has := func(name string) bool { return len(message.PropertyValue(props, name)) > 0 }
+	return len(k.records) == 0 && strings.HasPrefix(k.q.Key, message.TimerKeyPrefix) &&
+		has(message.PropertySupersedes) && !has(message.PropertyUniqKey) && !has(author.Property)
 }
 
 // fits reports whether size more bytes are within MaxBytes. Once false, it stays false.
