@@ -101,20 +101,28 @@ func (f *importFlags) check(ctx context.Context, cmd *cobra.Command, input io.Re
 		err = f.each(ctx, input, count, func(number int, reason string) { warnOfLine(cmd, number, reason) })
 		return total, err
 	}
+	rest, err := restOfFile(input)
+	if rest != nil {
+		err = f.each(ctx, rest, count, func(int, string) {})
+	}
+	return total, err
+}
+
+// restOfFile returns the unread part of an input that can be read twice, or nil.
+func restOfFile(input io.Reader) (*io.SectionReader, error) {
 	file, ok := input.(*os.File)
 	if !ok {
-		return 0, nil
+		return nil, nil
 	}
 	info, err := file.Stat()
 	if err != nil || !info.Mode().IsRegular() {
-		return 0, err
+		return nil, err
 	}
 	start, err := file.Seek(0, io.SeekCurrent)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
-	err = f.each(ctx, io.NewSectionReader(file, start, info.Size()-start), count, func(int, string) {})
-	return total, err
+	return io.NewSectionReader(file, start, info.Size()-start), nil
 }
 
 func warnOfLine(cmd *cobra.Command, number int, reason string) {

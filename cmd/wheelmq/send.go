@@ -82,7 +82,21 @@ func sendCommand() *cobra.Command {
 }
 
 func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-	bodies, err := f.bodies(cmd, args)
+	input := cmd.InOrStdin()
+	switch {
+	case len(args) == 2 && f.file != "":
+		return errors.New("both BODY and --file")
+	case len(args) == 2:
+		input = strings.NewReader(args[1])
+	case f.file != "" && f.file != "-":
+		file, err := os.Open(f.file)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		input = file
+	}
+	eachBody, bodies, err := f.bodies(input)
 	if err != nil {
 		return err
 	}
@@ -97,14 +111,14 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 	if err != nil {
 		return err
 	}
-	total := len(bodies) * f.count
+	total := bodies * f.count
 	bar := newProgress(cmd.ErrOrStderr(), "sent")
 	defer bar.end()
 	cancels := isCancel(m.Properties)
 	waitsUnseen := false // the messages wait, but their due times cannot be read
-	askDue, unconfirmed := !cancels, 0
-	for i := range total {
-		m.Body = bodies[i%len(bodies)]
+	askDue, unconfirmed, i := !cancels, 0, 0
+	send := func(_ int, body []byte) error {
+		m.Body = body
 		sent, err := sender.Send(ctx, m)
 		if err != nil {
 			return fmt.Errorf("%d of %s sent: %w", i, plural.Count(total, "message"), err)
@@ -131,7 +145,14 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 		if !sent.Confirmed() {
 			unconfirmed++
 		}
-		bar.show(int64(i+1), int64(total))
+		i++
+		bar.show(int64(i), int64(total))
+		return nil
+	}
+	for range f.count {
+		if err := eachBody(send); err != nil {
+			return err
+		}
 	}
 	if unconfirmed > 0 {
 		return &exitError{exitDegraded, errUnconfirmed(unconfirmed, total)}
@@ -295,33 +316,32 @@ func (f *sendFlags) addDedupKey(cmd *cobra.Command, properties map[string]string
 	return nil
 }
 
-// bodies returns the bodies to send, in order.
-func (f *sendFlags) bodies(cmd *cobra.Command, args []string) ([][]byte, error) {
-	var text []byte
-	var err error
-	switch {
-	case len(args) == 2 && f.file != "":
-		return nil, errors.New("both BODY and --file")
-	case len(args) == 2:
-		text = []byte(args[1])
-	case f.file == "" || f.file == "-":
-		text, err = io.ReadAll(cmd.InOrStdin())
-	default:
-		text, err = os.ReadFile(f.file)
-	}
+// bodyVisitor takes a body, which is valid only during the call.
+type bodyVisitor = func(line int, body []byte) error
+
+// bodies checks and counts the bodies to send. each yields them in order, and reads the lines of a file anew at every call.
+func (f *sendFlags) bodies(input io.Reader) (each func(bodyVisitor) error, count int, err error) {
+	file, err := restOfFile(input)
 	if err != nil {
-		return nil, err
+		return nil, 0, err
 	}
-	bodies := [][]byte{text}
-	if f.lines {
-		bodies = nil
-		err = textlines.Each(bytes.NewReader(text), func(_ int, line []byte) error {
-			bodies = append(bodies, bytes.Clone(line))
-			return nil
-		})
+	each = func(visit bodyVisitor) error { return textlines.Each(io.NewSectionReader(file, 0, file.Size()), visit) }
+	if file == nil || file.Size() == 0 || !f.lines { // a file in /proc has no size
+		text, err := io.ReadAll(input)
+		if err != nil {
+			return nil, 0, err
+		}
+		file = io.NewSectionReader(bytes.NewReader(text), 0, int64(len(text)))
+		if !f.lines && len(text) > 0 {
+			each = func(visit bodyVisitor) error { return visit(1, text) }
+		}
 	}
-	if err == nil && (len(text) == 0 || len(bodies) == 0) {
+	err = each(func(int, []byte) error {
+		count++
+		return nil
+	})
+	if err == nil && count == 0 {
 		err = errors.New("the body is empty: brokers refuse empty bodies")
 	}
-	return bodies, err
+	return each, count, err
 }

@@ -27,14 +27,16 @@ func Each(from io.Reader, visit func(unit string, number int, text []byte) error
 	if err != nil || array == nil {
 		return err
 	}
-	var entries []json.RawMessage
-	if err := json.Unmarshal(array, &entries); err != nil {
+	if err := json.Unmarshal(array, new([0]struct{})); err != nil { // checks the form, and keeps no entry
 		return fmt.Errorf("%w: %w", errShape, err)
 	}
-	for i, entry := range entries {
-		if err := visit("entry", i+1, entry); err != nil {
-			return err
+	entries := json.NewDecoder(bytes.NewReader(array))
+	_, err = entries.Token()
+	for number := 1; err == nil && entries.More(); number++ {
+		var entry json.RawMessage
+		if err = entries.Decode(&entry); err == nil {
+			err = visit("entry", number, entry)
 		}
 	}
-	return nil
+	return err
 }
