@@ -45,6 +45,8 @@ type Finding struct {
 	Quote string `json:"quote,omitempty"`
 	// Command has the command lines within the texts that name a controller, and so lack the reader's credentials.
 	Command string `json:"command,omitempty"`
+	// More is the number of findings for which this one stands in a shortened list.
+	More int `json:"more,omitempty"`
 }
 
 // About limits a finding to a consumer group and a topic. Either may be empty.
@@ -98,6 +100,7 @@ func Arrange(list []Finding) (arranged []Finding) {
 		case known:
 			arranged[i].Brokers = slices.Concat(arranged[i].Brokers, f.Brokers)
 			arranged[i].Messages += f.Messages
+			arranged[i].More += f.More
 		default:
 			places[key] = len(arranged)
 			arranged = append(arranged, f)
@@ -122,8 +125,12 @@ func Shorten(list []Finding, keep int) (short []Finding) {
 		}
 		short = append(short, list[:min(n, keep)]...)
 		if n > keep {
-			more := first.Kind.Found(fmt.Sprintf("and %d more of the kind %s", n-keep, first.Kind), "wheelmq doctor --json lists all")
-			more.Severity = first.Severity
+			left := 0
+			for _, f := range list[keep:n] {
+				left += max(1, f.More)
+			}
+			more := first.Kind.Found(fmt.Sprintf("and %d more of the kind %s", left, first.Kind), "wheelmq doctor --json lists all")
+			more.Severity, more.More = first.Severity, left
 			short = append(short, more)
 		}
 		list = list[n:]

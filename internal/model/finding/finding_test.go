@@ -28,6 +28,12 @@ func TestArrange(t *testing.T) {
 		"b: stuck queue-blocked", "a, b: large no-consumer (5 messages)", "a: small no-consumer (1 message)", "and 1 more of the kind no-consumer"})
 }
 
+func TestShorten_AddsWhatABrokerHasLeftOut(t *testing.T) {
+	lost := UnreadDeleted.Found("lost", "")
+	ofBroker := Shorten([]Finding{lost, lost, lost, lost, lost}, 2)
+	assert.Equal(t, Shorten(ofBroker, 1)[1].Evidence, "and 4 more of the kind unread-deleted")
+}
+
 func TestKinds_AreInTheManual(t *testing.T) {
 	for kind, row := range rows {
 		assert.Contains(t, fixture.Text(t, "../../../docs/reference/findings.md"), "`"+string(kind)+"`")
