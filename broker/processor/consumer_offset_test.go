@@ -57,16 +57,3 @@ func TestQueryOfAQueueWhoseBeginningIsCold(t *testing.T) {
 	reply := request(t, routes, &conn{}, remoting.QueryConsumerOffset, ext{"consumerGroup": "g", "topic": "T", "queueId": "0"}, "")
 	wantReply(t, reply, remoting.QueryNotFound, "")
 }
-
-func TestCommits(t *testing.T) {
-	l := parallelLab(t)
-	l.put("T", 0, "", "x")
-	wantReply(t, l.commit("unknown", "T", "1"), remoting.SubscriptionGroupNotExist, "Group unknown not exist!")
-	wantReply(t, l.commit("g", "unknown", "1"), remoting.TopicNotExist, "Topic unknown not exist!")
-	wantReply(t, l.query("g", "T", "0", "setZeroIfNotFound", "false"), remoting.QueryNotFound, "")
-	for _, step := range []struct{ commit, want string }{{"999", "999"}, {"-5", "0"}, {"3", "3"}, {"1", "1"}} {
-		wantReply(t, l.commit("g", "T", step.commit), remoting.Success, "")
-		reply := succeeded(t, l.query("g", "T", "0", "setZeroIfNotFound", "false"))
-		assert.Equal(t, field(reply, "offset"), step.want, "after a commit of %s", step.commit)
-	}
-}

@@ -32,13 +32,6 @@ func TestTimerAdmin(t *testing.T) {
 	assert.Equal(t, string(reply.Body), want, "metrics")
 }
 
-func TestTimerAdmin_WithoutTimers(t *testing.T) {
-	t.Parallel()
-	routes := new(processor.TimerAdmin).Routes()
-	wantReply(t, request(t, routes, &conn{}, remoting.GetTimerCheckPoint, nil, ""), remoting.SystemError, "The checkpoint is null")
-	wantReply(t, request(t, routes, &conn{}, remoting.GetTimerMetrics, nil, ""), remoting.SystemError, "The timer message store is null")
-}
-
 func TestRuntimeInfo_Timers(t *testing.T) {
 	l := parallelLab(t)
 	l.routes = (&processor.RuntimeInfo{

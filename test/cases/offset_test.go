@@ -169,7 +169,7 @@ func TestOffsetByTime(t *testing.T) {
 		{0, 0, 0}, {stored[0] - 1, 0, 0}, {stored[0], 0, 0}, {stored[0] + 1, 1, 0}, {stored[1], 1, 1},
 		{stored[4], 4, 4}, {stored[4] + 1, 5, 4}, {stored[4] + 3_600_000, 5, 4},
 	} {
-		for boundary, want := range map[string]int64{"": tc.lower, "lower": tc.lower, "upper": tc.upper} {
+		for boundary, want := range map[string]int64{"": tc.lower, "lower": tc.lower, "upper": tc.upper, "UPPER": tc.upper} {
 			assert.Equal(t, search(tc.at, boundary, 0), want, "boundary %q, %d ms after the first", boundary, tc.at-stored[0])
 		}
 	}

@@ -24,7 +24,7 @@ const (
 )
 
 // TestKillWhileDelayedMessagesWait covers a report: after a kill, pending messages were lost or the delay queue was
-// replayed. What became due while the server was down comes at once; what did not waits as long as it would have.
+// replayed. What became due while the server was down comes at once; what did not waits as long as it would have, timers too.
 func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	target, c := ownServer(t, peer.StartTarget, nil)
 	topic, group := newTopic(t, c, 1), suite.Name(t, "group")
@@ -40,6 +40,13 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 	wantCode(t, "commit", c.Commit(t, group, topic, 0, 3), wire.Success)
 	for i := range 5 {
 		send(fmt.Sprintf("due while down %d", i), wire.Properties("DELAY", "3"))
+	}
+	timers, due := newTopic(t, c, 1), make(map[string]int64)
+	first := time.Now().Add(ahead(12 * time.Second))
+	for i := range 5 {
+		body := fmt.Sprint("timer ", i)
+		due[body] = first.UnixMilli() + int64(100*i)
+		timerOf(t, c, timers, body, "TIMER_DELIVER_MS", fmt.Sprint(due[body])).Must(t)
 	}
 	send("due before", wire.Properties("DELAY", "2"))
 	time.Sleep(delay2 + 2*time.Second)
@@ -68,6 +75,11 @@ func TestKillWhileDelayedMessagesWait(t *testing.T) {
 		// The real broker repeats what it delivered since it saved its progress, up to 10 s.
 		assert.False(t, n > 1 && target.Kind == peer.Ours, "%q is there %d times", body, n)
 	}
+	for _, m := range awaitStored(t, c, timers, 0, 5) {
+		assert.AtLeast(t, m.StoreTimestamp, due[string(m.Body)], "the store time of %q", m.Body)
+		delete(due, string(m.Body))
+	}
+	assert.Equal(t, len(due), 0, "lost: %v", due)
 }
 
 // awaitSaved waits until the offset of a group in queue 0 of a topic is on disk, which takes up to

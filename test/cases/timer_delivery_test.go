@@ -25,51 +25,6 @@ func awaitStored(t *testing.T, c *wire.Conn, topic string, queueID int, n int64)
 	return c.PullAll(t, wire.Pull{Group: suite.Name(t, "group"), Topic: topic, QueueID: queueID})
 }
 
-// TestKillWithPending_LosesNothing covers a report: what waits survives a kill, what was due meanwhile comes at once,
-// and no timer is early.
-func TestKillWithPending_LosesNothing(t *testing.T) {
-	t.Parallel()
-	l := newDelayLab(t, nil)
-	c := l.dial()
-	c.MustCreateTopic(t, l.topic+"-timers", 1)
-	want := make([]string, 0, 16)
-	for i := range 5 {
-		body := fmt.Sprint("plain ", i)
-		c.MustSend(t, wire.Send{Topic: l.topic, Body: []byte(body)})
-		want = append(want, body)
-	}
-	wire.Introduce(t, l.BrokerAddr, "kill-with-pending", l.topic)
-	wantCode(t, "commit", c.Commit(t, "kill-with-pending", l.topic, 0, 3), wire.Success)
-	for i := range 5 {
-		l.send(3, fmt.Sprint("level 3, ", i))
-		want = append(want, fmt.Sprint("level 3, ", i))
-	}
-	due := make(map[string]int64)
-	first := time.Now().Add(ahead(12 * time.Second))
-	for i := range 5 {
-		body, at := fmt.Sprint("timer ", i), first.Add(time.Duration(i)*100*time.Millisecond).UnixMilli()
-		due[body] = at
-		wantCode(t, body, timerOf(t, c, l.topic+"-timers", body, "TIMER_DELIVER_MS", strconv.FormatInt(at, 10)), wire.Success)
-	}
-	l.send(2, "level 2")
-	want = append(want, "level 2")
-	l.await("what is due before the kill", 6)
-	awaitSaved(t, l.Target, "kill-with-pending", l.topic, 3)
-	l.Kill()
-	l.Launch()
-	suite.Eventually(t, slow, "every message of the levels", func() bool {
-		got := l.bodies()
-		return !slices.ContainsFunc(want, func(body string) bool { return !slices.Contains(got, body) })
-	})
-	timers := awaitStored(t, l.dial(), l.topic+"-timers", 0, 5)
-	for _, m := range timers {
-		assert.AtMost(t, due[string(m.Body)]-m.StoreTimestamp, 0, "%q came this many ms early", m.Body)
-		delete(due, string(m.Body))
-	}
-	assert.Equal(t, len(due), 0, "lost: %v", due)
-	assert.Equal(t, queried(t, l.dial(), "kill-with-pending", l.topic, 0), 3, "the committed offset")
-}
-
 // TestTimersOfOneSecond_AllArrive covers a report: delivery drifted by tens of seconds.
 func TestTimersOfOneSecond_AllArrive(t *testing.T) {
 	const many = 500

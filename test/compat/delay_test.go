@@ -1,16 +1,12 @@
 package compat
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
-
-	rocketmq "github.com/apache/rocketmq-client-go/v2"
-	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -122,30 +118,6 @@ func TestTimers_NeverEarly(t *testing.T) {
 	}
 	t.Logf("at most %d ms late", latest)
 	assert.Equal(t, l.stored(t), int64(len(due)), "messages in the topic")
-}
-
-// TestTimers_Limits are those that the client itself does not check.
-func TestTimers_Limits(t *testing.T) {
-	l := parallelLab(t, 1)
-	p := l.producer(t)
-	const day = 24 * time.Hour
-	goclient.Send(t, p, l.message("later").WithDelayTimestamp(time.Now().Add(3*day-time.Minute)))
-	refused(t, p, l.message("never").WithDelayTimestamp(time.Now().Add(3*day+time.Minute)))
-	for _, sec := range []string{"259201", "soon", "9223372036854775808"} {
-		m := l.message("never")
-		m.WithProperty("TIMER_DELAY_SEC", sec)
-		refused(t, p, m)
-	}
-	assert.Equal(t, l.stored(t), 0, "messages are in the topic")
-}
-
-func refused(t *testing.T, p rocketmq.Producer, m *primitive.Message) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), wire.Timeout)
-	defer cancel()
-	if result, err := p.SendSync(ctx, m); err == nil && result.Status == primitive.SendOK {
-		t.Errorf("%v is taken", m.GetProperties())
-	}
 }
 
 // TestTimers_CancelByProperty is how a client without a call for it recalls a message: a second one

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
 )
@@ -46,9 +47,7 @@ func TestDelayLevelsUnderLoad(t *testing.T) {
 
 	for _, a := range box.all() {
 		i, err := strconv.Atoi(string(a.Body))
-		if err != nil || i < 0 || i >= len(messages) {
-			t.Fatalf("%q arrived", a.Body)
-		}
+		require.True(t, err == nil && i >= 0 && i < len(messages), "%q arrived", a.Body)
 		messages[i].arrivals = append(messages[i].arrivals, a.at)
 		messages[i].stored = time.UnixMilli(a.StoreTimestamp)
 	}

@@ -8,12 +8,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/apache/rocketmq-client-go/v2/primitive"
-
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -129,21 +126,10 @@ func (l *lab) takeOver(t *testing.T, survivor *inbox, end func(), left func() ma
 // queue is consumed by both at the end.
 func TestJoiningMember_SharesTheQueues(t *testing.T) {
 	l := parallelLab(t, 4)
-	p := l.producer(t)
 	first := l.consume(t)
-	var sent []string
-	sendSome := func(round int) {
-		for i := range 10 {
-			body := fmt.Sprintf("round %d message %d", round, i)
-			goclient.Send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-			sent = append(sent, body)
-		}
-	}
-	sendSome(0)
+	sent := l.sendNumbered(t, "alone", 10)
 	second := l.consume(t)
-	for round := range 5 {
-		sendSome(round + 1)
-	}
+	sent = append(sent, l.sendNumbered(t, "together", 50)...)
 	l.divided(t, []*inbox{first, second})
 	awaitConsumed(t, limit, "everything is consumed by one of the two", sent, first.counts, second.counts)
 	last := l.fill(t, "last")

@@ -46,11 +46,8 @@ func TestRequest_GetsItsAnswer(t *testing.T) {
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	if empty == nil {
-		t.Error("a reply without a body was taken")
-	} else if strings.Contains(empty.Error(), "CODE: 0 ") {
-		t.Errorf("a reply without a body was answered with %v", empty)
-	}
+	require.Error(t, empty, "a reply without a body was taken")
+	assert.False(t, strings.Contains(empty.Error(), "CODE: 0 "), "a reply without a body was answered with %v", empty)
 }
 
 // answer sends a reply until it is taken, or the test is over: the question is answered before its

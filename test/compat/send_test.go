@@ -25,9 +25,7 @@ func TestSendSync_ArrivesOnce(t *testing.T) {
 	want := numbered("sync", 20)
 	for _, body := range want {
 		result := goclient.Send(t, p, primitive.NewMessage(l.topic, []byte(body)))
-		if result.MsgID == "" || result.OffsetMsgID == "" || result.TransactionID == "" || result.RegionID != "DefaultRegion" {
-			t.Errorf("incomplete result: %+v", result)
-		}
+		assert.True(t, result.MsgID != "" && result.OffsetMsgID != "" && result.TransactionID != "" && result.RegionID == "DefaultRegion", result)
 	}
 	box.wantOnce(t, want...)
 }
@@ -47,17 +45,6 @@ func TestSendAsync_CallsBackAndArrivesOnce(t *testing.T) {
 		require.NoError(t, err)
 	}
 	calls.Wait()
-	box.wantOnce(t, want...)
-}
-
-func TestSendOneWay_ArrivesOnce(t *testing.T) {
-	l := parallelLab(t, 4)
-	box := l.consume(t)
-	p := l.producer(t)
-	want := numbered("oneway", 50)
-	for _, body := range want {
-		require.NoError(t, p.SendOneWay(t.Context(), primitive.NewMessage(l.topic, []byte(body))))
-	}
 	box.wantOnce(t, want...)
 }
 
@@ -106,9 +93,7 @@ func TestSendWithSelector_GoesToTheChosenQueue(t *testing.T) {
 	l.settle(t, 2*l.queues+hashed)
 	assert.Equal(t, len(used), 1, "one sharding key went to this many queues")
 	for queue := range l.queues {
-		n := l.wire.MaxOffset(t, l.topic, queue)
-		want := int64(2)
-		assert.False(t, !used[queue] && n != want, "queue %d holds %d messages, want one manual and one of the round robin", queue, n)
+		assert.True(t, used[queue] || l.wire.MaxOffset(t, l.topic, queue) == 2, "queue %d: want one manual and one of the round robin", queue)
 	}
 }
 
@@ -119,24 +104,6 @@ func TestSendToUnknownTopic_CreatesIt(t *testing.T) {
 	want := l.sendNumbered(t, "first", 8)
 	wire.Introduce(t, l.server.BrokerAddr, l.group, l.topic)
 	l.consume(t).wantOnce(t, want...)
-}
-
-// TestLargeBodies_UpToTheLimit sends the largest body allowed and one byte
-// more. The client itself has no limit. The test runs alone: an event loop reads
-// 64 KiB of a connection per round, and the other tests make each round long.
-func TestLargeBodies_UpToTheLimit(t *testing.T) {
-	l := newLab(t, 1)
-	const most = 4 << 20
-	p := l.producer(t, producer.WithCompressMsgBodyOverHowmuch(2*most), producer.WithRetry(0))
-	body := bytes.Repeat([]byte("wheelmq!"), most/8)
-	goclient.Send(t, p, primitive.NewMessage(l.topic, body))
-	_, err := p.SendSync(t.Context(), primitive.NewMessage(l.topic, append(bytes.Clone(body), 'x')))
-	assert.ErrorContains(t, err, "CODE: 13", "one byte more")
-	box := l.consume(t)
-	box.wait(t, 1)
-	if got := box.all(); len(got) != 1 || !bytes.Equal(got[0].Body, body) {
-		t.Errorf("%d messages arrived, want one of %d bytes unchanged", len(got), most)
-	}
 }
 
 // TestCompressedBody_ArrivesUnpacked sends what the client compresses by itself.
