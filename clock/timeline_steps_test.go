@@ -3,12 +3,12 @@ package clock
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -21,8 +21,7 @@ func TestWallOffsetMillis_FollowsAStepAtOnce(t *testing.T) {
 			{500 * time.Millisecond, 500 * time.Millisecond},
 		} {
 			r.wallOff.add(c.step)
-			got := WallOffsetMillis(l)
-			assert.Equal(t, got, c.want.Milliseconds(), "after a step of %v the offset is %d ms, want %v", c.step, got, c.want)
+			assert.Equal(t, WallOffsetMillis(l), c.want.Milliseconds(), "the offset after a step of %v", c.step)
 		}
 		r.close(l)
 	})
@@ -42,8 +41,7 @@ func TestFromWall_UndoesTheStepsSince(t *testing.T) {
 		r.close(l)
 		l = r.open()
 		for stamp, want := range stamps {
-			got := FromWall(l, stamp)
-			assert.Equal(t, got, want, "the wall time %d is %d ms off", stamp, got-want)
+			assert.Equal(t, FromWall(l, stamp), want, "the wall time %d", stamp)
 		}
 		r.close(l)
 	})
@@ -55,8 +53,7 @@ func TestFromWall_OlderFile(t *testing.T) {
 	onRig(t, func(t *testing.T, r *rig) {
 		const offset = 100 * time.Hour
 		then := time.Now().Add(-offset)
-		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
-		require.NoError(t, os.WriteFile(r.file, fmt.Appendf(nil, `{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()), 0o600))
+		fixture.Write(t, r.file, fmt.Sprintf(`{"wallOffset":%d,"instant":%d}`, offset, then.UnixNano()))
 		l := r.open()
 		time.Sleep(time.Minute)
 		old := then.Add(-time.Hour).UnixMilli()

@@ -12,6 +12,7 @@ import (
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
@@ -101,18 +102,14 @@ func TestTimeline_StepsOfTheWallChangeNoDelay(t *testing.T) {
 					timer = l.NewTimer()
 					timer.Arm(due)
 				}
-				took := r.fires(timer, began)
-				assert.Equal(t, took, 10*time.Second, "step %v, restart %v: a delay of 10 s took", step, restart)
-				went := l.NowMillis() - before
-				assert.Equal(t, went, 10_000, "step %v, restart %v: the timeline went this many ms in 10 s", step, restart)
-				want := r.wallOff.get()
-				assert.Equal(t, l.WallOffset(), want)
+				assert.Equal(t, r.fires(timer, began), 10*time.Second, "step %v, restart %v: a delay of 10 s took", step, restart)
+				assert.Equal(t, l.NowMillis()-before, 10_000, "step %v, restart %v: the timeline went this many ms in 10 s", step, restart)
+				assert.Equal(t, l.WallOffset(), r.wallOff.get())
 				steps := 1
 				if restart {
 					steps = 2
 				}
-				n := len(r.log.AllEntries())
-				assert.Equal(t, n, steps, "step %v, restart %v: log lines, one for each step", step, restart)
+				assert.Len(t, r.log.AllEntries(), steps, "step %v, restart %v: log lines, one for each step", step, restart)
 				r.close(l)
 			})
 		}
@@ -248,11 +245,9 @@ func TestTimeline_AfterAKill(t *testing.T) {
 func TestTimeline_UnreadableFileIsSaidAndReplaced(t *testing.T) {
 	t.Parallel()
 	onRig(t, func(t *testing.T, r *rig) {
-		require.NoError(t, os.MkdirAll(filepath.Dir(r.file), 0o700))
-		require.NoError(t, os.WriteFile(r.file, make([]byte, 100), 0o600))
+		fixture.Write(t, r.file, string(make([]byte, 100)))
 		l := r.open()
-		got, want := l.NowMillis(), time.Now().UnixMilli()
-		assert.Equal(t, got, want, "the timeline begins at %d, want the wall's %d", got, want)
+		assert.Equal(t, l.NowMillis(), time.Now().UnixMilli(), "the timeline begins at the wall's time")
 		if e := r.log.LastEntry(); e == nil || e.Level != logrus.ErrorLevel {
 			t.Errorf("logged %v, want an error", e)
 		}
@@ -278,8 +273,7 @@ func TestWallMillis(t *testing.T) {
 	onRig(t, func(t *testing.T, r *rig) {
 		l := r.open()
 		r.wallOff.set(time.Minute)
-		got := WallMillis(l) - l.NowMillis()
-		assert.Equal(t, got, time.Minute.Milliseconds(), "the wall is %d ms ahead, want a minute", got)
+		assert.Equal(t, WallMillis(l)-l.NowMillis(), time.Minute.Milliseconds(), "the wall is this many ms ahead")
 		r.close(l)
 		v := NewVirtual(5)
 		assert.Equal(t, WallMillis(v), 5, "a virtual clock has another wall than itself")
@@ -309,8 +303,7 @@ func TestTimeline_OnThisMachine(t *testing.T) {
 	timer.Disarm()
 	require.NoError(t, l.Close())
 	again := OpenTimeline(l.opts)
-	now := again.NowMillis()
-	assert.AtLeast(t, now, last, "opened again it reads %d, before %d", now, last)
+	assert.AtLeast(t, again.NowMillis(), last, "opened again")
 }
 
 // A store that was ahead takes the timeline along; delays from there have their length.
@@ -323,8 +316,7 @@ func TestTimeline_NotBefore(t *testing.T) {
 			{-time.Hour, 0}, {time.Hour, time.Hour}, {time.Minute, time.Hour}, {1000 * 24 * time.Hour, time.Hour},
 		} {
 			l.NotBefore(now + c.reached.Milliseconds())
-			got := l.NowMillis() - now
-			assert.Equal(t, got, c.want.Milliseconds(), "not before %v: the timeline is %d ms ahead, want %v", c.reached, got, c.want)
+			assert.Equal(t, l.NowMillis()-now, c.want.Milliseconds(), "not before %v: the timeline is this many ms ahead", c.reached)
 		}
 		got := l.WallOffset()
 		assert.True(t, got <= -time.Hour+time.Second && got >= -time.Hour-time.Second, "the wall is %v ahead", got)

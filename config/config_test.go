@@ -24,9 +24,7 @@ func TestLoad(t *testing.T) {
 	c := config.Default()
 	warnings := require.Value(c.Load(path))(t)
 	assert.Len(t, warnings, 0, "warnings")
-	if c.BrokerName != "broker-b" || c.ListenPort != 20911 || c.AutoCreateTopicEnable || c.BrokerClusterName != "中😀" {
-		t.Errorf("loaded %+v", c)
-	}
+	assert.True(t, c.BrokerName == "broker-b" && c.ListenPort == 20911 && !c.AutoCreateTopicEnable && c.BrokerClusterName == "中😀", c.Changed())
 	assert.Equal(t, c.Source("listenPort"), path, "listenPort was set by")
 	assert.Equal(t, c.Source("httpPort"), "default", "httpPort was set by")
 }
@@ -35,9 +33,7 @@ func TestLoad_ByteOrderMark(t *testing.T) {
 	t.Parallel()
 	c := config.Default()
 	warnings, err := c.Load(write(t, "\ufeffbrokerName=b\r\n"))
-	if err != nil || len(warnings) != 0 || c.BrokerName != "b" {
-		t.Errorf("loaded %q, warnings %q, %v", c.BrokerName, warnings, err)
-	}
+	assert.True(t, err == nil && len(warnings) == 0 && c.BrokerName == "b", "loaded %q, warnings %q, %v", c.BrokerName, warnings, err)
 }
 
 func TestLoad_NamesFileAndKey(t *testing.T) {

@@ -150,9 +150,8 @@ func TestStorePaths_FollowANewRoot(t *testing.T) {
 		"storePathRootDir=/old\nstorePathCommitLog=/older/commitlog":                           false,
 	} {
 		c, _, err := load(t, text)
-		if _, setErr := c.SetFrom("--store", "storePathRootDir", "/new"); err != nil || setErr != nil {
-			t.Fatal(err, setErr)
-		}
+		require.NoError(t, err)
+		require.Value(c.SetFrom("--store", "storePathRootDir", "/new"))(t)
 		if err := c.CheckStorePaths(); (err == nil) != follows || len(c.Warnings()) > 0 {
 			t.Errorf("%q: error %v, warnings %q", text, err, c.Warnings())
 		}
@@ -181,8 +180,6 @@ func TestEntries(t *testing.T) {
 		if e.Key == "brokerName" {
 			want, source = "b", "--set"
 		}
-		if e.Value != want || e.Source != source || e.Doc == "" {
-			t.Errorf("got %+v", e)
-		}
+		assert.True(t, e.Value == want && e.Source == source && e.Doc != "", e)
 	}
 }

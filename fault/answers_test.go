@@ -12,16 +12,13 @@ import (
 )
 
 func TestRespond(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{Code: remoting.SendMessageV2, Topic: "orders", Respond: remoting.SystemBusy, Skip: 1, Count: 2})
 	codes := []int32{}
 	for range 4 {
 		ex := r.serve(remoting.SendMessageV2, "orders", "p")
 		codes = append(codes, ex.Reply.Code)
-		if ex.Reply.Code != 0 && ex.Reply.Remark != "SYSTEM_BUSY by fault rule f1" {
-			t.Errorf("remark %q", ex.Reply.Remark)
-		}
+		assert.True(t, ex.Reply.Code == 0 || ex.Reply.Remark == "SYSTEM_BUSY by fault rule f1", ex.Reply.Remark)
 		r.serve(remoting.SendMessageV2, "other", "p")
 		r.serve(remoting.HeartBeat, "", "")
 	}
@@ -46,9 +43,7 @@ func TestRule_CodesOfOneCall(t *testing.T) {
 		r := newRig(t)
 		r.add(fault.Rule{Code: c.rule, Group: "g", Respond: remoting.SystemBusy})
 		for i, code := range []int32{remoting.SendMessage, remoting.SendMessageV2, remoting.SendBatchMessage, remoting.PullMessage} {
-			if ex := r.serve(code, "T", "g"); (ex.Reply.Code == remoting.SystemBusy) != c.want[i] {
-				t.Errorf("rule %d on request %d answers %d", c.rule, code, ex.Reply.Code)
-			}
+			assert.Equal(t, r.serve(code, "T", "g").Reply.Code == remoting.SystemBusy, c.want[i], "rule %d bites on request %d", c.rule, code)
 			ex := r.serve(code, "T", "other")
 			assert.Equal(t, ex.Reply.Code, 0, "rule %d on request %d of another group answers", c.rule, code)
 		}
@@ -57,8 +52,7 @@ func TestRule_CodesOfOneCall(t *testing.T) {
 
 // What tells a producer that its message is stored is told after it is.
 func TestRespond_Stored(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{Respond: remoting.FlushDiskTimeout, Count: 1})
 	if ex := r.serve(remoting.SendMessageV2, "T", "p"); ex.Reply.Code != remoting.FlushDiskTimeout || r.served.Load() != 1 || f.Hits() != 1 {
 		t.Fatalf("answered %d, executed %d", ex.Reply.Code, r.served.Load())
@@ -67,8 +61,7 @@ func TestRespond_Stored(t *testing.T) {
 
 // A pull that is told to go on reads where.
 func TestRespond_PullHasItsHeader(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	r.add(fault.Rule{Code: remoting.PullMessage, Respond: remoting.PullNotFound})
 	ex := r.serve(remoting.PullMessage, "T", "g")
 	var cmd remoting.Command
@@ -80,8 +73,7 @@ func TestRespond_PullHasItsHeader(t *testing.T) {
 }
 
 func TestCloseConn(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{CloseConn: true})
 	if ex := r.serve(remoting.SendMessageV2, "T", "p"); !ex.Deferred() || r.conn.reason() != "closed by rule f1" || r.served.Load() != 0 || f.Hits() != 1 {
 		t.Fatalf("%q, executed %d", r.conn.reason(), r.served.Load())
@@ -90,8 +82,7 @@ func TestCloseConn(t *testing.T) {
 
 // Drops and delays are of answers: a pull that was held before the rule was there is met.
 func TestAnswers_OfHeldPull(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	r.serve(remoting.PullMessage, "T", "g")
 	f := r.add(fault.Rule{Code: remoting.PullMessage, DropReply: true, Count: 1})
 	r.pending.Send()
@@ -112,15 +103,11 @@ func TestAnswers_OfHeldPull(t *testing.T) {
 
 // A held answer leaves in its time though the rule is removed, and never once the rules are closed.
 func TestDelay_RemoveAndClose(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{Delay: time.Second})
-	if ex := r.serve(remoting.SendMessageV2, "T", "p"); !ex.Deferred() || r.served.Load() != 1 {
-		t.Fatal("not held back")
-	}
+	require.True(t, r.serve(remoting.SendMessageV2, "T", "p").Deferred() && r.served.Load() == 1, "not held back")
 	f.Remove()
-	ex := r.serve(remoting.SendMessageV2, "T", "p")
-	require.False(t, ex.Deferred(), "a removed rule applies")
+	require.False(t, r.serve(remoting.SendMessageV2, "T", "p").Deferred(), "a removed rule applies")
 	r.wire.Set(1_002_000)
 	r.frame()
 	r.add(fault.Rule{Delay: time.Hour})
@@ -133,8 +120,7 @@ func TestDelay_RemoveAndClose(t *testing.T) {
 
 // A busy answer may be late too.
 func TestRules_OfRequestAndAnswer(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	busy, slow := r.add(fault.Rule{Respond: remoting.SystemBusy}), r.add(fault.Rule{Delay: time.Second})
 	r.serve(remoting.SendMessageV2, "T", "p")
 	require.NoError(t, errors.Join(busy.Wait(t.Context(), 1), slow.Wait(t.Context(), 1)))

@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/fault"
@@ -80,6 +79,11 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
+func parallelRig(t *testing.T) *rig {
+	t.Parallel()
+	return newRig(t)
+}
+
 func (r *rig) add(rule fault.Rule) *fault.Fault {
 	r.t.Helper()
 	return require.Value(r.rules.Add(rule))(r.t)
@@ -106,22 +110,12 @@ func (r *rig) serve(code int32, topic, group string) *remoting.Exchange {
 
 func (r *rig) frame() *remoting.Command {
 	r.t.Helper()
-	select {
-	case frame := <-r.conn.frames:
-		cmd := new(remoting.Command)
-		require.NoError(r.t, remoting.Decode(frame, cmd))
-		return cmd
-	case <-time.After(await.Patience):
-		r.t.Fatal("no answer")
-		return nil
-	}
+	cmd := new(remoting.Command)
+	require.NoError(r.t, remoting.Decode(await.Receive(r.t, "an answer", r.conn.frames), cmd))
+	return cmd
 }
 
 func (r *rig) noFrame() {
 	r.t.Helper()
-	select {
-	case frame := <-r.conn.frames:
-		r.t.Fatalf("an answer: %q", frame)
-	default:
-	}
+	require.Equal(r.t, len(r.conn.frames), 0, "answers")
 }

@@ -3,7 +3,6 @@ package fault_test
 import (
 	"encoding/json"
 	"errors"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -66,11 +65,9 @@ func TestRule_JSON(t *testing.T) {
 		var got fault.Rule
 		require.NoError(t, json.Unmarshal([]byte(text), &got), text)
 		assert.DeepEqual(t, got, want, text)
-		again, err := json.Marshal(got)
 		var back fault.Rule
-		if err != nil || json.Unmarshal(again, &back) != nil || !reflect.DeepEqual(back, want) {
-			t.Errorf("%s became %s, %v", text, again, err)
-		}
+		require.NoError(t, json.Unmarshal(require.Value(json.Marshal(got))(t), &back), text)
+		assert.DeepEqual(t, back, want, text)
 	}
 	for text, want := range map[string]string{
 		`{"code":"SEND","dropReply":true}`: `code is "SEND", which is not a known code`,

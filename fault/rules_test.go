@@ -15,8 +15,7 @@ import (
 )
 
 func TestDiskFull_CountsRefusals(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{DiskFull: true})
 	require.ErrorContains(t, r.rules.NoSpace(), "f1")
 	r.serve(remoting.SendMessageV2, "T", "p")
@@ -30,11 +29,8 @@ func TestDiskFull_CountsRefusals(t *testing.T) {
 }
 
 func TestStates(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
-	if r.rules.NoSync() != nil || r.rules.BrokerMissing("") || r.rules.Stalled() != "" {
-		t.Fatal("a fault without a rule")
-	}
+	r := parallelRig(t)
+	require.True(t, r.rules.NoSync() == nil && !r.rules.BrokerMissing("") && r.rules.Stalled() == "", "a fault without a rule")
 	sync := r.add(fault.Rule{FsyncFails: true})
 	err := r.rules.NoSync()
 	r.rules.Broken()
@@ -53,8 +49,7 @@ func TestStates(t *testing.T) {
 }
 
 func TestRules_IDs(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	r.add(fault.Rule{ID: "f2", DropReply: true})
 	if a, b := r.add(fault.Rule{DropReply: true}), r.add(fault.Rule{DropReply: true}); a.ID() != "f1" || b.ID() != "f3" || b.Rule().ID != "f3" {
 		t.Errorf("%s, %s", a.ID(), b.ID())
@@ -65,15 +60,12 @@ func TestRules_IDs(t *testing.T) {
 	assert.ErrorIs(t, err, fault.ErrInvalid)
 	r.rules.Fault("f2").Remove()
 	r.rules.Faults()[0].Remove()
-	if r.rules.Fault("f2") != nil || r.rules.Fault("f1") != nil || len(r.rules.Faults()) != 1 {
-		t.Error("not removed")
-	}
+	assert.True(t, r.rules.Fault("f2") == nil && r.rules.Fault("f1") == nil && len(r.rules.Faults()) == 1, "not removed")
 }
 
 // Whoever keeps a state of his own for a rule has heard of it when Add and Remove return.
 func TestRules_Watch(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	var seen []bool
 	stop := r.rules.Watch(func() { seen = append(seen, r.rules.NoSpace() != nil) })
 	f := r.add(fault.Rule{DiskFull: true})
@@ -81,14 +73,11 @@ func TestRules_Watch(t *testing.T) {
 	f.Remove()
 	stop()
 	r.add(fault.Rule{DiskFull: true})
-	if len(seen) != 2 || !seen[0] || seen[1] {
-		t.Fatalf("%v", seen)
-	}
+	assert.EqualSlices(t, seen, []bool{true, false})
 }
 
 func TestFault_WaitFails(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{DropReply: true, Count: 2})
 	assert.ErrorContains(t, f.Wait(t.Context(), 3), "applies 2 times, not 3")
 	ctx, cancel := context.WithCancel(t.Context())
@@ -132,8 +121,7 @@ func TestFault_Concurrency(t *testing.T) {
 }
 
 func TestFault_RemoveUnderConcurrency(t *testing.T) {
-	t.Parallel()
-	r := newRig(t)
+	r := parallelRig(t)
 	f := r.add(fault.Rule{Respond: remoting.SystemBusy})
 	stop := make(chan struct{})
 	var removed atomic.Bool
@@ -147,9 +135,7 @@ func TestFault_RemoveUnderConcurrency(t *testing.T) {
 				default:
 				}
 				before := removed.Load()
-				if r.serve(remoting.SendMessageV2, "T", "p").Reply.Code == remoting.SystemBusy && before {
-					t.Error("a removed rule applied")
-				}
+				assert.False(t, r.serve(remoting.SendMessageV2, "T", "p").Reply.Code == remoting.SystemBusy && before, "a removed rule applied")
 			}
 		})
 	}

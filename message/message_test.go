@@ -1,7 +1,6 @@
 package message_test
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/binary"
@@ -18,6 +17,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -134,12 +134,8 @@ func TestParse_Malformed(t *testing.T) {
 		"v2 of a v1 record":   func(b []byte) []byte { b[7] = 0xAB; return b },
 		"properties too long": func(b []byte) []byte { b[len(b)-len("TAGS\x01A\x02")-1]++; return b },
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			b := encode(record())
-			v, err := message.Parse(damage(b))
-			require.ErrorIs(t, err, message.ErrMalformed, "Parse = %+v, %v, want ErrMalformed", v, err)
-		})
+		v, err := message.Parse(damage(encode(record())))
+		assert.ErrorIs(t, err, message.ErrMalformed, "%s: %+v", name, v)
 	}
 }
 
@@ -147,9 +143,8 @@ func TestParseVerify_BodyChanged(t *testing.T) {
 	t.Parallel()
 	b := encode(record())
 	b[bytes.Index(b, []byte("body"))] ^= 1
-	_, err := message.Parse(b)
-	require.NoError(t, err, "Parse")
-	_, err = message.ParseVerify(b)
+	require.Value(message.Parse(b))(t)
+	_, err := message.ParseVerify(b)
 	require.ErrorIs(t, err, message.ErrMalformed, "ParseVerify")
 }
 
@@ -208,13 +203,11 @@ func TestNextInBatch(t *testing.T) {
 	t.Parallel()
 	batch := append(batchItem(1, "one", "K\x01v\x02"), batchItem(2, "", "")...)
 	first, rest, err := message.NextInBatch(batch)
-	if err != nil || first.Flag != 1 || string(first.Body) != "one" || string(first.Properties) != "K\x01v\x02" {
-		t.Fatalf("first %+v, %v", first, err)
-	}
+	require.NoError(t, err)
+	assert.True(t, first.Flag == 1 && string(first.Body) == "one" && string(first.Properties) == "K\x01v\x02", first)
 	second, rest, err := message.NextInBatch(rest)
-	if err != nil || second.Flag != 2 || len(second.Body) != 0 || len(rest) != 0 {
-		t.Fatalf("second %+v, rest %d, %v", second, len(rest), err)
-	}
+	require.NoError(t, err)
+	assert.True(t, second.Flag == 2 && len(second.Body) == 0 && len(rest) == 0, "second %+v, rest %d", second, len(rest))
 	for name, damage := range map[string]func(b []byte){
 		"body too long":   func(b []byte) { b[19] = 200 },
 		"body too short":  func(b []byte) { b[19] = 0 },
@@ -274,19 +267,15 @@ func goldenRecords(tb testing.TB) [][]byte {
 	require.True(tb, err == nil && len(files) != 0, "golden frames: %v, %v", files, err)
 	var all [][]byte
 	for _, file := range files {
-		f := require.Value(os.Open(file))(tb)
-		defer f.Close()
-		unzipped := require.Value(gzip.NewReader(f))(tb)
-		lines := bufio.NewScanner(unzipped)
-		lines.Buffer(nil, 16<<20)
-		for lines.Scan() {
+		unzipped := require.Value(gzip.NewReader(strings.NewReader(fixture.Text(tb, file))))(tb)
+		for lines := json.NewDecoder(unzipped); lines.More(); {
 			var row struct {
 				Kind                   string
 				Code, ReqCode, BodyLen int
 				RawHex                 string
 				RawTruncated           bool
 			}
-			require.NoError(tb, json.Unmarshal(lines.Bytes(), &row))
+			require.NoError(tb, lines.Decode(&row))
 			if row.Kind != "response" || row.ReqCode != 11 || row.Code != 0 || row.RawTruncated {
 				continue
 			}

@@ -31,10 +31,7 @@ func TestPropertyEach(t *testing.T) {
 		"0x01 in a value":  {"A\x01x\x01y\x02", "A=x\x01y"},
 		"duplicates":       {"A\x011\x02A\x012\x02", "A=1 A=2"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			require.Equal(t, pairs(c.in), c.want, "%q reads as", c.in)
-		})
+		assert.Equal(t, pairs(c.in), c.want, name)
 	}
 }
 

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -14,15 +15,12 @@ func TestRecallHandle(t *testing.T) {
 	h, ok := ParseRecallHandle(want)
 	wantHandle := (RecallHandle{"GT_Delay", "broker-a", 1796003214001, "FD000000000000000000000000000002684230946E0995B87973000D"})
 	assert.True(t, ok && h == wantHandle, "read %+v, %v, want %+v", h, ok, wantHandle)
-	if _, ok := ParseRecallHandle("djEgR1RfRGVsYXkgYnJva2VyLWEgMTc5NjAwMzIxNDAwMSBGRDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMDAwMjY4NDIzMDk0NkUwOTk1Qjg3OTczMDAwRA"); !ok {
-		t.Error("a handle without padding is not read")
-	}
+	_, ok = ParseRecallHandle(strings.TrimRight(want, "="))
+	assert.True(t, ok, "a handle without padding is not read")
 	for _, bad := range []string{"", "?", "djEgYSBi", "djIgVCBCIDEgSw=="} {
-		if h, ok := ParseRecallHandle(bad); ok {
-			t.Errorf("%q is read as %+v", bad, h)
-		}
+		h, ok = ParseRecallHandle(bad)
+		assert.False(t, ok, "%q is read as %+v", bad, h)
 	}
-	if h, ok := ParseRecallHandle("djEgVCBCIHggSw=="); !ok || h.DeliverMs != -1 {
-		t.Errorf("an instant that is no number is read as %+v, %v", h, ok)
-	}
+	h, ok = ParseRecallHandle("djEgVCBCIHggSw==")
+	assert.True(t, ok && h.DeliverMs == -1, "an instant that is no number is read as %+v, %v", h, ok)
 }

@@ -32,23 +32,14 @@ func FuzzTimerProperties(f *testing.F) {
 
 func TestDue(t *testing.T) {
 	t.Parallel()
-	for _, tt := range []struct {
-		text string
-		want message.Due
-		ok   bool
-	}{
-		{"1800000000123", message.Due{Ms: 1800000000123}, true},
-		{"w1800000000123", message.Due{Ms: 1800000000123, Wall: true}, true},
-		{"", message.Due{}, false},
-		{"w", message.Due{}, false},
-		{"ww1", message.Due{}, false},
-		{"1w", message.Due{}, false},
-	} {
-		got, ok := message.ParseDue([]byte(tt.text))
-		assert.True(t, got == tt.want && ok == tt.ok, "%q is %+v, %v, want %+v, %v", tt.text, got, ok, tt.want, tt.ok)
-		if ok && string(got.AppendTo(nil)) != tt.text {
-			t.Errorf("%q is written %q", tt.text, got.AppendTo(nil))
-		}
+	for text, want := range map[string]message.Due{"1800000000123": {Ms: 1800000000123}, "w1800000000123": {Ms: 1800000000123, Wall: true}} {
+		got, ok := message.ParseDue([]byte(text))
+		assert.True(t, ok && got == want, "%q is %+v, %v", text, got, ok)
+		assert.Equal(t, string(got.AppendTo(nil)), text)
+	}
+	for _, text := range []string{"", "w", "ww1", "1w"} {
+		got, ok := message.ParseDue([]byte(text))
+		assert.True(t, !ok && got == message.Due{}, "%q is %+v, %v", text, got, ok)
 	}
 	d, ok := message.DueOf(message.PropertyAppend(nil, message.PropertyDueMs, "w7"))
 	assert.True(t, ok && d == (message.Due{7, true}), "the properties carry %+v, %v", d, ok)

@@ -43,12 +43,9 @@ func TestDecode_Tolerant(t *testing.T) {
 		"plain, then other":  {`{"extFields":{"a":"1","n":4,"k\u0041":"v","":"e","b\"":"q","c":"\\"}}`, `code 0 JAVA version 0 opaque 0 flag 0 remark "" body 1 ="e" a="1" b"="q" c="\\" kA="v" n="4"`},
 		"several unescaped":  {`{"remark":"\t","extFields":{"a":"\n1","b":"\n2"}}`, `code 0 JAVA version 0 opaque 0 flag 0 remark "\t" body 1 a="\n1" b="\n2"`},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var cmd remoting.Command
-			err := remoting.Decode(frameOf(c.header, "x"), &cmd)
-			require.True(t, err == nil && text(&cmd) == c.want, "Decode(%s):\n got %s, %v\nwant %s", c.header, text(&cmd), err, c.want)
-		})
+		var cmd remoting.Command
+		assert.NoError(t, remoting.Decode(frameOf(c.header, "x"), &cmd), name)
+		assert.Equal(t, text(&cmd), c.want, name)
 	}
 }
 
@@ -70,11 +67,7 @@ func TestDecode_Malformed(t *testing.T) {
 		frames[header] = frameOf(header, "")
 	}
 	for name, frame := range frames {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			var cmd remoting.Command
-			require.ErrorIs(t, remoting.Decode(frame, &cmd), remoting.ErrFrame)
-		})
+		assert.ErrorIs(t, remoting.Decode(frame, new(remoting.Command)), remoting.ErrFrame, name)
 	}
 }
 
@@ -92,11 +85,8 @@ func TestFrameLength(t *testing.T) {
 		"negative":    {in: []byte{0xFF, 0, 0, 0}, bad: true},
 		"no room for": {in: []byte{0, 0, 0, 3}, bad: true},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			got, err := remoting.FrameLength(c.in)
-			require.True(t, got == c.want && (err != nil) == c.bad, "FrameLength = %d, %v, want %d, an error %v", got, err, c.want, c.bad)
-		})
+		got, err := remoting.FrameLength(c.in)
+		assert.True(t, got == c.want && (err != nil) == c.bad, "%s: %d, %v", name, got, err)
 	}
 }
 
@@ -175,9 +165,7 @@ func TestDecode_GoldenMalformed(t *testing.T) {
 		if err == nil {
 			err = remoting.Decode(sent[:n], &cmd)
 		}
-		if row.FirstRead == "eof" && err == nil && !goldenAfterGood[row.Case] {
-			t.Errorf("%s: decoded %s", row.Case, text(&cmd))
-		}
+		assert.False(t, row.FirstRead == "eof" && err == nil && !goldenAfterGood[row.Case], "%s: decoded %s", row.Case, text(&cmd))
 		if row.FirstRead == "ok" && len(row.Reply) > 0 && row.Reply[0] == '{' && err != nil {
 			t.Errorf("%s: %v, the real server answered it", row.Case, err)
 		}

@@ -1,7 +1,6 @@
 package remoting_test
 
 import (
-	"bufio"
 	"bytes"
 	"compress/gzip"
 	"encoding/hex"
@@ -9,13 +8,15 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sort"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
@@ -43,8 +44,7 @@ func TestAppendReplyHead_Golden(t *testing.T) {
 		if g.Dir != "s2c" {
 			continue
 		}
-		var cmd remoting.Command
-		require.NoError(t, remoting.Decode(g.raw, &cmd), g)
+		cmd := decoded(t, g.raw)
 		var reply remoting.Reply
 		reply.Code, reply.Remark, reply.Body = cmd.Code, cmd.Remark, cmd.Body
 		if g.Header.ExtFields != nil {
@@ -91,11 +91,8 @@ func decoded(t *testing.T, frame []byte) *remoting.Command {
 }
 
 func text(c *remoting.Command) string {
-	fields := make([]string, 0, c.Ext.Len())
-	for _, f := range c.Ext.All() {
-		fields = append(fields, fmt.Sprintf("%s=%q", f.Key, f.Value))
-	}
-	sort.Strings(fields)
+	fields := lists.Map(c.Ext.All(), func(f remoting.Field) string { return fmt.Sprintf("%s=%q", f.Key, f.Value) })
+	slices.Sort(fields)
 	return fmt.Sprintf("code %d %s version %d opaque %d flag %d remark %q body %d %s",
 		c.Code, c.Language, c.Version, c.Opaque, c.Flag, c.Remark, len(c.Body), strings.Join(fields, " "))
 }
@@ -191,59 +188,28 @@ type goldenHeader struct {
 
 const goldenFramesDir = "../test/golden/frames"
 
-var goldenOnce = sync.OnceValues(readGoldenFrames)
+var goldenOnce = sync.OnceValue(func() []*goldenFrame {
+	return slices.Concat(lists.Map(rig.Made(filepath.Glob(goldenFramesDir+"/*.jsonl.gz")), readGoldenFile)...)
+})
 
 // goldenFrames are all frames that are recorded whole.
 func goldenFrames(tb testing.TB) []*goldenFrame {
 	tb.Helper()
-	frames, err := goldenOnce()
-	require.NoError(tb, err, "golden frames")
+	frames := goldenOnce()
 	require.AtLeast(tb, len(frames), 2800, "%d golden frames, want the recorded 2807", len(frames))
 	return frames
 }
 
-func readGoldenFrames() ([]*goldenFrame, error) {
-	files, err := filepath.Glob(goldenFramesDir + "/*.jsonl.gz")
-	if err != nil {
-		return nil, err
-	}
-	var all []*goldenFrame
-	for _, file := range files {
-		frames, err := readGoldenFile(file)
-		if err != nil {
-			return nil, err
-		}
-		all = append(all, frames...)
-	}
-	return all, nil
-}
-
-func readGoldenFile(file string) (frames []*goldenFrame, err error) {
-	f, err := os.Open(file)
-	if err != nil {
-		return nil, err
-	}
-	defer f.Close()
-	unzipped, err := gzip.NewReader(f)
-	if err != nil {
-		return nil, err
-	}
-	lines := bufio.NewScanner(unzipped)
-	lines.Buffer(nil, 16<<20)
-	for n := 1; lines.Scan(); n++ {
+func readGoldenFile(file string) (frames []*goldenFrame) {
+	lines := json.NewDecoder(rig.Made(gzip.NewReader(bytes.NewReader(rig.Made(os.ReadFile(file))))))
+	for n := 1; lines.More(); n++ {
 		g := &goldenFrame{file: filepath.Base(file), line: n}
-		if err := json.Unmarshal(lines.Bytes(), g); err != nil {
-			return nil, err
+		if !rig.Made(g, lines.Decode(g)).RawTruncated {
+			g.raw = rig.Made(hex.DecodeString(g.RawHex))
+			frames = append(frames, g)
 		}
-		if g.RawTruncated {
-			continue
-		}
-		if g.raw, err = hex.DecodeString(g.RawHex); err != nil {
-			return nil, err
-		}
-		frames = append(frames, g)
 	}
-	return frames, lines.Err()
+	return frames
 }
 
 // requestBodies and responseBodies make the body struct of a request code.
@@ -281,8 +247,7 @@ func TestBodies_Golden(t *testing.T) {
 	t.Parallel()
 	seen := map[string]int{}
 	for _, g := range goldenFrames(t) {
-		var cmd remoting.Command
-		require.NoError(t, remoting.Decode(g.raw, &cmd))
+		cmd := decoded(t, g.raw)
 		newBody := requestBodies[g.Code]
 		if g.Kind == "response" {
 			newBody = responseBodies[g.ReqCode]

@@ -123,8 +123,7 @@ func TestHeaders_Golden(t *testing.T) {
 	t.Parallel()
 	seen := map[int32]bool{}
 	for _, g := range goldenFrames(t) {
-		var cmd remoting.Command
-		require.NoError(t, remoting.Decode(g.raw, &cmd), g)
+		cmd := decoded(t, g.raw)
 		newHeader := requestHeaders[cmd.Code]
 		if g.Kind == "response" {
 			if newHeader = responseHeaders[g.ReqCode]; cmd.Code != remoting.Success {
@@ -151,8 +150,7 @@ func roundTrip(t *testing.T, g *goldenFrame, fields *remoting.Fields, newHeader 
 	}
 	var ext remoting.ExtWriter
 	remoting.EncodeHeader(&ext, first)
-	var again remoting.Command
-	require.NoError(t, remoting.Decode(remoting.AppendRequest(nil, 1, 1, 0, &ext, nil), &again), g)
+	again := decoded(t, remoting.AppendRequest(nil, 1, 1, 0, &ext, nil))
 	require.NoError(t, remoting.DecodeHeader(&again.Ext, second), g)
 	assert.DeepEqual(t, second, first, g)
 	for _, f := range again.Ext.All() {

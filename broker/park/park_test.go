@@ -52,6 +52,14 @@ func newService(t *testing.T, d *door, registry *health.Registry) *park.Service 
 	}))
 }
 
+func wantProperties(t *testing.T, rec message.Record, properties map[string]string) {
+	t.Helper()
+	for key, want := range properties {
+		v, _ := message.PropertyGet(rec.Properties, key)
+		assert.Equal(t, string(v), want, key)
+	}
+}
+
 func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 	t.Parallel()
 	var d door
@@ -62,16 +70,11 @@ func TestPark_KeepsTheMessageAndSaysWhy(t *testing.T) {
 		Properties: message.PropertyAppend(nil, message.PropertyTags, "A")}
 	require.NoError(t, s.Park(&rec, "schedule", "no such topic"))
 	got := d.put[0]
-	if got.Topic != message.TopicParked || got.QueueID != 0 || string(got.Body) != "body" || got.ReconsumeTimes != 2 {
-		t.Errorf("parked %+v", got)
-	}
-	for key, want := range map[string]string{
+	assert.True(t, got.Topic == message.TopicParked && got.QueueID == 0 && string(got.Body) == "body" && got.ReconsumeTimes == 2, got)
+	wantProperties(t, got, map[string]string{
 		message.PropertyTags: "A", park.PropertyReason: "no such topic", park.PropertyService: "schedule",
 		park.PropertyTopic: "T", park.PropertyQueueID: "3",
-	} {
-		v, _ := message.PropertyGet(got.Properties, key)
-		assert.Equal(t, string(v), want, key)
-	}
+	})
 	assert.Equal(t, rec.Topic, "T", "the caller's record was changed")
 	result := registry.Report().Parts["parked"]
 	assert.True(t, result.State == health.Degraded && strings.Contains(result.Reason, "1 message is parked"), "health says %+v", result)
@@ -107,10 +110,7 @@ func TestPark_WhatCannotBeStored_LeavesANote(t *testing.T) {
 	rec := message.Record{Topic: "T", Body: make([]byte, 2000), Properties: message.PropertyAppend(props, "K", "v")}
 	require.NoError(t, newService(t, &d, nil).Park(&rec, "schedule", "too large"))
 	got := d.put[0]
-	for key, want := range map[string]string{message.PropertySource: "1:77:0", park.PropertyTopic: "T", park.PropertyReason: "too large"} {
-		v, _ := message.PropertyGet(got.Properties, key)
-		assert.Equal(t, string(v), want, key)
-	}
+	wantProperties(t, got, map[string]string{message.PropertySource: "1:77:0", park.PropertyTopic: "T", park.PropertyReason: "too large"})
 	assert.Equal(t, got.Topic, message.TopicParked)
 	assert.NotEqual(t, len(got.Body), 0)
 }
@@ -161,26 +161,22 @@ func (l *lab) Put(rec *message.Record, origin appender.Origin, done store.Comple
 func (l *lab) open() {
 	l.Helper()
 	log := testlog.Quiet()
-	differences, err := difference.NewSet("")
-	require.NoError(l, err)
-	l.store, err = store.Open(store.Options{
+	l.store = rig.Made(store.Open(store.Options{
 		Memory: l.disk, Clock: clock.Real{}, Log: log, TagsCode: func(string, []byte) int64 { return 0 }, SyncFlush: l.sync, SyncFlushTimeoutMs: await.Patience.Milliseconds(),
 		MaxMessageSize: 32 << 10, CommitLogFileSize: logFile, ConsumeQueueFileSize: 20 * 1000, MessageIndexDisabled: true,
 		FlushIntervalMs: 1 << 40, FlushThoroughMs: 1 << 40, // the tests do it
 		StoreHost:    netip.MustParseAddrPort("127.0.0.1:10911"),
 		BeforeDelete: func(below int64, stop <-chan struct{}) error { return l.parked.Carry(below, logFile/4, stop) },
 		Retention:    store.Retention{ReservedMs: -1, WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true},
-	})
-	require.NoError(l, err)
+	}))
 	l.appender = appender.New(l.store)
-	l.parked, err = park.New(park.Options{
-		Appender: l, Log: log, Differences: differences, Records: readers{l.store, l}, Table: savedDir{persist.In(l.disk, "config"), l},
+	l.parked = rig.Made(park.New(park.Options{
+		Appender: l, Log: log, Differences: rig.Made(difference.NewSet("")), Records: readers{l.store, l}, Table: savedDir{persist.In(l.disk, "config"), l},
 		QueueLength: func() int64 {
 			q := l.store.Queue([]byte(message.TopicParked), 0)
 			return q.Max() - q.Min()
 		},
-	})
-	require.NoError(l, err)
+	}))
 	require.NoError(l, l.store.Start())
 }
 
@@ -197,6 +193,13 @@ func parked(t *testing.T, sync bool, bodies ...string) *lab {
 func (l *lab) close() {
 	l.Helper()
 	require.NoError(l, l.store.Close())
+}
+
+// reopen closes the store and opens what a disk holds.
+func (l *lab) reopen(disk *region.Memory) {
+	l.close()
+	l.disk = disk
+	l.open()
 }
 
 // savedDir notifies the lab of each save.
@@ -265,8 +268,7 @@ func TestCarry(t *testing.T) {
 			l.passOver()
 			l.holds("a", "c")
 		}
-		l.close()
-		l.open()
+		l.reopen(l.disk)
 		l.holds("a", "c")
 		l.close()
 	}
@@ -281,15 +283,13 @@ func TestCarry_PowerCuts(t *testing.T) {
 	l.passOver()
 	l.saved = nil
 	cuts = append(cuts, l.disk.Crash())
-	l.close()
+	defer l.close()
 	require.AtLeast(t, len(cuts), 3, "cuts")
 	for _, cut := range cuts {
-		l.disk = cut
-		l.open()
+		l.reopen(cut)
 		l.holds("a", "b")
 		l.passOver()
 		l.holds("a", "b")
-		l.close()
 	}
 }
 
@@ -305,8 +305,7 @@ func TestCarry_Refused(t *testing.T) {
 				assert.ErrorContains(t, l.parked.Carry(below, logFile/4, nil), "busy", "carried")
 			}
 			if restart {
-				l.close()
-				l.open()
+				l.reopen(l.disk)
 			}
 			l.holds("b", "c", "a")
 			l.refuses = "none"
@@ -373,10 +372,7 @@ func TestLoad_ForgetsWhatAPowerCutTook(t *testing.T) {
 	require.NoError(t, l.store.Flush())
 	l.park("b")
 	require.NoError(t, l.parked.Drop(1))
-	cut := l.disk.Crash()
-	l.close()
-	l.disk = cut
-	l.open()
+	l.reopen(l.disk.Crash())
 	defer l.close()
 	l.park("c")
 	l.holds("a", "c")

@@ -91,8 +91,7 @@ type nameServer struct {
 
 func startNameServer(t *testing.T, addr string) *nameServer {
 	t.Helper()
-	set, err := difference.NewSet("")
-	require.NoError(t, err)
+	set := rig.Made(difference.NewSet(""))
 	n := &nameServer{t: t, ns: namesrv.New(namesrv.Options{WireClock: clock.Real{}, Log: testlog.Quiet(), Differences: set})}
 	n.ns.Start()
 	record := func(ex *remoting.Exchange, route *remoting.Route) error {
@@ -109,9 +108,8 @@ func startNameServer(t *testing.T, addr string) *nameServer {
 		n.mu.Unlock()
 		return nil
 	}
-	n.sock, err = server.New(server.Options{Addr: addr, OnClose: n.ns.ConnClosed, NumEventLoop: 1, Log: testlog.Quiet(),
-		Router: remoting.NewRouter(n.ns.Routes(), remoting.RouterOptions{Before: []remoting.Step{record}, Log: testlog.Quiet()})})
-	require.NoError(t, err)
+	router := remoting.NewRouter(n.ns.Routes(), remoting.RouterOptions{Before: []remoting.Step{record}, Log: testlog.Quiet()})
+	n.sock = rig.Made(server.New(server.Options{Addr: addr, OnClose: n.ns.ConnClosed, NumEventLoop: 1, Log: testlog.Quiet(), Router: router}))
 	require.NoError(t, n.sock.Start())
 	t.Cleanup(n.stop)
 	return n
@@ -193,9 +191,7 @@ func TestRegister_TopicChange_ToldAloneAndAtOnce(t *testing.T) {
 	topics.add("V")
 	await.Until(t, "the new topic's route is there", func() bool { return n.route("V") != "" })
 	got := n.registrations()
-	if len(got) != 2 || len(got[0]) != 2 || len(got[1]) != 1 || got[1][0] != "V" {
-		t.Fatalf("registrations %v", got)
-	}
+	require.True(t, len(got) == 2 && len(got[0]) == 2 && slices.Equal(got[1], []string{"V"}), "registrations %v", got)
 }
 
 func TestRegister_Period_OnTheClockAndClamped(t *testing.T) {
@@ -204,9 +200,9 @@ func TestRegister_Period_OnTheClockAndClamped(t *testing.T) {
 		n := startNameServer(t, freeport.Addr(t))
 		wire := clock.NewVirtual(1000)
 		startService(t, Options{NameServers: []string{n.addr()}, Topics: newTable("T", "U"), WireClock: wire, PeriodMs: tc.given})
-		await.Until(t, "the next heartbeat is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+heartbeatMs })
+		await.Armed(t, wire, 1000+heartbeatMs)
 		wire.Set(1000 + tc.want - 1)
-		await.Until(t, "the next period is awaited", func() bool { at, armed := wire.Next(); return armed && at == 1000+tc.want })
+		await.Armed(t, wire, 1000+tc.want)
 		wire.Set(1000 + tc.want)
 		await.Until(t, "registered again", func() bool { return len(n.registrations()) == 2 })
 	}
@@ -234,8 +230,7 @@ func TestRegister_NameServerRestarts_RegisteredAnew(t *testing.T) {
 	checks := health.NewRegistry()
 	startService(t, Options{NameServers: []string{addr}, Topics: newTable("T", "U"), Health: checks, PeriodMs: 60_000})
 	await.Until(t, "the route is there", func() bool { return n.route("T") != "" })
-	got := checks.Report()
-	require.Equal(t, got.State, health.Up, "health %+v", got)
+	require.Equal(t, checks.Report().State, health.Up, checks.Report())
 	n.stop()
 	await.Until(t, "health names the lost name server", func() bool {
 		got := checks.Report().Parts["registration"]
@@ -284,9 +279,7 @@ func TestRegister_ForgottenByNameServer_PartRefused_AllTold(t *testing.T) {
 	n.ns.ConnClosed(n.broker())
 	topics.add("V")
 	await.Until(t, "all routes are there", func() bool { return n.route("V") != "" && n.route("T") != "" })
-	if got := n.registrations(); len(got) != 3 || len(got[1]) != 1 || len(got[2]) != 3 {
-		t.Fatalf("registrations %v", got)
-	}
+	assert.EqualSlices(t, lists.Map(n.registrations(), func(names []string) int { return len(names) }), []int{2, 1, 3}, "topics by registration")
 }
 
 func TestSetNameServers_MovesTheRegistration(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -44,11 +45,7 @@ func TestRoutes_AreThoseOfTheDocument(t *testing.T) {
 	document := documented(t)
 	routes := New(Options{}).routes
 	operators := Operations(Options{}, new(operations.Cluster))
-	for _, r := range operators.routes {
-		if strings.HasPrefix(r.path, OperationsPrefix+"users") {
-			routes = append(routes, r)
-		}
-	}
+	routes = append(routes, lists.Where(operators.routes, func(r route) bool { return strings.HasPrefix(r.path, OperationsPrefix+"users") })...)
 	for _, r := range routes {
 		name := r.Method() + " " + r.path
 		params, there := document[name]
@@ -72,9 +69,8 @@ func TestHelp_ShowsEveryRoute(t *testing.T) {
 	status, body := call(a, "GET", Prefix, "")
 	require.Equal(t, status, 200, "%s", body)
 	for _, r := range a.routes {
-		if line := r.curl("http://127.0.0.1:9878", &guard{open: true}); !strings.Contains(body, line) || !strings.Contains(body, r.About) {
-			t.Errorf("%s %s is not in the help", r.Method(), r.path)
-		}
+		assert.Contains(t, body, r.curl("http://127.0.0.1:9878", &guard{open: true}))
+		assert.Contains(t, body, r.About)
 	}
 	if status, body := call(a, "GET", Prefix+"openapi.yaml", ""); status != 200 || body != string(OpenAPI) {
 		t.Errorf("status %d, %d bytes of the document", status, len(body))

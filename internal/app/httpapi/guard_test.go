@@ -2,6 +2,7 @@ package httpapi
 
 import (
 	"encoding/json"
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -33,9 +34,8 @@ func wantProblem(t *testing.T, w *httptest.ResponseRecorder, status int, kind, t
 	t.Helper()
 	var got struct{ Error, Kind string }
 	assert.NoError(t, json.Unmarshal(w.Body.Bytes(), &got), w.Body)
-	if w.Code != status || got.Kind != kind || !strings.Contains(got.Error, text) {
-		t.Errorf("%d %s %q, want %d %s with %q", w.Code, got.Kind, got.Error, status, kind, text)
-	}
+	assert.Equal(t, fmt.Sprint(w.Code, got.Kind), fmt.Sprint(status, kind), got.Error)
+	assert.Contains(t, got.Error, text)
 	assert.Equal(t, strings.Count(w.Body.String(), "\n"), 1, "%q", w.Body)
 	assert.Equal(t, w.Header().Get("Content-Type"), jsonType, "%q", w.Body)
 }

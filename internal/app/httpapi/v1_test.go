@@ -61,9 +61,7 @@ func TestDescription_HasEveryRouteWithItsParameters(t *testing.T) {
 		if operation == nil || !slices.Equal(described, slices.Sorted(slices.Values(r.params))) {
 			t.Errorf("%s %s takes %v, and its description has %v", r.method, r.path, r.params, described)
 		}
-		if r.operation != "" && operation["operationId"] != r.operation {
-			t.Errorf("%s is described as %v", r.operation, operation["operationId"])
-		}
+		assert.True(t, r.operation == "" || operation["operationId"] == r.operation, "%s is described as %v", r.operation, operation["operationId"])
 		delete(child(document, "paths", r.path), strings.ToLower(r.method))
 	}
 	for path := range child(document, "paths") {

@@ -75,7 +75,7 @@ func TestFind(t *testing.T) {
 				w.timer(future)
 			}
 			w.timer(past)
-		}, 61, 61, upTo(60)},
+		}, 61, 61, lists.Of(60, func(i int) int64 { return int64(i) })},
 		"cancels wait with their messages": {func(w *world) {
 			w.timer(future)
 			w.enqueue(w.record(future, message.PropertyTimerDelUniqKey, "A"), future, magicDefault|magicDelete)
@@ -129,13 +129,6 @@ func TestFind(t *testing.T) {
 			w.want(c.resume, false, c.want...)
 		})
 	}
-}
-
-func upTo(n int64) (all []int64) {
-	for i := range n {
-		all = append(all, i)
-	}
-	return all
 }
 
 // Find reads the timer queue when the timer log is damaged.
@@ -236,12 +229,10 @@ func FuzzFind(f *testing.F) {
 		from, to := w.TimerUnits()
 		assert.True(t, p.Resume() >= from && p.Resume() <= to, "goes on at %d of [%d, %d)", p.Resume(), from, to)
 		seen := make(map[int64]bool)
-		if err := p.Each(func(r Reference) error {
+		assert.NoError(t, p.Each(func(r Reference) error {
 			assert.False(t, seen[r.CommitLogOffset], "%+v pends twice", r)
 			seen[r.CommitLogOffset] = true
 			return nil
-		}); err != nil {
-			t.Error(err)
-		}
+		}))
 	})
 }

@@ -3,10 +3,10 @@ package rocketmq
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 	"strconv"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -110,13 +110,11 @@ func (w *world) want(resume int64, damaged bool, offsets ...int64) {
 	require.NoError(w.t, err)
 	require.True(w.t, ok, "Find: %t, %v", ok, err)
 	var got []int64
-	if err := p.Each(func(r Reference) error {
+	require.NoError(w.t, p.Each(func(r Reference) error {
 		got = append(got, (r.CommitLogOffset-1453)/400)
 		return nil
-	}); err != nil {
-		w.t.Fatal(err)
-	}
-	if !slices.Equal(got, offsets) || p.Resume() != resume || (p.Damage() != nil) != damaged {
-		w.t.Errorf("%v pend before %d, damage: %v; want %v before %d", got, p.Resume(), p.Damage(), offsets, resume)
-	}
+	}))
+	assert.EqualSlices(w.t, got, offsets, "pending")
+	assert.Equal(w.t, p.Resume(), resume, "resumes at")
+	assert.Equal(w.t, p.Damage() != nil, damaged, p.Damage())
 }
