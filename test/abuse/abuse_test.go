@@ -20,14 +20,13 @@ import (
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
-	"google.golang.org/grpc"
-	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/metadata"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/proxy/bare"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -84,7 +83,7 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 	_, source := limiter()
 	got := metric(t, server, `wheelmq_memory_limit_bytes\{source="`+source+`"\}`)
 	require.Equal(t, got, limitBytes, "the server finds a limit of %v bytes", got)
-	producer := dialGRPC(t, server)
+	producer := bare.Dial(t, server.GRPCAddr)
 	produce(t, producer, 0)
 	abused := make(chan struct{})
 	go func() {
@@ -105,11 +104,8 @@ func TestMixedAbuse_TheServerLivesAndAnHonestClientLosesNothing(t *testing.T) {
 		return metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:reading|decoding|writing)"\}`) == 0 &&
 			metric(t, server, `wheelmq_memory_used_bytes\{kind="(?:connections|operators)"\}`) < 1<<20
 	})
-	stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic}))
-	assert.Equal(t, stored, sent)
-	if stored := len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: grpcTopic})); stored != sent+1 {
-		t.Errorf("%d of %d messages that came over gRPC are stored", stored, sent+1)
-	}
+	assert.Equal(t, len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: honestTopic})), sent, "stored messages")
+	assert.Equal(t, len(honest.PullAll(t, wire.Pull{Group: "Late", Topic: grpcTopic})), sent+1, "stored messages that came over gRPC")
 	assert.False(t, *only == "" && metric(t, server, `wheelmq_memory_dropped_total\{.*\}`) == 0, "the abuse never used up the budget")
 	status, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", server.PIDs()[0])) // only for the log
 	t.Logf("%d honest messages; %s\n%s", sent, regexp.MustCompile(`Vm(Data|HWM):.*`).FindAll(status, -1),
@@ -122,13 +118,6 @@ func exchange(t *testing.T, honest *wire.Conn, n int) {
 	honest.MustSend(t, wire.Send{Topic: honestTopic, Body: body})
 	got := honest.MustPull(t, wire.Pull{Group: "Honest", Topic: honestTopic, Offset: int64(n), Suspend: 10 * time.Second})
 	require.True(t, len(got.Messages) == 1 && bytes.Equal(got.Messages[0].Body, body), "message %d came back as %v", n, got.Frame)
-}
-
-func dialGRPC(t *testing.T, server *peer.Target) v2.MessagingServiceClient {
-	conn, err := grpc.NewClient("passthrough:///"+server.GRPCAddr, grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = conn.Close() })
-	return v2.NewMessagingServiceClient(conn)
 }
 
 // produce sends the nth message over gRPC. It may not be refused either.
@@ -188,8 +177,7 @@ func metric(t *testing.T, server *peer.Target, series string) (sum float64) {
 		return len(lines) > 0
 	})
 	for _, line := range lines {
-		value := require.Value(strconv.ParseFloat(string(line[1]), 64))(t)
-		sum += value
+		sum += require.Value(strconv.ParseFloat(string(line[1]), 64))(t)
 	}
 	return sum
 }

@@ -28,9 +28,8 @@ func (s server) runAs(user, password string, code int, want, line string) {
 	cmd := exec.CommandContext(s.t.Context(), bin, append(strings.Fields(line), "--timeout", await.Request.String(), "-n", s.NameServerAddr)...)
 	cmd.Env = append(os.Environ(), "WHEELMQ_ACCESS_KEY="+user, "WHEELMQ_SECRET_KEY="+password, "WHEELMQ_NEW_PASSWORD="+secret)
 	out, err := cmd.CombinedOutput()
-	if cmd.ProcessState.ExitCode() != code || !strings.Contains(strings.Join(strings.Fields(string(out)), " "), want) {
-		s.t.Errorf("%s: %v, want exit code %d and %q:\n%s", line, err, code, want, out)
-	}
+	assert.Equal(s.t, cmd.ProcessState.ExitCode(), code, "%s: %v\n%s", line, err, out)
+	assert.Contains(s.t, strings.Join(strings.Fields(string(out)), " "), want, line)
 }
 
 func (s server) run(code int, want, line string) {
@@ -132,9 +131,7 @@ func (s server) retryInGo() {
 		return consumer.ConsumeSuccess
 	}, consumer.WithCredentials(primitive.Credentials{AccessKey: "billing", SecretKey: secret}))
 	suite.Eventually(s.t, patience, "a retry", retried.Load)
-	if regexp.MustCompile(`request refused.*user=(shop|billing)`).MatchString(s.Log()) {
-		s.t.Errorf("a role lacks a permission:\n%s", s.Log())
-	}
+	assert.Equal(s.t, regexp.MustCompile(`request refused.*user=(shop|billing).*`).FindString(s.Log()), "", "a role lacks a permission")
 }
 
 // popAgain acknowledges in both kinds of retry topics, as a client does with a message that it has popped again.

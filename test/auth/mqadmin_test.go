@@ -1,14 +1,15 @@
 package auth
 
 import (
-	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // mqadmin.txt is a session with two brokers of RocketMQ 5.5.0. "$" starts a command with its credentials, the
@@ -19,12 +20,11 @@ func TestMQAdminPrintsWhatWasRecorded(t *testing.T) {
 	peer.RequireJava(t)
 	a := manage(t, peer.StartTarget(t, protected(nil)))
 	b := peer.StartTarget(t, protected(map[string]string{"brokerName": "broker-b", "namesrvAddr": a.NameServerAddr}))
-	a.awaitRoute("broker-b")
+	wire.Dial(t, a.NameServerAddr).AwaitRoute(t, "broker-b")
 	admin := require.Value(peer.StartAdmin(t.Context()))(t)
 	defer admin.Close()
-	data := require.Value(os.ReadFile("testdata/mqadmin.txt"))(t)
 	session := strings.NewReplacer("127.0.0.1:9876", a.NameServerAddr, "127.0.0.1:10911", a.BrokerAddr,
-		"127.0.0.1:10921", b.BrokerAddr).Replace(string(data))
+		"127.0.0.1:10921", b.BrokerAddr).Replace(fixture.Text(t, "testdata/mqadmin.txt"))
 	for _, step := range strings.Split(session, "$ ")[1:] {
 		command, output, _ := strings.Cut(step, "\n")
 		want, failure, _ := strings.Cut(output, "! ")

@@ -7,9 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
-	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -54,9 +52,7 @@ func manage(t *testing.T, target *peer.Target) server {
 
 func (s server) must(code int, user, body string) string {
 	s.t.Helper()
-	answer := s.root.Call(s.t, code, map[string]string{"username": user, "subject": "User:" + user}, []byte(body))
-	require.Equal(s.t, answer.Code, 0, "request %d: %v", code, answer)
-	return string(answer.Body)
+	return string(s.root.MustCall(s.t, code, map[string]string{"username": user, "subject": "User:" + user}, []byte(body)).Body)
 }
 
 // addUser creates a user with grants such as Topic:T=Sub,Get.
@@ -77,14 +73,5 @@ func (s server) addUser(name string, grants ...string) {
 func (s server) addTopic(name string) {
 	s.t.Helper()
 	s.root.MustCreateTopic(s.t, name, 1)
-	s.awaitRoute(name)
-}
-
-func (s server) awaitRoute(topic string) {
-	s.t.Helper()
-	names := wire.Dial(s.t, s.NameServerAddr)
-	suite.Eventually(s.t, patience, "a route to "+topic, func() bool {
-		_, answer := names.Route(s.t, topic)
-		return answer.Code == 0
-	})
+	wire.Dial(s.t, s.NameServerAddr).AwaitRoute(s.t, name)
 }

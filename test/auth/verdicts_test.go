@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -14,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -70,9 +70,8 @@ func TestRecordedVerdictsOfACL1(t *testing.T) {
 }
 
 func replay(t *testing.T, target *peer.Target, file string, deviations []deviation) {
-	data := require.Value(os.ReadFile(file))(t)
 	conns := make(map[string]*wire.Conn)
-	for line := range strings.Lines(string(data)) {
+	for line := range strings.Lines(fixture.Text(t, file)) {
 		var q question
 		require.NoError(t, json.Unmarshal([]byte(line), &q))
 		if conns[q.From] == nil {

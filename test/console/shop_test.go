@@ -2,7 +2,6 @@ package console_test
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -37,20 +36,24 @@ type shop struct {
 
 var opening = time.Date(2030, 3, 4, 9, 0, 0, 0, time.UTC)
 
-func localConfig() wheelmq.Config {
-	cfg := wheelmq.Config{Config: config.Default(), Log: testlog.Quiet()}
+// startServer starts a server with the lines of a shop.conf.
+func startServer(t *testing.T, cfg wheelmq.Config, settings ...string) *wheelmq.Instance {
+	cfg.Config, cfg.Log = config.Default(), testlog.Quiet()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress = 0, 0, 0, "127.0.0.1"
-	return cfg
+	for _, setting := range settings {
+		key, value, _ := strings.Cut(setting, "=")
+		require.Value(cfg.SetFrom("shop.conf", key, value))(t)
+	}
+	mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
+	t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
+	return mq
 }
 
 func newShop(t *testing.T, token string) *shop {
-	cfg := localConfig()
-	cfg.AdminToken = token
-	cfg.Test = &wheelmq.TestConfig{Memory: true, API: true, VirtualClock: true, VirtualStart: opening}
-	require.Value(cfg.SetFrom("shop.conf", "brokerName", "broker-a"))(t)
-	mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
+	test := &wheelmq.TestConfig{Memory: true, API: true, VirtualClock: true, VirtualStart: opening}
+	mq := startServer(t, wheelmq.Config{AdminToken: token, Test: test}, "brokerName=broker-a")
 	operator := admin.New(admin.Options{NameServers: []string{mq.NameServerAddr()}, Timeout: patience})
-	t.Cleanup(func() { require.NoError(t, errors.Join(operator.Close(), mq.Close(context.Background()))) })
+	t.Cleanup(func() { require.NoError(t, operator.Close()) })
 	return &shop{newTab(t, "http://"+mq.HTTPAddr()+"/console/"), mq, mq.Control(), operator}
 }
 

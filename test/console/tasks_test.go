@@ -1,7 +1,6 @@
 package console_test
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
@@ -32,8 +31,6 @@ type chain struct {
 func newChain(t *testing.T) *chain {
 	c := new(chain)
 	for _, name := range []string{"broker-a", "broker-b"} {
-		cfg := localConfig()
-		cfg.Test = &wheelmq.TestConfig{Memory: true, VirtualClock: true, VirtualStart: opening}
 		keys := []string{
 			"brokerName=" + name, "brokerIP1=127.0.0.1", "authenticationEnabled=true", "authorizationEnabled=true",
 			`initAuthenticationUser={"username":"root","password":"hush"}`,
@@ -42,11 +39,7 @@ func newChain(t *testing.T) *chain {
 		if len(c.shops) > 0 {
 			keys = append(keys, "namesrvAddr="+c.shops[0].mq.NameServerAddr())
 		}
-		for _, key := range keys {
-			require.Value(cfg.Set(key))(t)
-		}
-		mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
-		t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
+		mq := startServer(t, wheelmq.Config{Test: &wheelmq.TestConfig{Memory: true, VirtualClock: true, VirtualStart: opening}}, keys...)
 		c.shops = append(c.shops, &shop{mq: mq, control: mq.Control()})
 	}
 	c.admin = c.clientOf(t, "root", "hush")

@@ -1,29 +1,19 @@
 package console_test
 
 import (
-	"context"
 	"fmt"
 	"testing"
 
 	"github.com/chromedp/chromedp"
 
 	"github.com/wheelmq/wheelmq"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
-
 	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestUsers(t *testing.T) {
 	suite.Nightly(t)
-	cfg := localConfig()
-	cfg.Test = &wheelmq.TestConfig{Memory: true}
-	for _, key := range []string{
-		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"hush"}`,
-	} {
-		require.Value(cfg.Set(key))(t)
-	}
-	mq := require.Value(wheelmq.Start(t.Context(), cfg))(t)
-	t.Cleanup(func() { require.NoError(t, mq.Close(context.Background())) })
+	mq := startServer(t, wheelmq.Config{Test: &wheelmq.TestConfig{Memory: true}},
+		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"hush"}`)
 	b := newTab(t, "http://root:hush@"+mq.HTTPAddr()+"/console/")
 	b.refused.Store(true) // the browser sends its credentials after a 401
 	look := func(name string) {

@@ -50,9 +50,7 @@ func TestClient(t *testing.T) {
 			var got []string
 			for _, d := range run(t, python, scenario, len(want)) {
 				got = append(got, d.Body+strings.Repeat(", retry", d.Retries))
-				if scenario == "delay" && d.DelayMs < 1900 {
-					t.Errorf("%s was delivered after %d ms, want 2 s or more", d.Body, d.DelayMs)
-				}
+				assert.False(t, scenario == "delay" && d.DelayMs < 1900, "%s was delivered after %d ms, want 2 s or more", d.Body, d.DelayMs)
 			}
 			if scenario != "ordered" {
 				slices.Sort(got)
@@ -86,9 +84,7 @@ func run(t *testing.T, python, scenario string, n int) []delivery {
 	}()
 	list, lines := make([]delivery, n), json.NewDecoder(stdout)
 	for i := range list {
-		if err := lines.Decode(&list[i]); err != nil {
-			t.Fatalf("after %v: %v", list[:i], err)
-		}
+		require.NoError(t, lines.Decode(&list[i]), "after %v", list[:i])
 	}
 	return list
 }

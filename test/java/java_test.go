@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -45,7 +46,7 @@ var shortScenarios = map[string]string{
 func TestShared(t *testing.T) {
 	t.Parallel()
 	peer.RequireJava(t)
-	target := startTarget(t)
+	target := peer.StartTarget(t, brokerConf)
 	for _, client := range clients {
 		t.Run(client, func(t *testing.T) {
 			// Two at once make the real broker so slow that clients send again.
@@ -65,7 +66,7 @@ func TestAlone(t *testing.T) {
 	for _, client := range clients {
 		t.Run(client, func(t *testing.T) {
 			t.Parallel()
-			play(t, client, "alone", "", startTarget(t))
+			play(t, client, "alone", "", peer.StartTarget(t, brokerConf))
 		})
 	}
 }
@@ -78,9 +79,7 @@ func TestSteppedClock(t *testing.T) {
 	peer.RequireJava(t)
 	peer.OnlyOurs(t, "RocketMQ has no message clock")
 	dir := peer.HomeDir(t)
-	config := filepath.Join(dir, "store", "config")
-	saved := fmt.Appendf(nil, `{"wallOffset":%d}`, 2*time.Hour)
-	require.NoError(t, errors.Join(os.MkdirAll(config, 0o700), os.WriteFile(filepath.Join(config, "wheelmqClock.json"), saved, 0o600)))
+	fixture.Write(t, filepath.Join(dir, "store", "config", "wheelmqClock.json"), fmt.Sprintf(`{"wallOffset":%d}`, 2*time.Hour))
 	play(t, clients[0], "shared", "^(pop-shared$|query-by-key|timer-|delay-levels)", peer.StartIn(t, peer.Ours, dir, brokerConf))
 }
 
@@ -89,11 +88,6 @@ var brokerConf = map[string]string{
 	"enablePropertyFilter": "true",
 	// The real broker asks about a transaction after its time-out, at the next interval.
 	"transactionTimeOut": "2000", "transactionCheckInterval": "5000",
-}
-
-func startTarget(t *testing.T) *peer.Target {
-	t.Helper()
-	return peer.StartTarget(t, brokerConf)
 }
 
 // result is what a scenario reported.
@@ -114,7 +108,7 @@ func play(t *testing.T, client, suite, pattern string, target *peer.Target) {
 	}
 	// The newest client plays every scenario.
 	if pattern == "" && client == clients[0] {
-		checkExceptions(t, suite, names)
+		t.Logf("%d listed exceptions", peer.CheckExceptions(t, exceptionSuite(suite), names))
 	}
 	require.False(t, len(names) == 0 && os.Getenv(scenarioEnv) == "", "no scenario of suite %q was played", suite)
 }
@@ -125,12 +119,6 @@ func profile(client string) []string {
 		return nil
 	}
 	return []string{"-P" + client}
-}
-
-// checkExceptions prints the number of the suite's exceptions.
-func checkExceptions(t *testing.T, suite string, names []string) {
-	t.Helper()
-	t.Logf("%d listed exceptions", peer.CheckExceptions(t, exceptionSuite(suite), names))
 }
 
 func exceptionSuite(suite string) string { return "java-" + suite }
@@ -181,11 +169,10 @@ func run(t *testing.T, classpath, suite, pattern string, target *peer.Target) ([
 	// A process that the JVM started and left behind has its standard error.
 	cmd.WaitDelay = time.Minute
 	stdin := require.Value(cmd.StdinPipe())(t)
-	stdout, err := cmd.StdoutPipe()
-	require.NoError(t, err)
+	stdout := require.Value(cmd.StdoutPipe())(t)
 	require.NoError(t, cmd.Start())
 	names, results, summary := read(t, stdout, stdin, target)
-	err = cmd.Wait()
+	err := cmd.Wait()
 	var exit *exec.ExitError
 	assert.False(t, err != nil && !errors.As(err, &exit) && !errors.Is(err, exec.ErrWaitDelay), "java: %v", err)
 	assert.NotEqual(t, summary, "", "the JVM ended without a summary (%v)", err)

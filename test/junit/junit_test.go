@@ -3,7 +3,6 @@
 package junit_test
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -27,7 +26,7 @@ func TestMaven(t *testing.T) {
 	peer.OnlyOurs(t, "the extension starts WheelMQ only")
 	bin := require.Value(peer.Binary())(t)
 	for _, module := range suite.Sized(modules[:1], modules) {
-		removeReports(t, module)
+		require.NoError(t, os.RemoveAll(reportDir(module)))
 	}
 	log, err := run(t, bin)
 	for _, module := range suite.Sized(modules[:1], modules) {
@@ -37,21 +36,13 @@ func TestMaven(t *testing.T) {
 }
 
 // run plays all tests; those that fail do not end it, the reports tell them.
-func run(t *testing.T, bin string) (log string, err error) {
+func run(t *testing.T, bin string) (log []byte, err error) {
 	t.Helper()
 	cmd := peer.Maven(t.Context(), project, "-Dmaven.test.failure.ignore=true", "-Dstyle.color=never",
 		fmt.Sprint("-Dwheelmq.requestMillis=", await.Request.Milliseconds()))
 	cmd.Args = append(cmd.Args, suite.Sized([]string{"-pl", modules[0], "-Dtest=CookbookTest", "test"}, []string{"verify"})...)
 	cmd.Env = append(cmd.Env, "WHEELMQ_BIN="+bin)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	err = cmd.Run()
-	return out.String(), err
-}
-
-func removeReports(t *testing.T, module string) {
-	t.Helper()
-	require.NoError(t, os.RemoveAll(reportDir(module)))
+	return cmd.CombinedOutput()
 }
 
 func reportDir(module string) string {
@@ -59,7 +50,7 @@ func reportDir(module string) string {
 }
 
 func judge(t *testing.T, module string) {
-	suites := require.Value(readReports(reportDir(module)))(t)
+	suites := readReports(t, reportDir(module))
 	require.NotEqual(t, len(suites), 0, "Maven left no report")
 	for _, s := range suites {
 		t.Run(s.shortName(), func(t *testing.T) {

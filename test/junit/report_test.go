@@ -3,12 +3,15 @@ package junit_test
 import (
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // testClass is what Surefire reports of a test class.
@@ -35,29 +38,15 @@ type problem struct {
 }
 
 // readReports reads the reports in a directory, none when there is no such directory.
-func readReports(dir string) ([]*testClass, error) {
-	files, err := filepath.Glob(filepath.Join(dir, "TEST-*.xml"))
-	if err != nil {
-		return nil, fmt.Errorf("junit: %w", err)
-	}
-	var suites []*testClass
-	for _, file := range files {
-		raw, err := os.ReadFile(file)
-		if err != nil {
-			return nil, fmt.Errorf("junit: %w", err)
-		}
+func readReports(t *testing.T, dir string) []*testClass {
+	return lists.Map(require.Value(filepath.Glob(filepath.Join(dir, "TEST-*.xml")))(t), func(file string) *testClass {
 		s := new(testClass)
-		if err := xml.Unmarshal(raw, s); err != nil {
-			return nil, fmt.Errorf("junit: report %s: %w", file, err)
-		}
+		require.NoError(t, xml.Unmarshal([]byte(fixture.Text(t, file)), s), file)
 		output, err := os.ReadFile(filepath.Join(dir, s.Name+"-output.txt"))
-		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("junit: %w", err)
-		}
+		require.True(t, err == nil || errors.Is(err, fs.ErrNotExist), err)
 		s.output = string(output)
-		suites = append(suites, s)
-	}
-	return suites, nil
+		return s
+	})
 }
 
 // shortName is the class without its package.

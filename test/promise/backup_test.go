@@ -18,8 +18,8 @@ import (
 // clone updates the backup in dir and returns a home directory that is restored from it.
 func clone(t *testing.T, s *peer.Target, dir string) string {
 	home := peer.HomeDir(t)
-	t.Log(output(t, binary(t), "backup", dir, "--http", s.HTTPAddr))
-	output(t, binary(t), "restore", dir, "--to", storeIn(home))
+	t.Log(peer.MustRun(t, "backup", dir, "--http", s.HTTPAddr))
+	peer.MustRun(t, "restore", dir, "--to", storeIn(home))
 	return home
 }
 
@@ -34,11 +34,10 @@ func TestBackup_HoldsEverything(t *testing.T) {
 
 // churn sends numbered timers, and pops them without acknowledging.
 func churn(ctx context.Context, c *wire.Conn, pop wire.Pop, sent *atomic.Int64) error {
-	const sendMessageV2 = 310
 	for ctx.Err() == nil {
 		n := sent.Load()
 		m := wire.Send{Topic: pop.Topic, Properties: wire.Properties("TIMER_DELAY_MS", fmt.Sprint(1+n%300))}
-		reply, err := c.Do(context.WithoutCancel(ctx), sendMessageV2, m.Header(), fmt.Append(nil, n))
+		reply, err := c.Do(context.WithoutCancel(ctx), wire.SendMessageV2, m.Header(), fmt.Append(nil, n))
 		if err != nil || reply.Code != wire.Success {
 			return fmt.Errorf("send: %v, %w", reply, err)
 		}
@@ -85,6 +84,6 @@ func TestBackup_UnderLoadLosesAndDoublesNothing(t *testing.T) {
 			equal(t, fmt.Sprint("deliveries of message ", n), seen[fmt.Sprint(n)], 1)
 		}
 		restored.Stop()
-		output(t, binary(t), "store", "check", restored.StoreDir)
+		peer.MustRun(t, "store", "check", restored.StoreDir)
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strconv"
@@ -34,7 +33,7 @@ var commandLine = regexp.MustCompile(`(?m)^  ([a-z][\w-]*) +[A-Z]`)
 // commands returns a command, its flags and those of its subcommands, as the help lists them.
 func commands(t *testing.T, words []string) []string {
 	name := strings.Join(words, " ")
-	_, help, _ := strings.Cut(output(t, binary(t), slices.Concat(words[1:], []string{"--help"})...), "Usage:")
+	_, help, _ := strings.Cut(peer.MustRun(t, slices.Concat(words[1:], []string{"--help"})...), "Usage:")
 	surface := []string{name}
 	for _, m := range flagLine.FindAllStringSubmatch(help, -1) {
 		if surface = append(surface, name+" "+m[2]); m[1] != "" {
@@ -55,7 +54,7 @@ var raisedLimits = map[string]int64{"timerMaxNames": 250_000}
 func TestKeys(t *testing.T) {
 	t.Parallel()
 	var entries []struct{ Key, Default string }
-	require.NoError(t, json.Unmarshal([]byte(output(t, binary(t), "config", "print", "--json")), &entries))
+	require.NoError(t, json.Unmarshal([]byte(peer.MustRun(t, "config", "print", "--json")), &entries))
 	var keys, lower []string
 	for _, e := range entries {
 		keys = append(keys, e.Key, e.Key+"="+e.Default)
@@ -119,7 +118,8 @@ func routes(t *testing.T, s *peer.Target) (surface []string) {
 	for path, operations := range contract.Paths {
 		surface = append(surface, parameters(t, path, operations, contract.Components.Parameters)...)
 		for _, path := range []string{path, strings.Replace(path, "/test/", "/admin/", 1)} {
-			reply, _ := request(t, s, http.MethodOptions, path)
+			reply := require.Value(http.DefaultClient.Do(require.Value(http.NewRequest(http.MethodOptions, "http://"+s.HTTPAddr+path, nil))(t)))(t)
+			require.NoError(t, reply.Body.Close())
 			for _, method := range reply.Header.Values("Allow") {
 				surface = append(surface, path+" "+method)
 			}
@@ -131,8 +131,8 @@ func routes(t *testing.T, s *peer.Target) (surface []string) {
 		}
 	}
 	for _, path := range []string{"/health", "/actuator/health", "/ready", "/live", "/metrics"} {
-		if reply, body := request(t, s, http.MethodGet, path); reply.StatusCode == http.StatusOK {
-			surface = append(append(surface, path+" GET"), members(path+" ", body, 1)...)
+		if status, body := peer.HTTP(t, http.MethodGet, s.HTTPAddr+path, ""); status == http.StatusOK {
+			surface = append(append(surface, path+" GET"), members(path+" ", []byte(body), 1)...)
 		}
 	}
 	return surface
@@ -176,10 +176,9 @@ func results(t *testing.T, s *peer.Target, record int64, commandLines ...string)
 				args = append(args, word)
 			}
 		}
-		cmd := exec.CommandContext(t.Context(), binary(t), args...)
-		out, _ := cmd.Output() // the exit code is the result
-		surface = append(surface, fmt.Sprintf("%s: exit code %d", line, cmd.ProcessState.ExitCode()))
-		surface = append(surface, members(line+": ", out, 2)...)
+		got := peer.Run(t, "", args...)
+		surface = append(surface, fmt.Sprintf("%s: exit code %d", line, got.Code))
+		surface = append(surface, members(line+": ", []byte(got.Stdout), 2)...)
 	}
 	return surface
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -46,11 +47,6 @@ func send(t *testing.T, c *wire.Conn, topic, body string, properties ...string) 
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte(body), Properties: wire.Properties(properties...)})
 }
 
-func advance(t *testing.T, s *peer.Target, d time.Duration) {
-	t.Helper()
-	call(t, s, http.MethodPost, "/test/clock/advance?duration="+d.String())
-}
-
 // fill gives a server with a virtual clock one of everything that a store holds. The released stores came from it:
 // add new content in a new function.
 func fill(t *testing.T, s *peer.Target) {
@@ -68,9 +64,9 @@ func fill(t *testing.T, s *peer.Target) {
 	c.Call(t, updateBrokerConfig, nil, []byte("fileReservedTime=999"))
 	send(t, c, "deleted", "void")
 	send(t, c, "deleted", "parked", "DELAY", "1")
-	output(t, binary(t), "topics", "delete", "deleted", "--yes", "-n", s.NameServerAddr, "--timeout", await.Request.String())
+	peer.MustRun(t, "topics", "delete", "deleted", "--yes", "-n", s.NameServerAddr, "--timeout", await.Request.String())
 	send(t, c, "due", "delivered", "TIMER_DELAY_MS", "500")
-	advance(t, s, 2*time.Second)
+	s.Advance(t, 2*time.Second)
 	s.Restart() // saves the offset, which a kill may lose
 	c = wire.Dial(t, s.BrokerAddr)
 	defer c.Close()
@@ -95,20 +91,15 @@ func fillPending(t *testing.T, s *peer.Target, c *wire.Conn) {
 	c.End(t, c.Prepare(t, "paid", "payer", "committed"), wire.CommitTransaction, false)
 	c.End(t, c.Prepare(t, "paid", "payer", "rolled-back"), wire.RollbackTransaction, false)
 	c.Prepare(t, "paid", "payer", "open")
-	advance(t, s, 0)
+	s.Advance(t, 0)
 }
 
 func equal[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
-	if got != want {
-		t.Errorf("%s: got %.200s, want %.200s", what, fmt.Sprint(got), fmt.Sprint(want))
-	}
+	assert.True(t, got == want, "%s: got %.200s, want %.200s", what, fmt.Sprint(got), fmt.Sprint(want))
 }
 
-func bodies(messages []wire.Message) string {
-	list := lists.Map(messages, func(m wire.Message) string { return string(m.Body) })
-	return strings.Join(list, " ")
-}
+func bodies(messages []wire.Message) string { return strings.Join(wire.Bodies(messages), " ") }
 
 func read(t *testing.T, c *wire.Conn, topic, tags string) []wire.Message {
 	t.Helper()
@@ -133,19 +124,19 @@ func verify(t *testing.T, home string) {
 	equal(t, "messages of a deleted topic", c.MaxOffset(t, "deleted", 0), 0)
 	equal(t, "parked messages", strings.Count(string(call(t, s, http.MethodGet, "/admin/parked")), `"reason"`), 1)
 	for line, want := range map[string]string{"groups reader": `"maxRetries": 7`, "config print --running fileReservedTime": `"999"`} {
-		out := output(t, binary(t), strings.Fields(line+" --json --timeout 1m -n "+s.NameServerAddr)...)
+		out := peer.MustRun(t, strings.Fields(line+" --json --timeout 1m -n "+s.NameServerAddr)...)
 		equal(t, line+" has "+want, strings.Contains(out, want), true)
 	}
 	verifyPending(t, s, c)
 	s.Stop()
-	output(t, binary(t), "store", "check", s.StoreDir)
+	peer.MustRun(t, "store", "check", s.StoreDir)
 }
 
 func verifyPending(t *testing.T, s *peer.Target, c *wire.Conn) {
 	equal(t, "visible jobs", len(c.MustPop(t, worker).Messages), 0)
 	c.HeartbeatProducer(t, "client", "payer")
 	elapsed, want := 20*time.Second, "delivered"
-	advance(t, s, elapsed)
+	s.Advance(t, elapsed)
 	q, _ := c.Question(t, "payer", wire.Timeout)
 	if q.Half.UniqKey == "rolled-back" { // a kill may lose the last rollbacks, so the server asks again
 		c.End(t, q.Half, wire.RollbackTransaction, true)
@@ -153,9 +144,9 @@ func verifyPending(t *testing.T, s *peer.Target, c *wire.Conn) {
 	}
 	c.End(t, q.Half, wire.CommitTransaction, true)
 	for _, d := range delays {
-		advance(t, s, d.due-elapsed-time.Millisecond)
+		s.Advance(t, d.due-elapsed-time.Millisecond)
 		equal(t, "1 ms before "+d.body, bodies(read(t, c, "due", "*")), want)
-		advance(t, s, time.Millisecond)
+		s.Advance(t, time.Millisecond)
 		elapsed, want = d.due, want+" "+d.body
 		equal(t, "at "+d.body, bodies(read(t, c, "due", "*")), want)
 	}
@@ -169,7 +160,5 @@ var repair = regexp.MustCompile(`(?im)^.*(level\W+error|warn.*(rebuil|recreat|da
 // wantNoRepairs fails if the start could not read a file. A rebuild from the log would hide that.
 func wantNoRepairs(t *testing.T, s *peer.Target) {
 	t.Helper()
-	for _, line := range repair.FindAllString(s.Log(), -1) {
-		t.Errorf("the server logged: %s", line)
-	}
+	assert.Len(t, repair.FindAllString(s.Log(), -1), 0, "repairs in the log")
 }

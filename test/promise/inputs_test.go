@@ -3,14 +3,13 @@ package promise
 import (
 	"encoding/csv"
 	"net/http"
-	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -21,8 +20,7 @@ import (
 func TestInputs(t *testing.T) {
 	t.Parallel()
 	for _, file := range released(t, "inputs.txt") {
-		text := require.Value(os.ReadFile(file))(t)
-		for paragraph := range strings.SplitSeq(string(text), "\n\n") {
+		for paragraph := range strings.SplitSeq(fixture.Text(t, file), "\n\n") {
 			steps := lines(paragraph)
 			t.Run(filepath.Base(filepath.Dir(file))+"/"+steps[0], func(t *testing.T) {
 				s := peer.StartVirtualAt(t, peer.HomeDir(t), smallFiles, strings.TrimPrefix(steps[0], "clock "))
@@ -40,13 +38,12 @@ func replay(t *testing.T, s *peer.Target, input string) (answer string, ok bool)
 	verb, rest, _ := strings.Cut(input, " ")
 	if verb != "wheelmq" {
 		path, body, _ := strings.Cut(rest, " ")
-		reply, got := requestWith(t, s, verb, path, body)
-		return string(got), reply.StatusCode < http.StatusMultipleChoices
+		status, got := peer.HTTP(t, verb, s.HTTPAddr+path, body)
+		return got, status < http.StatusMultipleChoices
 	}
 	places := strings.NewReplacer("NAMESRV", "--timeout "+await.Request.String()+" -n "+s.NameServerAddr, "HTTP", "--http "+s.HTTPAddr)
 	words := csv.NewReader(strings.NewReader(places.Replace(rest)))
 	words.Comma = ' '
-	args := require.Value(words.Read())(t)
-	got, err := exec.CommandContext(t.Context(), binary(t), args...).CombinedOutput()
-	return string(got), err == nil
+	got := peer.Run(t, "", require.Value(words.Read())(t)...)
+	return got.Stdout + got.Stderr, got.Code == 0
 }

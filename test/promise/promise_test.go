@@ -5,9 +5,7 @@ package promise
 import (
 	"bytes"
 	"flag"
-	"io"
 	"net/http"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -15,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 )
@@ -26,9 +25,7 @@ var (
 
 func save(t *testing.T, name string, content []byte) {
 	t.Helper()
-	dir := filepath.Join("testdata", *record)
-	require.NoError(t, os.MkdirAll(dir, 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o644))
+	fixture.Write(t, filepath.Join("testdata", *record, name), string(content))
 }
 
 // released returns the file of that name from every release.
@@ -48,8 +45,7 @@ func keeps(t *testing.T, name string, current []string, implied ...string) {
 		save(t, name, []byte(strings.Join(current, "\n")+"\n"))
 	}
 	for _, file := range released(t, name) {
-		promised := require.Value(os.ReadFile(file))(t)
-		for _, line := range lines(string(promised)) {
+		for _, line := range lines(fixture.Text(t, file)) {
 			_, kept := slices.BinarySearch(current, line)
 			assert.False(t, !kept && !slices.Contains(implied, line), "%s: removed or changed: %s", file, line)
 		}
@@ -71,29 +67,10 @@ func output(t *testing.T, program string, args ...string) string {
 	return string(out)
 }
 
-func binary(t *testing.T) string {
-	t.Helper()
-	return require.Value(peer.Binary())(t)
-}
-
-func request(t *testing.T, s *peer.Target, method, path string) (*http.Response, []byte) {
-	t.Helper()
-	return requestWith(t, s, method, path, "")
-}
-
-func requestWith(t *testing.T, s *peer.Target, method, path, content string) (*http.Response, []byte) {
-	t.Helper()
-	r := require.Value(http.NewRequestWithContext(t.Context(), method, "http://"+s.HTTPAddr+path, strings.NewReader(content)))(t)
-	reply := require.Value(http.DefaultClient.Do(r))(t)
-	defer reply.Body.Close()
-	body := require.Value(io.ReadAll(reply.Body))(t)
-	return reply, body
-}
-
 // call is a request that must succeed.
 func call(t *testing.T, s *peer.Target, method, path string) []byte {
 	t.Helper()
-	reply, body := request(t, s, method, path)
-	require.True(t, reply.StatusCode < http.StatusMultipleChoices, "%s %s: %s %s", method, path, reply.Status, body)
-	return body
+	status, body := peer.HTTP(t, method, s.HTTPAddr+path, "")
+	require.True(t, status < http.StatusMultipleChoices, "%s %s: %d %s", method, path, status, body)
+	return []byte(body)
 }

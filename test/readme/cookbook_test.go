@@ -26,8 +26,7 @@ import (
 // blocks are the code blocks of a language in docs/reference/cookbook.md.
 func blocks(t *testing.T, language string) (list []string) {
 	t.Helper()
-	text := require.Value(os.ReadFile("../../docs/reference/cookbook.md"))(t)
-	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(string(text), -1) {
+	for _, m := range regexp.MustCompile("(?ms)^```"+language+"\n(.*?)^```$").FindAllStringSubmatch(readPage(t, "docs/reference/cookbook.md"), -1) {
 		list = append(list, m[1])
 	}
 	require.AtLeast(t, len(list), 5, "docs/reference/cookbook.md has only this many blocks of %s", language)
@@ -45,11 +44,8 @@ func TestCookbookInGo(t *testing.T) {
 	onlyOurs(t)
 	list := blocks(t, "go")
 	file := fixture.File(t, "orders_test.go", strings.Join(list, "\n"))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
-	cmd.Dir = ".."
-	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
-	passed := strings.Count(string(out), "--- PASS: Test")
+	out := runIn(t, "..", "go", "test", "-vet=off", "-count=1", "-v", file)
+	passed := strings.Count(out, "--- PASS: Test")
 	assert.AtLeast(t, passed, len(list), "%d tests passed of %d blocks\n%s", passed, len(list), out)
 }
 
@@ -74,20 +70,14 @@ func TestTestingSnippet_TurnsTheClock(t *testing.T) {
 	t.Parallel()
 	onlyOurs(t)
 	file := fixture.File(t, "snippet_test.go", strings.Replace(testingProgram, "SNIPPET", snippet(t, "docs/build/testing.md", "In Go"), 1))
-	cmd := exec.CommandContext(t.Context(), "go", "test", "-vet=off", "-count=1", "-v", file)
-	cmd.Dir = ".."
-	out, err := cmd.CombinedOutput()
-	if err != nil || !strings.Contains(string(out), "cancel what is unpaid\n") {
-		t.Errorf("%v\n%s", err, out)
-	}
+	assert.Contains(t, runIn(t, "..", "go", "test", "-vet=off", "-count=1", "-v", file), "cancel what is unpaid\n")
 }
 
 // TestCookbookInJava holds the Java blocks to the test class that they are said to be from, which
 // Maven runs.
 func TestCookbookInJava(t *testing.T) {
 	t.Parallel()
-	source := require.Value(os.ReadFile("../../java/wheelmq-junit5/src/test/java/io/github/wheelmq/junit5/CookbookTest.java"))(t)
-	class := unindented(string(source))
+	class := unindented(readPage(t, "java/wheelmq-junit5/src/test/java/io/github/wheelmq/junit5/CookbookTest.java"))
 	for _, block := range blocks(t, "java") {
 		assert.Contains(t, class, unindented(block), "CookbookTest")
 	}
@@ -119,19 +109,12 @@ func TestCookbookInShell(t *testing.T) {
 	fails(t, s)
 	pays(t, s)
 	for _, block := range list[1:] {
-		if strings.Contains(block, "bin/wheelmq") {
-			startsAnother(t, block)
-			continue
+		script := curl + strings.ReplaceAll(block, httpAddress, s.HTTP)
+		if strings.Contains(block, "bin/wheelmq") { // starts another server and waits for it
+			script = strings.Replace(block, "bin/wheelmq serve", require.Value(peer.Binary())(t)+" serve --free-ports", 1) + "\nkill $!\nwait $!\n"
 		}
-		runShell(t, s, block)
+		runIn(t, t.TempDir(), "bash", "-euo", "pipefail", "-c", script)
 	}
-}
-
-func runShell(t *testing.T, s started, block string) {
-	t.Helper()
-	script := curl + strings.ReplaceAll(block, httpAddress, s.HTTP)
-	out, err := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script).CombinedOutput()
-	assert.NoError(t, err, "%s%s", block, out)
 }
 
 // started is what the ready file says.
@@ -159,23 +142,11 @@ func serveCookbook(t *testing.T, dir, block string) (s started) {
 	return s
 }
 
-// startsAnother runs a block that starts a server and waits for it, on free ports.
-func startsAnother(t *testing.T, block string) {
-	t.Helper()
-	bin := require.Value(peer.Binary())(t)
-	script := strings.Replace(block, "bin/wheelmq serve", bin+" serve --free-ports", 1) + "\nkill $!\nwait $!\n"
-	cmd := exec.CommandContext(t.Context(), "bash", "-euo", "pipefail", "-c", script)
-	cmd.Dir = t.TempDir()
-	out, err := cmd.CombinedOutput()
-	assert.NoError(t, err, "%s%s", block, out)
-}
-
 // fails is the program under test that cannot bill any order.
 func fails(t *testing.T, s started) {
 	t.Helper()
 	goclient.Quiet()
-	out, err := exec.Command("curl", "-sS", "--fail-with-body", "-X", "PUT", "http://"+s.HTTP+"/test/topics/orders?queues=1").CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	runIn(t, ".", "curl", "-sS", "--fail-with-body", "-X", "PUT", "http://"+s.HTTP+"/test/topics/orders?queues=1")
 	goclient.Consumer(t, s.NameServer, "billing", "orders", goclient.Fails)
 }
 

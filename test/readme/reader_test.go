@@ -114,7 +114,6 @@ func showLogs(t *testing.T, dir string) {
 	t.Helper()
 	files, _ := filepath.Glob(filepath.Join(dir, "*.log")) // the pattern is valid
 	for _, file := range files {
-		log := require.Value(os.ReadFile(file))(t)
-		t.Logf("%s:\n%s", filepath.Base(file), peer.LastLines(string(log)))
+		t.Logf("%s:\n%s", filepath.Base(file), peer.LastLines(fixture.Text(t, file)))
 	}
 }

@@ -55,16 +55,17 @@ func TestEmbeddingSnippet_Starts(t *testing.T) {
 	suite.Nightly(t)
 	t.Parallel()
 	peer.OnlyOurs(t, "only this server can be embedded")
-	out := goRun(t, "../..", strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "docs/reference/packages.md", "Embed the server"), 1))
+	program := strings.Replace(embeddingProgram, "SNIPPET", snippet(t, "docs/reference/packages.md", "Embed the server"), 1)
+	out := runIn(t, root, "go", "run", fixture.File(t, "main.go", program))
 	assert.Contains(t, out, "address 127.0.0.1:", "printed")
 }
 
-// goRun runs a program with what the module in dir requires.
-func goRun(t *testing.T, dir, program string) string {
+// runIn returns the output of a program, which must succeed.
+func runIn(t *testing.T, dir, program string, args ...string) string {
 	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "go", "run", fixture.File(t, "main.go", program))
+	cmd := exec.CommandContext(t.Context(), program, args...)
 	cmd.Dir = dir
 	out, err := cmd.CombinedOutput()
-	require.NoError(t, err, "%s", out)
+	require.NoError(t, err, "%s\n%s", cmd, out)
 	return string(out)
 }

@@ -3,12 +3,12 @@ package release_test
 import (
 	"crypto/rand"
 	"encoding/json"
-	"os"
 	"os/exec"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -43,11 +43,7 @@ func (c *container) runc(args ...string) []string {
 
 // command saves the configuration and returns the command that runs the container.
 func (c *container) command() *exec.Cmd {
-	content, err := json.Marshal(c.spec)
-	if err == nil {
-		err = os.WriteFile(c.dir+"/config.json", content, 0o600)
-	}
-	require.NoError(c.t, err)
+	fixture.Write(c.t, c.dir+"/config.json", string(require.Value(json.Marshal(c.spec))(c.t)))
 	c.t.Cleanup(func() { host(c.t).run(c.runc("delete", "--force", c.id)...) })
 	return exec.Command("runc", c.runc("run", "--bundle", c.dir, c.id)[1:]...)
 }

@@ -89,12 +89,8 @@ func asRootDirectory(t *testing.T, i *image) (shell, func()) {
 
 // serve starts a server and waits for its ready line. The returned function expects a clean exit on SIGTERM.
 func serve(t *testing.T, cmd *exec.Cmd) (stop func()) {
-	stderr, err := cmd.StderrPipe()
-	began := time.Now()
-	if err == nil {
-		err = cmd.Start()
-	}
-	require.NoError(t, err)
+	stderr, began := require.Value(cmd.StderrPipe())(t), time.Now()
+	require.NoError(t, cmd.Start())
 	kill := func() { cmd.Process.Kill() }
 	t.Cleanup(kill)
 	defer time.AfterFunc(await.Patience, kill).Stop()
@@ -105,11 +101,7 @@ func serve(t *testing.T, cmd *exec.Cmd) (stop func()) {
 		}
 	}
 	t.Logf("ready after %s, the runtime included", time.Since(began).Round(time.Millisecond))
-	return func() {
-		if err := errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()); err != nil {
-			t.Fatal("stop:", err)
-		}
-	}
+	return func() { require.NoError(t, errors.Join(cmd.Process.Signal(syscall.SIGTERM), cmd.Wait()), "stop") }
 }
 
 func TestImage(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -110,9 +111,5 @@ func (r release) file(extension string) string {
 
 func readJSON(t *testing.T, file string, value any) {
 	t.Helper()
-	content, err := os.ReadFile(file)
-	if err == nil {
-		err = json.Unmarshal(content, value)
-	}
-	require.NoError(t, err)
+	require.NoError(t, json.Unmarshal([]byte(fixture.Text(t, file)), value))
 }

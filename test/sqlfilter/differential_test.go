@@ -3,13 +3,12 @@ package sqlfilter
 import (
 	"flag"
 	"math/rand/v2"
-	"os"
-	"strconv"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 // pairsEnv is how many pairs of an expression and a message's properties are generated.
@@ -24,12 +23,7 @@ const perExpression = 4
 // TestVerdictsAreTheOfficialFilters asks both of generated pairs, 20,000 unless the environment
 // says otherwise.
 func TestVerdictsAreTheOfficialFilters(t *testing.T) {
-	pairs := 20_000
-	if text := os.Getenv(pairsEnv); text != "" {
-		var err error
-		pairs, err = strconv.Atoi(text)
-		require.NoError(t, err, pairsEnv)
-	}
+	pairs := suite.Setting(t, pairsEnv, 20_000, 1)
 	t.Logf("seed %d", *seed)
 	g := &generator{Rand: rand.New(rand.NewPCG(*seed, 0))}
 	oracle := start(t)

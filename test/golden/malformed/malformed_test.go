@@ -5,17 +5,17 @@
 package malformed
 
 import (
-	"bufio"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"io"
 	"net"
-	"os"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -102,17 +102,12 @@ func TestFollowUp_AfterBrokenInput(t *testing.T) {
 
 func rows(t *testing.T) []row {
 	t.Helper()
-	f := require.Value(os.Open("../malformed.jsonl"))(t)
-	defer f.Close()
 	var list []row
-	lines := bufio.NewScanner(f)
-	lines.Buffer(nil, 1<<20)
-	for lines.Scan() {
+	for line := range strings.Lines(fixture.Text(t, "../malformed.jsonl")) {
 		var r row
-		require.NoError(t, json.Unmarshal(lines.Bytes(), &r))
+		require.NoError(t, json.Unmarshal([]byte(line), &r))
 		list = append(list, r)
 	}
-	require.NoError(t, lines.Err())
 	require.NotEqual(t, len(list), 0)
 	return list
 }
@@ -134,9 +129,7 @@ func replay(t *testing.T, r row) {
 	code, replied := r.code()
 	switch {
 	case valid[r.Case]:
-		if !replied || err != nil || answer.Code != code {
-			t.Errorf("got %v, %v; want code %d", answer, err, code)
-		}
+		assert.True(t, replied && err == nil && answer.Code == code, "got %v, %v; want code %d", answer, err, code)
 	case isTimeout(err) && r.FirstRead != "timeout":
 		t.Errorf("neither answered nor closed within %v", limit)
 	case err == nil && answer.Code == wire.Success && r.Case != goodFirst && (!replied || code != wire.Success):

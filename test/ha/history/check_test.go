@@ -211,9 +211,7 @@ func TestCheck(t *testing.T) {
 			}
 			got := slices.Sorted(maps.Keys(report.Violations))
 			assert.EqualSlices(t, got, want, &report)
-			if c.counted != "" && report.Counts[c.counted] != 1 {
-				t.Errorf("want one of %q%v", c.counted, &report)
-			}
+			assert.True(t, c.counted == "" || report.Counts[c.counted] == 1, "want one of %q%v", c.counted, &report)
 		})
 	}
 }
