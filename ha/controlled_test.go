@@ -62,8 +62,7 @@ func TestInSync_TooFew_RefusesClients(t *testing.T) {
 	one.holdsBack(own)
 	two.follow(one)
 	own.want(t, store.PutOK)
-	n := a.asked.Load()
-	assert.Equal(t, n, 1, "the master has proposed this many sets; the slave had every acknowledged record all the time")
+	assert.Equal(t, a.asked.Load(), 1, "the master has proposed this many sets; the slave had every acknowledged record all the time")
 }
 
 func TestInSync_FrozenSlave_Leaves(t *testing.T) {

@@ -30,8 +30,7 @@ func recording(t testing.TB, name string) (slave, master [][]byte) {
 	for lines := json.NewDecoder(text); lines.More(); {
 		var segment struct{ From, Hex string }
 		require.NoError(t, lines.Decode(&segment))
-		b := require.Value(hex.DecodeString(segment.Hex))(t)
-		sides[segment.From] = append(sides[segment.From], b)
+		sides[segment.From] = append(sides[segment.From], require.Value(hex.DecodeString(segment.Hex))(t))
 	}
 	return sides["client"], sides["server"]
 }
@@ -106,9 +105,7 @@ func TestClient_EmptyRocketMQ(t *testing.T) {
 		idle := len(conn.out)
 		require.NoError(t, w.writeFrame(frame{offset: first}, log[first:]))
 		_, err := n.hear(Master{Epoch: int32(epoch), FileSize: fileSize, MinOffset: -1}, conn.out[:idle], conn.out[idle:])
-		if !errors.Is(err, io.EOF) || !bytes.Equal(n.log(), log) {
-			t.Errorf("epoch %d: the log ends at %d: %v", epoch, n.store.LogEnd(), err)
-		}
+		assert.True(t, errors.Is(err, io.EOF) && bytes.Equal(n.log(), log), "epoch %d: the log ends at %d: %v", epoch, n.store.LogEnd(), err)
 	}
 }
 

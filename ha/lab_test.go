@@ -70,9 +70,7 @@ func withFiles(size int) func(*store.Options) {
 }
 
 func (n *node) open() {
-	var err error
-	n.store, err = store.Open(n.opts)
-	require.NoError(n.t, err)
+	n.store = require.Value(store.Open(n.opts))(n.t)
 	require.NoError(n.t, n.store.Start())
 	n.epochs = require.Value(OpenEpochs(n.store))(n.t)
 }
@@ -115,9 +113,7 @@ func (n *node) lead(opts ServerOptions) *node {
 	if term := opts.Term; term != nil {
 		term.Epochs, n.master.Epoch = n.epochs, term.Epoch
 	}
-	var err error
-	n.server, err = Serve(opts)
-	require.NoError(n.t, err)
+	n.server = require.Value(Serve(opts))(n.t)
 	return n
 }
 
@@ -232,9 +228,8 @@ func (n *node) equals(master *node) {
 		end := master.store.LogEnd()
 		return n.store.Published() == end && master.store.Published() == end
 	})
-	if !bytes.Equal(n.log(), master.log()) || !slices.Equal(n.units(), master.units()) {
-		n.t.Fatalf("broker %d differs from its master %d", n.id, master.id)
-	}
+	require.True(n.t, bytes.Equal(n.log(), master.log()), "the log of broker %d differs from that of its master %d", n.id, master.id)
+	require.EqualSlices(n.t, n.units(), master.units(), "the queues of broker %d", n.id)
 }
 
 // holdsBack fails if the master would acknowledge a put.

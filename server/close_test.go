@@ -5,7 +5,6 @@ import (
 	"errors"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 	"weak"
@@ -24,12 +23,8 @@ import (
 func TestStart_PortTaken_ErrorNamesIt(t *testing.T) {
 	t.Parallel()
 	first := start(t, Options{}, nil)
-	second, err := New(Options{Addr: first.Addr().String(), Router: first.opts.Router})
-	require.NoError(t, err)
-	err = second.Start()
-	if err == nil || !strings.Contains(err.Error(), first.Addr().String()) {
-		t.Fatalf("got %v, want an error with %s", err, first.Addr())
-	}
+	second := require.Value(New(Options{Addr: first.Addr().String(), Router: first.opts.Router}))(t)
+	require.ErrorContains(t, second.Start(), first.Addr().String())
 	require.NoError(t, second.Close(context.Background()), "close")
 }
 
@@ -58,9 +53,8 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 	<-running
 	closed := beginClose(t, s)
 	close(block)
-	if got := c.mustReceive(); got.Opaque != 9 || len(got.Body) != 4<<20 {
-		t.Fatalf("opaque %d, body of %d bytes", got.Opaque, len(got.Body))
-	}
+	got := c.mustReceive()
+	require.True(t, got.Opaque == 9 && len(got.Body) == 4<<20, "opaque %d, body of %d bytes", got.Opaque, len(got.Body))
 	c.mustEnd()
 	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 	assert.Len(t, require.Value(registry.Gather())(t), 0, "metrics are left")
@@ -70,38 +64,27 @@ func TestClose_FinishesRunningRequests(t *testing.T) {
 // only what is listed is refused; the rest gets no answer.
 func TestClose_AnswersWhatIsDeferred(t *testing.T) {
 	t.Parallel()
-	pending := make(chan *remoting.Pending, 1)
-	routes := append(testRoutes(nil, nil), remoting.Route{Code: 1, Handler: func(ex *remoting.Exchange) error {
-		pending <- ex.Defer()
-		return nil
-	}})
+	routes, pending := passing(codeHold, (*remoting.Exchange).Defer)
 	s := start(t, Options{RefusedAtStop: []int32{codeParts}, longerDrain: deadline}, routes)
 	c := dial(t, s)
-	c.send(request(1, 9, 0, nil))
+	c.send(request(codeHold, 9, 0, nil))
 	later := <-pending
 	closed := beginClose(t, s)
 	c.send(append(append(request(codeEcho, 10, 0, nil), request(codeParts, 11, remoting.FlagOneway, nil)...), request(codeParts, 12, 0, nil)...))
-	if got := c.mustReceive(); got.Opaque != 12 || got.Code != remoting.ServiceNotAvailable || got.Remark != stoppingRemark {
-		t.Errorf("opaque %d, code %d, remark %q; want 12, 14 and the reason", got.Opaque, got.Code, got.Remark)
-	}
+	c.mustRefuse(12, remoting.ServiceNotAvailable, stoppingRemark)
 	later.Send()
-	if got := c.mustReceive(); got.Opaque != 9 || got.Code != remoting.Success {
-		t.Errorf("opaque %d, code %d; want 9, 0", got.Opaque, got.Code)
-	}
+	got := c.mustReceive()
+	assert.True(t, got.Opaque == 9 && got.Code == remoting.Success, "opaque %d, code %d; want 9, 0", got.Opaque, got.Code)
 	c.mustEnd()
 	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
 }
 
 func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
 	t.Parallel()
-	pending := make(chan *remoting.Pending, 1)
-	routes := []remoting.Route{{Code: 1, Handler: func(ex *remoting.Exchange) error {
-		pending <- ex.Defer()
-		return nil
-	}}}
+	routes, pending := passing(codeHold, (*remoting.Exchange).Defer)
 	s := start(t, Options{AnswerLimit: func() time.Duration { return time.Hour }}, routes)
 	c := dial(t, s)
-	c.send(request(1, 9, 0, nil))
+	c.send(request(codeHold, 9, 0, nil))
 	later := <-pending
 	closed := beginClose(t, s)
 	time.Sleep(drainLimit + drainLimit/2)

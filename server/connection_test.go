@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"math/rand/v2"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -85,36 +84,27 @@ func TestConnections_FramesNeverMix(t *testing.T) {
 
 func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 	t.Parallel()
-	cases := []struct {
-		name string
-		end  func(*client)
-	}{
-		{"FIN", func(c *client) { _ = c.Close() }},
-		{"RST", func(c *client) {
+	for name, end := range map[string]func(*client){
+		"FIN": func(c *client) { _ = c.Close() },
+		"RST": func(c *client) {
 			_ = c.Conn.(*net.TCPConn).SetLinger(0)
 			_ = c.Close()
-		}},
-		{"half close", func(c *client) { _ = c.Conn.(*net.TCPConn).CloseWrite() }},
-		{"malformed", func(c *client) { c.send([]byte{0xff, 0xff, 0xff, 0xff}) }},
-	}
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
+		},
+		"half close": func(c *client) { _ = c.Conn.(*net.TCPConn).CloseWrite() },
+		"malformed":  func(c *client) { c.send([]byte{0xff, 0xff, 0xff, 0xff}) },
+	} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			conns := make(chan remoting.Conn, 1)
-			routes := append(testRoutes(nil, nil), remoting.Route{Code: 1000, Handler: func(ex *remoting.Exchange) error {
-				conns <- ex.Conn
-				return nil
-			}})
+			routes, conns := passing(codeConn, connOf)
 			closed := make(chan remoting.Conn, 2)
 			// Far above the deadline of the wait below: only the end itself can tell.
 			s := start(t, Options{IdleTimeout: time.Hour, OnClose: func(c remoting.Conn) { closed <- c }}, routes)
 			c := dial(t, s)
-			c.send(request(1000, 1, 0, nil))
-			c.mustReceive()
+			c.call(codeConn)
 			opened := <-conns
 			assert.Equal(t, opened.RemoteAddr().String(), c.LocalAddr().String(), "remote address")
 			assert.Equal(t, opened.LocalAddr().String(), c.RemoteAddr().String(), "local address")
-			tc.end(c)
+			end(c)
 			await.Until(t, "OnClose", func() bool { return len(closed) > 0 })
 			assert.True(t, <-closed == opened && opened.Closed(), "OnClose names the closed connection")
 			var released bool
@@ -145,14 +135,8 @@ func TestConnection_LocalAddr_IsTheOneReached(t *testing.T) {
 	}}}
 	s := start(t, Options{Addr: ":0"}, routes)
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2"} {
-		raw := require.Value(net.Dial("tcp", netip.AddrPortFrom(netip.MustParseAddr(ip), s.Addr().Port()).String()))(t)
-		t.Cleanup(func() { _ = raw.Close() })
-		c := &client{t: t, Conn: raw}
-		c.in = dial(t, s).in
-		c.in.Reset(raw)
-		c.send(request(1, 1, 0, nil))
-		got := c.mustReceive().Remark
-		assert.Equal(t, got, raw.RemoteAddr().String(), "reached %s, told %s", raw.RemoteAddr(), got)
+		addr := fmt.Sprint(ip, ":", s.Addr().Port())
+		assert.Equal(t, dialAt(t, addr).call(1).Remark, addr)
 	}
 }
 
@@ -164,7 +148,6 @@ func TestConnection_CloseAfterSend_FrameArrives(t *testing.T) {
 		return nil
 	}}}
 	c := dial(t, start(t, Options{}, routes))
-	c.send(request(1, 1, 0, nil))
-	require.Equal(t, c.mustReceive().Opaque, 77, "opaque")
+	require.Equal(t, c.call(1).Opaque, 77, "opaque")
 	c.mustEnd()
 }

@@ -2,7 +2,7 @@ package server
 
 import (
 	"bufio"
-	"context"
+	"cmp"
 	"encoding/binary"
 	"io"
 	"net"
@@ -34,6 +34,8 @@ const (
 	codePanic   = 904
 	codeDefer   = 905
 	codeDiscard = 906 // inline: answers nothing but a code
+	codeConn    = 907 // inline: passes its connection to the test
+	codeHold    = 908 // inline: passes its deferred reply to the test
 )
 
 var deadline = await.Patience
@@ -72,20 +74,29 @@ func testRoutes(block chan struct{}, released func()) []remoting.Route {
 	}
 }
 
+// passing returns the test routes and one that passes something of each request to the test.
+func passing[T any](code int32, what func(*remoting.Exchange) T) ([]remoting.Route, <-chan T) {
+	passed := make(chan T, 1)
+	return append(testRoutes(nil, nil), remoting.Route{Code: code, Handler: func(ex *remoting.Exchange) error {
+		passed <- what(ex)
+		return nil
+	}}), passed
+}
+
+func connOf(ex *remoting.Exchange) remoting.Conn { return ex.Conn }
+
 // start runs a server for a test and closes it at the end.
 func start(t testing.TB, opts Options, routes []remoting.Route) *Server {
 	t.Helper()
 	if opts.Log == nil {
 		opts.Log = testlog.Quiet()
 	}
-	if opts.Addr == "" {
-		opts.Addr = "127.0.0.1:0"
-	}
+	opts.Addr = cmp.Or(opts.Addr, "127.0.0.1:0")
 	opts.Router = remoting.NewRouter(routes, remoting.RouterOptions{Log: opts.Log})
 	s := require.Value(New(opts))(t)
 	require.NoError(t, s.Start())
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), deadline)
+		ctx, cancel := await.Context()
 		defer cancel()
 		assert.NoError(t, s.Close(ctx), "close")
 	})
@@ -98,9 +109,11 @@ type client struct {
 	in *bufio.Reader
 }
 
-func dial(t testing.TB, s *Server) *client {
+func dial(t testing.TB, s *Server) *client { return dialAt(t, s.Addr().String()) }
+
+func dialAt(t testing.TB, addr string) *client {
 	t.Helper()
-	raw := require.Value(net.Dial("tcp", s.Addr().String()))(t)
+	raw := require.Value(net.Dial("tcp", addr))(t)
 	t.Cleanup(func() { _ = raw.Close() })
 	_ = raw.SetDeadline(time.Now().Add(deadline))
 	return &client{t: t, Conn: raw, in: bufio.NewReaderSize(raw, 1<<16)}
@@ -112,8 +125,7 @@ func request(code, opaque, flag int32, body []byte) []byte {
 
 func (c *client) send(b []byte) {
 	c.t.Helper()
-	_, err := c.Write(b)
-	require.NoError(c.t, err, "write")
+	require.Value(c.Write(b))(c.t)
 }
 
 func (c *client) receive() (*remoting.Command, error) {
@@ -131,9 +143,14 @@ func (c *client) receive() (*remoting.Command, error) {
 
 func (c *client) mustReceive() *remoting.Command {
 	c.t.Helper()
-	cmd, err := c.receive()
-	require.NoError(c.t, err, "receive")
-	return cmd
+	return require.Value(c.receive())(c.t)
+}
+
+// call sends a request without a body and returns the next frame.
+func (c *client) call(code int32) *remoting.Command {
+	c.t.Helper()
+	c.send(request(code, 1, 0, nil))
+	return c.mustReceive()
 }
 
 // mustEnd wants the server to close the connection without another frame.

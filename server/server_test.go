@@ -26,9 +26,7 @@ func TestServe_OneByteAtATime_Answers(t *testing.T) {
 		c.send(frame[i : i+1])
 	}
 	got := c.mustReceive()
-	if got.Opaque != -7 || !got.IsResponse() || string(got.Body) != "hello" {
-		t.Fatalf("got opaque %d, flag %d, body %q", got.Opaque, got.Flag, got.Body)
-	}
+	require.True(t, got.Opaque == -7 && got.IsResponse() && string(got.Body) == "hello", got)
 }
 
 func TestServe_ManyFramesInOneWrite_AnswersAllInOrder(t *testing.T) {
@@ -78,54 +76,40 @@ func TestServe_Oneway_NoReplyAndPartsReleased(t *testing.T) {
 		c.send(request(code, code, remoting.FlagOneway, []byte("x")))
 	}
 	await.Until(t, "both parts are released", func() bool { return released.Load() == 2 })
-	c.send(request(codeEcho, 1, 0, nil))
-	require.Equal(t, c.mustReceive().Opaque, 1, "a oneway request was answered: opaque")
+	require.Equal(t, c.call(codeEcho).Opaque, 1, "a oneway request was answered: opaque")
 }
 
 func TestServe_Answers(t *testing.T) {
 	t.Parallel()
-	cases := []struct {
-		name   string
-		code   int32
-		want   int32
-		remark string
-	}{
-		{"unknown code", 12345, remoting.RequestCodeNotSupported, " request type 12345 not supported"},
-		{"panicking handler", codePanic, remoting.SystemError, "internal error, see the broker's log"},
-		{"deferred", codeDefer, remoting.Success, "later"},
-	}
 	s := start(t, Options{}, testRoutes(nil, nil))
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
-			c := dial(t, s)
-			c.send(request(tc.code, 5, 0, nil))
-			got := c.mustReceive()
-			if got.Code != tc.want || got.Remark != tc.remark || got.Opaque != 5 {
-				t.Fatalf("got %d %q opaque %d", got.Code, got.Remark, got.Opaque)
-			}
-		})
+	for name, tc := range map[string]struct {
+		code, want int32
+		remark     string
+	}{
+		"unknown code":      {12345, remoting.RequestCodeNotSupported, " request type 12345 not supported"},
+		"panicking handler": {codePanic, remoting.SystemError, "internal error, see the broker's log"},
+		"deferred":          {codeDefer, remoting.Success, "later"},
+	} {
+		got := dial(t, s).call(tc.code)
+		assert.True(t, got.Code == tc.want && got.Remark == tc.remark && got.Opaque == 1, "%s: got %+v", name, got)
 	}
 }
 
 func TestServe_NotTheProtocol_ClosesWithoutAnswer(t *testing.T) {
 	t.Parallel()
-	cases := []struct {
-		name string
-		sent []byte
-	}{
-		{"length over 16 MiB", append([]byte{1, 0, 0, 1, 0, 0, 0, 100}, make([]byte, 100)...)},
-		{"length negative", []byte{0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1}},
-		{"header longer than frame", []byte{0, 0, 0, 8, 0, 0, 1, 0xf4, '{', '}', ' ', ' '}},
-		{"serialize type 2", []byte{0, 0, 0, 6, 2, 0, 0, 2, '{', '}'}},
-		{"header not JSON", append([]byte{0, 0, 0, 14, 0, 0, 0, 10}, "garbage!!!"...)},
-		{"TLS", []byte{0x16, 3, 1, 0, 0xc8, 1, 0, 0}},
-		{"HTTP", []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n")},
-	}
 	s := start(t, Options{}, testRoutes(nil, nil))
-	for _, tc := range cases {
-		t.Run(tc.name, func(t *testing.T) {
+	for name, sent := range map[string][]byte{
+		"length over 16 MiB":       append([]byte{1, 0, 0, 1, 0, 0, 0, 100}, make([]byte, 100)...),
+		"length negative":          {0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1},
+		"header longer than frame": {0, 0, 0, 8, 0, 0, 1, 0xf4, '{', '}', ' ', ' '},
+		"serialize type 2":         {0, 0, 0, 6, 2, 0, 0, 2, '{', '}'},
+		"header not JSON":          append([]byte{0, 0, 0, 14, 0, 0, 0, 10}, "garbage!!!"...),
+		"TLS":                      {0x16, 3, 1, 0, 0xc8, 1, 0, 0},
+		"HTTP":                     []byte("GET / HTTP/1.1\r\nHost: x\r\n\r\n"),
+	} {
+		t.Run(name, func(t *testing.T) {
 			c := dial(t, s)
-			c.send(tc.sent)
+			c.send(sent)
 			c.mustEnd()
 		})
 	}

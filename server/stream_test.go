@@ -17,8 +17,6 @@ import (
 	"github.com/wheelmq/wheelmq/transport"
 )
 
-const codeConn = 907 // inline: passes its connection to the test
-
 // startTLS starts a server with a self-signed certificate that trusts PROXY headers from this machine.
 func startTLS(t *testing.T, mode transport.Mode, opts Options) (*Server, <-chan remoting.Conn) {
 	t.Helper()
@@ -27,11 +25,8 @@ func startTLS(t *testing.T, mode transport.Mode, opts Options) (*Server, <-chan 
 		Mode: mode, TLS: transport.ServerTLS(keys, new(tls.Config)), Log: testlog.Quiet(),
 		TrustedProxies: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 	}
-	conns := make(chan remoting.Conn, 1)
-	return start(t, opts, append(testRoutes(nil, nil), remoting.Route{Code: codeConn, Handler: func(ex *remoting.Exchange) error {
-		conns <- ex.Conn
-		return nil
-	}})), conns
+	routes, conns := passing(codeConn, connOf)
+	return start(t, opts, routes), conns
 }
 
 func (c *client) secured() *client {
@@ -82,8 +77,7 @@ func TestProxyHeader_GivesTheClientAddress(t *testing.T) {
 		if secure {
 			c = c.secured()
 		}
-		c.send(request(codeConn, 1, 0, nil))
-		c.mustReceive()
+		c.call(codeConn)
 		assert.Equal(t, (<-conns).RemoteAddr().String(), "192.0.2.7:5555", "TLS %t: the client", secure)
 	}
 }
@@ -109,8 +103,7 @@ func TestTLS_EveryEndIsReportedOnce(t *testing.T) {
 			closed := make(chan remoting.Conn, 2)
 			s, conns := startTLS(t, transport.Permissive, Options{OnClose: func(c remoting.Conn) { closed <- c }})
 			c := dial(t, s).secured()
-			c.send(request(codeConn, 1, 0, nil))
-			c.mustReceive()
+			c.call(codeConn)
 			conn := <-conns
 			end(s, c, conn)
 			await.Until(t, "the connection to close", func() bool { return s.Connections() == 0 })

@@ -1,11 +1,11 @@
 package server
 
 import (
-	"context"
 	"sync"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -13,7 +13,12 @@ import (
 // outcomes are the answers that an observer hears of.
 type outcomes struct {
 	mu   sync.Mutex
-	told map[string]map[int32]int // by request and response code
+	told []outcome
+}
+
+type outcome struct {
+	request string
+	code    int32
 }
 
 func (o *outcomes) NowMillis() int64 { return 0 }
@@ -21,19 +26,13 @@ func (o *outcomes) NowMillis() int64 { return 0 }
 func (o *outcomes) Served(route *remoting.Route, code int32, _ int64, _ bool, _ remoting.Outcome) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if o.told == nil {
-		o.told = make(map[string]map[int32]int)
-	}
-	if o.told[route.Name] == nil {
-		o.told[route.Name] = make(map[int32]int)
-	}
-	o.told[route.Name][code]++
+	o.told = append(o.told, outcome{route.Name, code})
 }
 
 func (o *outcomes) of(name string, code int32) int {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.told[name][code]
+	return lists.Count(o.told, func(told outcome) bool { return told == outcome{name, code} })
 }
 
 // TestTurned_IsObserved: what is refused because of load or a stop counts like what is served.
@@ -58,9 +57,7 @@ func TestTurned_IsObserved(t *testing.T) {
 	await.Until(t, "what was served is told", func() bool { return seen.of("HELD", remoting.SystemBusy)+seen.of("HELD", remoting.Success) == 4 })
 	c.send(request(inline, 10, 0, nil))
 	later := <-pending
-	closed := make(chan error, 1)
-	go func() { closed <- s.Close(context.Background()) }()
-	await.Until(t, "the server is stopping", s.stopping.Load)
+	closed := beginClose(t, s)
 	c.send(request(inline, 11, 0, nil))
 	await.Until(t, "the stopping server's refusal is told", func() bool { return seen.of("INLINE", remoting.ServiceNotAvailable) == 1 })
 	later.Send()

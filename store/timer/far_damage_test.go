@@ -20,12 +20,9 @@ const farDir = "timer/delay/far"
 func filled(t *testing.T, fs region.FS) (*driver, *[]logged) {
 	t.Helper()
 	log := new([]logged)
-	d := newDriver(fs, log, 8192)
-	d.now = noon
 	send(rand.New(rand.NewPCG(3, 3)), log, noon, 400)
-	for _, step := range []func() error{func() error { return d.open(anyEnd) }, d.take, d.save} {
-		require.NoError(t, step())
-	}
+	d := startDriver(t, fs, log, 8192)
+	require.NoError(t, errors.Join(d.take(), d.save()))
 	d.expire()
 	return d, log
 }
@@ -47,10 +44,8 @@ func finish(t *testing.T, d *driver) (lost int64) {
 	d.tolerant = true
 	require.NoError(t, d.deliver(d.now+100*86_400))
 	for _, l := range *d.log {
-		switch n := d.given[l.LogOffset]; {
-		case n > 1:
-			t.Errorf("%d was delivered %d times", l.LogOffset, n)
-		case n == 0:
+		assert.AtMost(t, d.given[l.LogOffset], 1, "deliveries of %d", l.LogOffset)
+		if d.given[l.LogOffset] == 0 {
 			lost++
 		}
 	}
@@ -60,8 +55,7 @@ func finish(t *testing.T, d *driver) (lost int64) {
 // breakFile changes a byte of the first file with a name in it, or removes it.
 func breakFile(t *testing.T, fs region.FS, part string, at int) string {
 	t.Helper()
-	entries := require.Value(fs.List(farDir))(t)
-	for _, e := range entries {
+	for _, e := range require.Value(fs.List(farDir))(t) {
 		if !strings.Contains(e.Name, part) {
 			continue
 		}
@@ -129,8 +123,7 @@ func TestFar_DamageIsCountedAndTheRestDelivered(t *testing.T) {
 // indexOf is the name of the index of a run.
 func indexOf(t *testing.T, fs region.FS, part string) string {
 	t.Helper()
-	entries := require.Value(fs.List(farDir))(t)
-	for _, e := range entries {
+	for _, e := range require.Value(fs.List(farDir))(t) {
 		if strings.Contains(e.Name, part) && strings.HasSuffix(e.Name, "-index") {
 			return e.Name
 		}
@@ -147,9 +140,7 @@ func TestFar_FullDisk(t *testing.T) {
 		rng := rand.New(rand.NewPCG(seed, 9))
 		disk := region.NewMemory()
 		var log []logged
-		d := newDriver(disk, &log, 8192)
-		d.now = noon
-		require.NoError(t, d.open(anyEnd))
+		d := startDriver(t, disk, &log, 8192)
 		again := func(step func() error) {
 			for {
 				err := step()

@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store/region"
 	"github.com/wheelmq/wheelmq/store/timer"
 )
@@ -39,6 +40,15 @@ type driver struct {
 
 func newDriver(fs region.FS, log *[]logged, chunk int) *driver {
 	return &driver{fs: fs, log: log, chunk: chunk, given: make(map[int64]int), done: make(map[int64]bool)}
+}
+
+// startDriver returns an open driver whose time is noon, unless a checkpoint has another.
+func startDriver(t require.T, fs region.FS, log *[]logged, chunk int) *driver {
+	t.Helper()
+	d := newDriver(fs, log, chunk)
+	d.now = noon
+	require.NoError(t, d.open(anyEnd))
+	return d
 }
 
 // open recovers from the checkpoint, or without when there is none.

@@ -52,20 +52,18 @@ func TestSync_RunsBesideItsOwner(t *testing.T) {
 	}
 	some()
 	for range 20 {
-		s, err := tl.State()
-		require.NoError(t, err)
+		s := require.Value(tl.State())(t)
 		var wg sync.WaitGroup
 		wg.Go(func() { assert.NoError(t, tl.Sync()) })
 		some()
 		second, _ := tl.Next()
-		_, err = read(tl, second)
+		_, err := read(tl, second)
 		assert.NoError(t, err)
 		wg.Wait()
 		tl.Saved(s)
 	}
 }
 
-// A Reader stays valid after its second is done and checkpointed.
 func saveState(t *testing.T, tl *timer.Timeline) {
 	t.Helper()
 	s := require.Value(tl.State())(t)
@@ -73,6 +71,7 @@ func saveState(t *testing.T, tl *timer.Timeline) {
 	tl.Saved(s)
 }
 
+// A Reader stays valid after its second is done and checkpointed.
 func TestReader_OutlivesItsFiles(t *testing.T) {
 	t.Parallel()
 	disk := region.OS{Root: t.TempDir()}
@@ -91,8 +90,7 @@ func TestReader_OutlivesItsFiles(t *testing.T) {
 	}
 	r.Close()
 	saveState(t, tl)
-	names := files(t, disk)
-	assert.AtMost(t, len(names), 1, "%v is left of nothing", names)
+	assert.AtMost(t, len(files(t, disk)), 1, "files are left of nothing")
 }
 
 func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {
@@ -118,8 +116,7 @@ func TestBrowser_ReadsNearEntriesInTheirFiles(t *testing.T) {
 		b.Close()
 		saveState(t, tl)
 	}
-	names := files(t, disk)
-	assert.AtMost(t, len(names), 1, names)
+	assert.AtMost(t, len(files(t, disk)), 1, "files are left of nothing")
 }
 
 func TestAdd_AllocatesNothing(t *testing.T) {
@@ -183,8 +180,7 @@ func TestRead_ReportsEveryFlippedBit(t *testing.T) {
 	tl := open(t, disk, s)
 	sound := make(map[int64]int)
 	for _, second := range []int64{noon, noon + 1} {
-		entries := require.Value(read(tl, second))(t)
-		sound[second] = len(entries)
+		sound[second] = len(require.Value(read(tl, second))(t))
 	}
 	covered := 0
 	for _, name := range files(t, disk) {
@@ -238,11 +234,8 @@ func TestRead_GivesWhatIsSoundOfADamagedSecond(t *testing.T) {
 	assert.Equal(t, tl.Stats().Damaged, 64)
 	// Other seconds are as they were.
 	add(t, tl, entry(1000, 5000))
-	if other, err := tl.Read(noon + 5); err != nil {
-		t.Error(err)
-	} else if from, to, ok := other.Missing(); ok {
-		t.Errorf("of a sound second the records from %d to %d are missing", from, to)
-	}
+	from, to, ok := require.Value(tl.Read(noon + 5))(t).Missing()
+	assert.False(t, ok, "of a sound second the records from %d to %d are missing", from, to)
 	expect(t, tl, noon+5, entry(1000, 5000))
 }
 

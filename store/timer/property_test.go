@@ -69,39 +69,34 @@ func TestTimeline_DeliversWhatASortedListWould(t *testing.T) {
 		rng := rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 1))
 		disk := region.NewMemory()
 		var log []logged
-		d := newDriver(disk, &log, rapid.SampledFrom([]int{4096, 16_384, 65_536}).Draw(t, "chunk"))
-		d.now = noon
-		require.NoError(t, d.open(anyEnd))
+		d := startDriver(t, disk, &log, rapid.SampledFrom([]int{4096, 16_384, 65_536}).Draw(t, "chunk"))
 		before := map[int64]bool{}
-		step := func(err error) {
-			require.NoError(t, err)
-		}
 		t.Repeat(map[string]func(*rapid.T){
 			"send": func(t *rapid.T) {
 				send(rng, &log, d.now, rapid.IntRange(1, 100).Draw(t, "n"))
-				step(d.take())
+				require.NoError(t, d.take())
 			},
 			"deliver": func(t *rapid.T) {
-				step(d.deliver(d.now + rapid.SampledFrom([]int64{1, 600, 4000, 40_000, 200_000}).Draw(t, "by")))
+				require.NoError(t, d.deliver(d.now+rapid.SampledFrom([]int64{1, 600, 4000, 40_000, 200_000}).Draw(t, "by")))
 			},
-			"save": func(*rapid.T) { step(d.save()) },
+			"save": func(*rapid.T) { require.NoError(t, d.save()) },
 			"restart": func(t *rapid.T) {
 				maps.Copy(before, d.done)
-				step(d.tl.Close())
+				require.NoError(t, d.tl.Close())
 				again := newDriver(disk, &log, d.chunk)
 				again.now = d.now
 				if rapid.IntRange(0, 3).Draw(t, "state") == 0 {
-					step(disk.Remove(checkpoint))
+					require.NoError(t, disk.Remove(checkpoint))
 				}
-				step(again.open(anyEnd))
+				require.NoError(t, again.open(anyEnd))
 				d = again
-				step(d.take())
+				require.NoError(t, d.take())
 			},
 		})
-		step(d.deliver(d.now + 100*86_400))
-		step(d.complete(before))
+		require.NoError(t, d.deliver(d.now+100*86_400))
+		require.NoError(t, d.complete(before))
 		s := d.tl.Stats()
 		require.True(t, s.Entries() == 0 && s.Damaged == 0, s)
-		step(d.tl.Close())
+		require.NoError(t, d.tl.Close())
 	})
 }

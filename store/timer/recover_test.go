@@ -25,9 +25,7 @@ func TestFar_GrowsOnAfterAnOpen(t *testing.T) {
 			require.NoError(t, d.open(anyEnd), name)
 			d.now = max(d.now, noon)
 			send(rng, &log, d.now, 100)
-			for _, step := range []func() error{d.jobs, d.take, d.save, func() error { return d.tl.Close() }} {
-				require.NoError(t, step(), name)
-			}
+			require.NoError(t, errors.Join(d.jobs(), d.take(), d.save(), d.tl.Close()), name)
 		}
 		d = newDriver(fs, &log, chunk)
 		require.NoError(t, d.open(anyEnd), name)
@@ -87,22 +85,16 @@ func TestFailedSync_IsFinalAndTheNextStartWritesAgain(t *testing.T) {
 		l.slot, l.Due, l.LogOffset = noon+5*3600, (noon+5*3600)*1000+1, i*int64(l.Size)
 		log = append(log, l)
 	}
-	start := func(disk *region.Memory) *driver {
-		d := newDriver(disk, &log, 8192)
-		d.now = noon
-		require.NoError(t, d.open(anyEnd))
-		return d
-	}
 	disk := region.NewMemory()
-	d := start(disk)
+	d := startDriver(t, disk, &log, 8192)
 	require.NoError(t, d.take())
 	disk.FailSyncs("timer", true)
 	first := d.save()
 	disk.FailSyncs("timer", false)
 	second := d.save()
 	require.True(t, errors.Is(first, timer.ErrBroken) && errors.Is(second, timer.ErrBroken), "the saves returned %v and %v", first, second)
-	d = start(disk)
+	d = startDriver(t, disk, &log, 8192)
 	require.NoError(t, errors.Join(d.take(), d.save()))
-	d = start(disk.Crash())
+	d = startDriver(t, disk.Crash(), &log, 8192)
 	require.NoError(t, errors.Join(d.deliver(noon+86_400), d.complete(nil)))
 }

@@ -33,26 +33,22 @@ func (r prefaultedRegion) Blank(from, to int) {
 func TestSegment_PrefaultFollowsGrowth(t *testing.T) {
 	t.Parallel()
 	const slot, size = 30 * 86_400, 480
-	must := func(err error) {
-		t.Helper()
-		require.NoError(t, err)
-	}
 	var log []logged
 	fs := &prefaults{FS: region.NewMemory()}
 	d := newDriver(fs, &log, 1<<20)
-	must(d.open(anyEnd))
+	require.NoError(t, d.open(anyEnd))
 	for _, phase := range []struct{ saves, records, want int }{{10, 3, 4 << 10}, {2, 1000, 64 << 10}, {60, 3, 4 << 10}} {
 		for range phase.saves {
 			for range phase.records {
 				e := timer.Entry{Due: slot * 1000, LogOffset: int64(len(log)) * size, Size: size}
 				log = append(log, logged{Entry: e, slot: slot, record: make([]byte, size)})
 			}
-			must(d.take())
-			must(d.save())
+			require.NoError(t, d.take())
+			require.NoError(t, d.save())
 		}
 		assert.Equal(t, fs.last, phase.want, "%d records per checkpoint: bytes are prefaulted", phase.records)
 	}
-	must(d.deliver(slot))
-	must(d.complete(nil))
-	must(d.tl.Close())
+	require.NoError(t, d.deliver(slot))
+	require.NoError(t, d.complete(nil))
+	require.NoError(t, d.tl.Close())
 }

@@ -126,10 +126,6 @@ func TestTimeline_LowWatermarkMovesOverWhatIsDone(t *testing.T) {
 // The entries lie in a day's segment, then in its run, and at last in an hour's run that is sorted by millisecond.
 func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T) {
 	const start, second = 1_800_000_000, 1_800_000_000 + 5*86_400
-	must := func(err error) {
-		t.Helper()
-		require.NoError(t, err)
-	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	var log []logged
 	for n := range int64(70_000) {
@@ -142,12 +138,12 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 	}
 	d := newDriver(region.NewMemory(), &log, 1<<20)
 	d.now = start
-	must(d.open(0))
+	require.NoError(t, d.open(0))
 	defer d.tl.Close()
-	must(d.take())
+	require.NoError(t, d.take())
 	for _, now := range []int64{start, second - 10*3600, second - 10} {
-		must(d.deliver(now))
-		must(d.save())
+		require.NoError(t, d.deliver(now))
+		require.NoError(t, d.save())
 		for _, n := range append(rng.Perm(69_000)[:50], 0, 68_999) {
 			absent := log[n].Entry
 			absent.LogOffset++
@@ -157,7 +153,7 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 			for _, item, more := b.Next(); more; _, item, more = b.Next() {
 				got = append(got, item.Entry)
 			}
-			must(b.Err())
+			require.NoError(t, b.Err())
 			b.Close()
 			require.False(t, whole, "at %d s: whole", now-start)
 			require.EqualSlices(t, got, []timer.Entry{log[n].Entry}, "at %d s", now-start)
@@ -165,7 +161,7 @@ func TestBrowser_PicksAndEachStoredFindTheEntriesInEveryKindOfFile(t *testing.T)
 		for _, inOrder := range []bool{false, true} {
 			var got []int64
 			b := d.tl.BrowseFar(0)
-			must(b.EachStored(6_899_850, 6_900_250, inOrder, func(_ int64, item *timer.Item) error {
+			require.NoError(t, b.EachStored(6_899_850, 6_900_250, inOrder, func(_ int64, item *timer.Item) error {
 				got = append(got, item.LogOffset)
 				return nil
 			}))

@@ -2,23 +2,18 @@ package collect
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
 func TestLists_KeepTheirOrder(t *testing.T) {
 	list := ByKey(map[string]int{"c": 2, "a": 1, "b": 4})
-	if got := Map(list, strconv.Itoa); !slices.Equal(got, []string{"1", "4", "2"}) {
-		t.Errorf("Map of ByKey: %v", got)
-	}
-	if Map([]int{}, strconv.Itoa) != nil {
-		t.Error("an empty result is not nil")
-	}
+	assert.EqualSlices(t, Map(list, strconv.Itoa), []string{"1", "4", "2"}, "Map of ByKey")
+	assert.True(t, Map([]int{}, strconv.Itoa) == nil, "an empty result is not nil")
 	for least, want := range map[int]int{1: 1, 2: 4, 5: 0} {
-		if got := First(list, func(n int) bool { return n >= least }); got != want {
-			t.Errorf("the first from %d on is %d, want %d", least, got, want)
-		}
+		assert.Equal(t, First(list, func(n int) bool { return n >= least }), want, "the first from %d on", least)
 	}
 }
 
@@ -28,7 +23,5 @@ func TestMaps_AreMadeOnce(t *testing.T) {
 	Put(&outer, "b", nil)
 	Inner(outer, "a")[2] = true
 	Inner(outer, "c")[3] = true
-	if got := fmt.Sprint(outer); got != "map[a:map[1:true 2:true] b:map[] c:map[3:true]]" {
-		t.Error(got)
-	}
+	assert.Equal(t, fmt.Sprint(outer), "map[a:map[1:true 2:true] b:map[] c:map[3:true]]")
 }

@@ -88,8 +88,7 @@ func (w *world) launch(c node.Config, more ...string) *node.Instance {
 	c.Config, c.EventLoops = config.Default(), 1
 	c.Log = &logrus.Logger{Out: io.Discard, Formatter: new(logrus.TextFormatter)}
 	for _, setting := range slices.Concat(settings, more) {
-		_, err := c.Set(setting)
-		w.must(err)
+		result(c.Set(setting))
 	}
 	instance, err := node.Start(w.ctx, c)
 	check(err == nil, "a server starts", "%v", err)
@@ -111,9 +110,7 @@ func (w *world) run(s *server) {
 
 func (w *world) newDir() string {
 	w.must(os.MkdirAll(w.dir, 0o700))
-	dir, err := os.MkdirTemp(w.dir, "")
-	w.must(err)
-	return dir
+	return result(os.MkdirTemp(w.dir, ""))
 }
 
 func (w *world) addMaster(name string) {
@@ -162,9 +159,7 @@ func (w *world) reconnect(started *server) {
 		return errors.Join(err, listErr, errorUnless(serves, "%+v in %v", status, listed))
 	})
 	for _, s := range w.masters {
-		var err error
-		s.conn, err = client.Dial(w.ctx, s.BrokerAddr())
-		w.must(err)
+		s.conn = result(client.Dial(w.ctx, s.BrokerAddr()))
 	}
 }
 

@@ -74,8 +74,7 @@ func (g *group) batchSize() int32 {
 
 func (w *world) eachRecord(answer *remoting.Command, visit func(v record.View, properties map[string]string)) {
 	for rest := answer.Body; len(rest) > 0; {
-		v, err := record.Parse(rest)
-		w.must(err)
+		v := result(record.Parse(rest))
 		properties := make(map[string]string)
 		record.PropertyEach(v.Properties, func(name, value []byte) { properties[string(name)] = string(value) })
 		visit(v, properties)
@@ -170,9 +169,7 @@ var grpcHeader = metadata.Pairs("x-mq-client-id", "reader")
 
 func (w *world) messaging() v2.MessagingServiceClient {
 	if w.grpc == nil {
-		var err error
-		w.grpc, err = grpc.NewClient("passthrough:///"+w.front.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy())
-		w.must(err)
+		w.grpc = result(grpc.NewClient("passthrough:///"+w.front.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))
 	}
 	return v2.NewMessagingServiceClient(w.grpc)
 }

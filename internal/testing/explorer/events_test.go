@@ -33,13 +33,11 @@ func restore(w *world) {
 	need(w.setup.has("disk") && w.slave == nil)
 	w.bringKeysHome()
 	w.tell("back %s up, and replace it by the backup", s.name)
-	stream, err := w.request(s, "POST", "/admin/backup", fields{})
-	w.must(err)
+	stream := result(w.request(s, "POST", "/admin/backup", fields{}))
 	s.crash()
 	s.dir = w.newDir()
-	saved, err := backup.Create(w.newDir())
-	w.must(err)
-	_, err = saved.Receive(bytes.NewReader(stream))
+	saved := result(backup.Create(w.newDir()))
+	_, err := saved.Receive(bytes.NewReader(stream))
 	w.must(errors.Join(err, saved.Restore(s.dir), saved.Close()))
 	w.run(s)
 	w.goOn(s, true)
@@ -100,8 +98,7 @@ func grow(w *world) {
 	need(len(w.masters) == 1 && !w.hasOrphanedKey())
 	w.tell("grow by broker-b")
 	w.addMaster("broker-b")
-	growth, err := w.admin.PlanGrowth(w.ctx, admin.GrowOptions{Broker: "broker-b", Ordered: true})
-	w.must(err)
+	growth := result(w.admin.PlanGrowth(w.ctx, admin.GrowOptions{Broker: "broker-b", Ordered: true}))
 	w.must(growth.Run(w.ctx, noProgress))
 	w.routes++
 	w.awaitRoute(topic)
@@ -113,8 +110,7 @@ func drain(w *world) {
 	need(!w.draining || !w.hasOrphanedKey())
 	w.draining = !w.draining
 	w.tell("drain broker-a: %t", w.draining)
-	_, err := w.admin.Drain(w.ctx, "broker-a", remoting.DrainRequest{Cancel: !w.draining, Force: w.setup.has("short-log")})
-	w.must(err)
+	result(w.admin.Drain(w.ctx, "broker-a", remoting.DrainRequest{Cancel: !w.draining, Force: w.setup.has("short-log")}))
 	w.routes++
 	w.awaitRoute(topic)
 }

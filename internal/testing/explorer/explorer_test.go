@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 var (
@@ -59,11 +60,7 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 }
 
 func newSite(t *testing.T) site {
-	port, err := freeport.Take(portsOfSite)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return site{dir: t.TempDir(), port: port}
+	return site{dir: t.TempDir(), port: require.Value(freeport.Take(portsOfSite))(t)}
 }
 
 // shrink drops steps, and then traits of steps, as long as the history breaks the same promise.

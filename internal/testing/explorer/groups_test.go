@@ -141,8 +141,7 @@ func openLane(w *world) {
 	})...)
 	need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.group == g.lane && b.unfinished() }))
 	w.tell("open the lane of %s", g.name)
-	name, err := w.admin.OpenLane(w.ctx, admin.LaneOpening{Base: g.name, Name: "gray", Takeover: true})
-	w.must(err)
+	name := result(w.admin.OpenLane(w.ctx, admin.LaneOpening{Base: g.name, Name: "gray", Takeover: true}))
 	if g.lane == nil {
 		g.lane = &group{traits: g.without("mixed"), name: name, retries: g.retries, base: g}
 		w.groups = append(w.groups, g.lane)
@@ -154,8 +153,7 @@ func closeLane(w *world) {
 	lane := pick(w, lists.Where(w.groups, func(g *group) bool { return g.open })...)
 	if w.rand.IntN(4) > 0 {
 		w.tell("close the lane %s", lane.name)
-		_, err := w.admin.CloseLane(w.ctx, lane.base.name, "gray")
-		w.must(err)
+		result(w.admin.CloseLane(w.ctx, lane.base.name, "gray"))
 	} else {
 		need(len(w.debtsOf(lane, dead)) == 0) // an ordinary group keeps its dead letters
 		w.tell("unset lane.of and lane.name for %s", lane.name)

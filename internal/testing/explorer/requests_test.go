@@ -21,9 +21,7 @@ func (w *world) exchange(broker string, code int32, header fields, body []byte) 
 	for name, value := range header {
 		ext.String(name, fmt.Sprint(value))
 	}
-	answer, err := w.master(broker).conn.Exchange(w.ctx, code, ext, body)
-	w.must(err)
-	return answer
+	return result(w.master(broker).conn.Exchange(w.ctx, code, ext, body))
 }
 
 // call makes a request that must succeed, or get one of the given codes.
@@ -46,13 +44,11 @@ func field(answer *remoting.Command, name string) string {
 
 // request asks a server's HTTP port. A body that is no string goes as JSON.
 func (w *world) request(s *server, method, path string, body any) ([]byte, error) {
-	data, err := json.Marshal(body)
-	w.must(err)
+	data := result(json.Marshal(body))
 	if text, ok := body.(string); ok {
 		data = []byte(text)
 	}
-	req, err := http.NewRequestWithContext(w.ctx, method, "http://"+s.HTTPAddr()+path, bytes.NewReader(data))
-	w.must(err)
+	req := result(http.NewRequestWithContext(w.ctx, method, "http://"+s.HTTPAddr()+path, bytes.NewReader(data)))
 	answer, err := w.web.RoundTrip(req)
 	if err != nil {
 		return nil, err

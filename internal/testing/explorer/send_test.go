@@ -266,8 +266,7 @@ func rollBack(w *world) {
 
 func (w *world) endTransaction(m *message, how int, also ...int32) {
 	id := m.answer["msgId"]
-	offset, err := strconv.ParseUint(id[len(id)-16:], 16, 64)
-	w.must(err)
+	offset := result(strconv.ParseUint(id[len(id)-16:], 16, 64))
 	w.call(m.broker, remoting.EndTransaction, fields{
 		"producerGroup": "producers", "topic": topic, "msgId": m.id, "commitOrRollback": how,
 		"tranStateTableOffset": m.answer["queueOffset"], "commitLogOffset": int64(offset),

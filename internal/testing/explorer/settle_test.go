@@ -46,9 +46,7 @@ func (w *world) parkOrphans() {
 func dueText(body string, due int64) string { return fmt.Sprint(body, " at ", ms(due-beginning)) }
 
 func (w *world) pendingAt(s *server, name string) []control.Pending {
-	page, err := s.Control().ListPending(w.ctx, control.PendingFilter{Topic: name, Limit: 1000})
-	w.must(err)
-	return page.Pending
+	return result(s.Control().ListPending(w.ctx, control.PendingFilter{Topic: name, Limit: 1000})).Pending
 }
 
 func (w *world) comparePending() error {
@@ -86,9 +84,7 @@ func (w *world) compareStored() error {
 	var got, want []string
 	stored := w.stored()
 	for _, s := range w.masters {
-		list, err := s.Control().Messages(topic)
-		w.must(err)
-		for _, m := range list {
+		for _, m := range result(s.Control().Messages(topic)) {
 			if provenance.HandedTo(m.Topic, m.Properties) != "" {
 				continue
 			}

@@ -36,14 +36,12 @@ func attributesOf(t traits, byTrait map[string]map[string]string) map[string]str
 }
 
 func (w *world) putTopic(name string) {
-	_, err := w.admin.PutTopicWith(w.ctx, name, int32(w.queues), attributesOf(w.setup, topicAttributes))
-	w.must(err)
+	result(w.admin.PutTopicWith(w.ctx, name, int32(w.queues), attributesOf(w.setup, topicAttributes)))
 	w.awaitRoute(name)
 }
 
 func (w *world) awaitRoute(name string) {
-	conn, err := client.Dial(w.ctx, w.nameServer.NameServerAddr())
-	w.must(err)
+	conn := result(client.Dial(w.ctx, w.nameServer.NameServerAddr()))
 	defer conn.Close()
 	header := new(remoting.ExtWriter)
 	header.String("topic", name)
@@ -54,8 +52,7 @@ func (w *world) awaitRoute(name string) {
 		}
 		want := fmt.Appendf(nil, `"brokerName":%q,"perm":%d,"readQueueNums":%d`, s.name, perm, w.queues)
 		w.eventually("the route follows the brokers", func() error {
-			answer, err := conn.Exchange(w.ctx, remoting.GetRouteInfoByTopic, header, nil)
-			w.must(err)
+			answer := result(conn.Exchange(w.ctx, remoting.GetRouteInfoByTopic, header, nil))
 			return errorUnless(bytes.Contains(answer.Body, want), "%s lacks %s", answer.Body, want)
 		})
 	}
@@ -166,10 +163,7 @@ func (w *world) export() (lines []messageline.Line) {
 }
 
 func (w *world) importLine(line messageline.Line, target, id string) {
-	text, err := json.Marshal(line)
-	w.must(err)
-	line, err = messageline.Parse(text)
-	w.must(err)
+	line = result(messageline.Parse(result(json.Marshal(line))))
 	line.Redirect(target)
 	m := line.ToSend()
 	properties := fields{"UNIQ_KEY": id, "TAGS": m.Tags}

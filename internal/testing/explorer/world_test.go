@@ -103,6 +103,12 @@ func check(holds bool, promise, format string, args ...any) {
 // must ends the history at an error.
 func (w *world) must(err error) { check(err == nil, "a valid request succeeds", "%v", err) }
 
+// result returns what a request has brought, or ends the history at its error.
+func result[T any](value T, err error) T {
+	check(err == nil, "a valid request succeeds", "%v", err)
+	return value
+}
+
 // eventually repeats try until it succeeds.
 func (w *world) eventually(promise string, try func() error) {
 	end := time.Now().Add(w.patience)
