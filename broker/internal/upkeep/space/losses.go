@@ -68,6 +68,7 @@ type Service struct {
 
 	mu       sync.Mutex // guards the fields below
 	rows     map[lag.Reading]row
+	ofGroup  map[string][]row // the same rows, since lag asks for each of thousands of groups; "" has all
 	marks    []mark
 	warnings []finding.Finding
 }
@@ -83,7 +84,16 @@ func New(opts Options) *Service {
 		opts.Log.WithError(err).Warn("cannot read " + file + "; the counts of deleted unread messages begin anew")
 	}
 	s.rows = byReading(saved)
+	s.ofGroup = byGroup(s.rows)
 	return s
+}
+
+func byGroup(rows map[lag.Reading]row) map[string][]row {
+	groups := map[string][]row{"": slices.Collect(maps.Values(rows))}
+	for of, r := range rows {
+		groups[of.Group] = append(groups[of.Group], r)
+	}
+	return groups
 }
 
 func byReading(list []row) map[lag.Reading]row {
@@ -139,6 +149,9 @@ func (s *Service) edit(change func()) {
 	before := maps.Clone(s.rows)
 	change()
 	same := maps.Equal(before, s.rows)
+	if !same {
+		s.ofGroup = byGroup(s.rows)
+	}
 	s.mu.Unlock()
 	if !same {
 		s.saver.Touch()
@@ -216,8 +229,8 @@ func (s *Service) DeleteTopic(name string) {
 func (s *Service) Losses(group string) (list []diskuse.Loss) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for of, r := range s.rows {
-		if (group == "" || of.Group == group) && r.reported(clock.WallMillis(s.opts.Clock)) {
+	for _, r := range s.ofGroup[group] {
+		if r.reported(clock.WallMillis(s.opts.Clock)) {
 			list = append(list, r.Loss)
 		}
 	}
