@@ -9,9 +9,6 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// maxFindingsOfKind keeps an answer within a frame, although each topic of each consumer group may have a finding.
-const maxFindingsOfKind = 2000
-
 // Findings returns the route of GET_FINDINGS. Each call of list must return a new slice. rights may be nil.
 func Findings(list func() []finding.Finding, cluster string, rights Rights) []remoting.Route {
 	handler := func(ex *remoting.Exchange) (err error) {
@@ -19,7 +16,7 @@ func Findings(list func() []finding.Finding, cluster string, rights Rights) []re
 		if rights != nil {
 			found = permittedFindings(found, cluster, rights.Restricted(ex))
 		}
-		ex.Reply.Body, err = json.Marshal(finding.Shorten(found, maxFindingsOfKind))
+		ex.Reply.Body, err = json.Marshal(finding.Shorten(found, finding.MaxOfKind))
 		return err
 	}
 	return []remoting.Route{

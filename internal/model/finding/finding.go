@@ -116,6 +116,9 @@ func Arrange(list []Finding) (arranged []Finding) {
 	return arranged
 }
 
+// MaxOfKind keeps a broker's answer within a frame, although each topic of each consumer group may have a finding.
+const MaxOfKind = 2000
+
 // Shorten keeps the first findings of each kind in an arranged list, and counts the others.
 func Shorten(list []Finding, keep int) (short []Finding) {
 	for len(list) > 0 {
@@ -129,7 +132,8 @@ func Shorten(list []Finding, keep int) (short []Finding) {
 			for _, f := range list[keep:n] {
 				left += max(1, f.More)
 			}
-			more := first.Kind.Found(fmt.Sprintf("and %d more of the kind %s", left, first.Kind), "wheelmq doctor --json lists all")
+			more := first.Kind.Found(fmt.Sprintf("and %d more of the kind %s", left, first.Kind),
+				fmt.Sprintf("wheelmq doctor --json lists up to %d from each broker", MaxOfKind))
 			more.Severity, more.More = first.Severity, left
 			short = append(short, more)
 		}
