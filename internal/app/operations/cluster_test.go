@@ -118,6 +118,14 @@ func TestView_NamesTheGroupsThatItCannotUse(t *testing.T) {
 	l.Says(newLab(t, script{"state": `{"Name":"a","Refusal":"it waits","Inherits":true}`}).LeftOut, "Reason:it waits;")
 }
 
+func TestView_SaysThatGroupsMayBeMissingWithoutANameServer(t *testing.T) {
+	l := newLab(t, script{})
+	known := rig.Made(l.cluster.Groups(l.ctx))
+	l.cluster.Groups = func(context.Context) ([]admin.BrokerGroup, error) { return known, rig.ErrFailed }
+	l.Says(rig.Made(l.cluster.View(l.ctx, "")).LeftOut, "no name server lists them")
+	l.Is(rig.Made(l.cluster.View(l.ctx, "a")).LeftOut, "[]")
+}
+
 func TestResend_StopsAtTheFirstMasterThatHasTheMessage(t *testing.T) {
 	slave := script{"state": `{"Name":"a","Refusal":"slave"}`, "resend": "!refused"}
 	l := newLab(t, slave, script{"resend": "!refused then !invalid", "resend-origins": "!down"}, nil)

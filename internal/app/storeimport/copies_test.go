@@ -83,6 +83,16 @@ func TestCopies_EachTableComesFromItsNewestCopy(t *testing.T) {
 	}
 }
 
+func TestCopies_OffsetsThatAreFurtherOnCountUnlessTheyAreOlder(t *testing.T) {
+	at := func(changedAt, offset int64) *tableCopy {
+		return &tableCopy{usedAt: changedAt, file: &tableFile{OffsetTable: map[string]map[int32]int64{"T@G": {0: offset}}}}
+	}
+	chosen := at(2, 5)
+	for rival, refused := range map[*tableCopy]bool{at(1, 6): false, at(2, 6): true, at(3, 6): true, at(2, 5): false} {
+		assert.Equal(t, checkOffsets(chosen, []*tableCopy{chosen, rival}) != nil, refused, rival.usedAt, rival.file)
+	}
+}
+
 func TestCopies_OnlyTheNewerOneSaysWhatIsDeleted(t *testing.T) {
 	type queues = map[queue]reach
 	a, b := queue{"a", 0}, queue{"b", 0}

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
@@ -42,6 +43,12 @@ func TestDigests_NeverChange(t *testing.T) {
 	retry := &Message{Record: &message.Record{Body: []byte("b")}, Sent: []byte("TAGS\x01A\x02"), RetryID: []byte("id")}
 	assert.Equal(t, fmt.Sprintf("%x", r.digestOfKey(&Message{Record: new(message.Record), Key: []byte("k")})), "1fcf2e35ec0ed5c063190cc5c14cbd2f")
 	assert.Equal(t, fmt.Sprintf("%x", r.digestOfRetry(retry, 1)), "962b390cb2b98d59ad5c1c843c359570")
+}
+
+func TestOrdered_ByEachPropertyThatNeedsItsQueue(t *testing.T) {
+	for name, ordered := range map[string]bool{"__SHARDINGKEY": true, lightname.PropertyLite: true, "TIMER_DEL_UNIQKEY": true, "KEYS": false} {
+		assert.Equal(t, Ordered(new(topic.Config), rig.Props(name+"=a")), ordered, name)
+	}
 }
 
 func TestProperties_ThatMakeAnotherMessage(t *testing.T) {

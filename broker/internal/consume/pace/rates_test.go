@@ -321,6 +321,8 @@ func TestGate_FollowsARateUpAndDown(t *testing.T) {
 		r.Is(g.Admit(&Poll{Most: 999}, nil).Messages, c.burst)
 		r.Is(s.Status("G").MaxReceiveTPS, c.rate)
 	}
+	r.Group("G", "-max.receive.tps", "+paused.member.ann=true") // the gate stays for the pause
+	r.Is(g.Admit(&Poll{Most: 999}, nil).Messages, 999)
 }
 
 func TestSettle_OnlyAHeldGroupThatIsNotPausedSavesForItsBacklog(t *testing.T) {
