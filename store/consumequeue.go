@@ -162,8 +162,17 @@ func DecodeUnit(b []byte) Unit {
 	}
 }
 
-// fileOf returns the file that holds a byte position, or nil.
-func (q *ConsumeQueue) fileOf(at int64) *file { return fileAt(*q.files.Load(), at) }
+// shortQueue is the length in bytes up to which a queue is read page by page. It is the usual read-ahead of a disk.
+const shortQueue = 128 << 10
+
+// fileOf returns the file that holds a byte position, or nil. Reads and writes all ask here, so fileOf notices a long queue.
+func (q *ConsumeQueue) fileOf(at int64) *file {
+	f := fileAt(*q.files.Load(), at)
+	if at >= shortQueue && f != nil && f.short.Load() {
+		f.endShort()
+	}
+	return f
+}
 
 // put publishes the unit at offset and fills any gap before it. It ignores offsets below max, so dispatching is
 // idempotent.

@@ -18,13 +18,14 @@ type file struct {
 	name   string
 	start  int64 // offset of its first byte in the log or queue
 	size   int64 // bytes
-	queue  bool  // the file holds units
 
 	// users counts the holders, plus one while the file is mapped; 0: not mapped.
 	users   atomic.Int64
 	touched atomic.Bool // held since the last trim
 	// writing keeps the file mapped: its pages are written without a hold.
 	writing atomic.Bool
+	// short marks the file of a short queue. Most of that file is a hole, and read-ahead would cache up to a hundred pages of zeros.
+	short   atomic.Bool
 	release func()
 
 	mu     sync.Mutex // guards gone, and region and b while users is 0
@@ -92,15 +93,23 @@ func (f *file) mapIn() (mapped bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if f.queue {
-		// Most of a short queue's file is a hole, and the system would cache up to a hundred pages of zeros for each queue.
-		region.SkipReadAround(r)
+	if f.short.Load() {
+		region.ReadAhead(r, false)
 	}
 	f.region, f.b = r, r.Bytes()
 	f.touched.Store(true)
 	f.users.Store(2)
 	f.budget.add(f)
 	return true, nil
+}
+
+// endShort lets the system read ahead in the file.
+func (f *file) endShort() {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.short.Swap(false) && f.region != nil {
+		region.ReadAhead(f.region, true)
+	}
 }
 
 // drop ends a hold.

@@ -107,7 +107,7 @@ func (q *ConsumeQueue) fileFor(at int64) (*file, error) {
 
 func (q *ConsumeQueue) newFile(name string, start int64) *file {
 	f := newFile(q.table.fs, q.table.budget, name, start, q.fileSize)
-	f.queue = true
+	f.short.Store(start == 0)
 	return f
 }
 

@@ -230,6 +230,7 @@ func newestFiles(files []*file) []*file { return files[max(0, len(files)-3):] }
 
 // findEnds ends the queue at the first gap in its newest files.
 func (q *ConsumeQueue) findEnds(files []*file) error {
+	files[0].endShort() // countUnits reads in sequence
 	lo := files[0].start / UnitSize
 	filled, err := files[0].countUnits(isFiller)
 	if err != nil {

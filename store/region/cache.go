@@ -35,10 +35,14 @@ func CacheOf(r Region) Cache {
 	return nil
 }
 
-// SkipReadAround makes a page fault in r read only its own page.
-func SkipReadAround(r Region) {
+// ReadAhead sets whether a page fault in r reads more than its own page. At first a fault does.
+func ReadAhead(r Region, on bool) {
+	advice := unix.MADV_RANDOM
+	if on {
+		advice = unix.MADV_NORMAL
+	}
 	if file, ok := CacheOf(r).(*osRegion); ok {
-		kernel.Madvise.Note(unix.Madvise(file.b, unix.MADV_RANDOM))
+		kernel.Madvise.Note(unix.Madvise(file.b, advice))
 	}
 }
 
