@@ -154,6 +154,9 @@ func (f *sendFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client
 			return err
 		}
 	}
+	if i != total {
+		return fmt.Errorf("the file has changed meanwhile, so the command has sent %s instead of %d", plural.Count(i, "message"), total)
+	}
 	if unconfirmed > 0 {
 		return &exitError{exitDegraded, errUnconfirmed(unconfirmed, total)}
 	}
@@ -335,6 +338,8 @@ func (f *sendFlags) bodies(input io.Reader) (each func(bodyVisitor) error, count
 		if !f.lines && len(text) > 0 {
 			each = func(visit bodyVisitor) error { return visit(1, text) }
 		}
+	} else if _, err := input.(io.Seeker).Seek(0, io.SeekEnd); err != nil { // a script may go on reading the same input
+		return nil, 0, err
 	}
 	err = each(func(int, []byte) error {
 		count++

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,4 +19,28 @@ func TestSend_HoldsNoLinesOfAFile(t *testing.T) {
 		assert.ErrorContains(t, f.run(t.Context(), sendCommand(), nil, []string{"orders"}), "--count=0")
 	})
 	assert.True(t, allocations < 100_000, "%v allocations", allocations)
+}
+
+// truncating empties a file at every write.
+type truncating string
+
+func (name truncating) Write(b []byte) (int, error) { return len(b), os.Truncate(string(name), 0) }
+
+func TestSend_FailsIfItsFileShrinks(t *testing.T) {
+	_, at := serveInParallel(t, "--memory")
+	file := savedAs(t, "a\nb\n")
+	var says strings.Builder
+	assert.Equal(t, run(strings.Fields("send orders --lines --count 2 --file "+file+at), truncating(file), &says), 1)
+	assert.Contains(t, says.String(), "2 messages instead of 4")
+}
+
+// A script that goes on reading its input must not get the sent lines.
+func TestSend_UsesUpItsInput(t *testing.T) {
+	input := require.Value(os.Open(savedAs(t, "head\na\nb\n")))(t)
+	defer input.Close()
+	require.Value(input.Read(make([]byte, len("head\n"))))(t)
+	_, count, err := (&sendFlags{lines: true}).bodies(input)
+	require.NoError(t, err)
+	assert.Equal(t, count, 2)
+	assert.Equal(t, string(require.Value(io.ReadAll(input))(t)), "")
 }
