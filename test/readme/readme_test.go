@@ -28,6 +28,7 @@ import (
 	"context"
 	"fmt"
 	"log"
+	"os"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
