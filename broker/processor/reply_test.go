@@ -94,11 +94,11 @@ func TestReply_BeforeTheHeartbeat(t *testing.T) {
 	}
 	ask(early)
 	ask(&conn{id: 9}) // another client forwards the request
-	got := succeeded(t, l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer"))
+	succeeded(t, l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer"))
 	push := <-early.asked
 	assert.Equal(t, string(push.Body), "answer", "pushed")
 	l.clients.ConnClosed(early)
-	got = l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
+	got := l.reply(t, properties("REPLY_TO_CLIENT", "early"), "answer")
 	wantReply(t, got, remoting.SystemError, "push reply message fail, channel of <early> not found.")
 }
 

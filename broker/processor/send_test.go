@@ -223,7 +223,7 @@ func TestSend_SyncFlush_AnswersWhenDurable(t *testing.T) {
 	require.Equal(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, ""), "x"), nil)
 	reply := succeeded(t, answered(t, c))
 	assert.Equal(t, extOf(reply, "queueOffset"), "0")
-	reply = succeeded(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x"))
+	succeeded(t, request(t, l.routes, c, remoting.SendMessageV2, sendHeader("S", 0, properties("WAIT", "false")), "x"))
 }
 
 func TestSend_RetryBeyondItsTimes_GoesToTheDeadLetters(t *testing.T) {
