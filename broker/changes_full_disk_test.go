@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
@@ -16,12 +17,8 @@ import (
 // refuseFiles fails every write of the broker's small files, as a full disk does, until mend is called.
 func (l *lab) refuseFiles(t *testing.T) (mend func()) {
 	t.Helper()
-	var staged []string
-	for _, name := range []string{
-		"consumerOffset.json", "wheelmqConfig.json", "wheelmqDeletions.json", "topicQueueMapping.json", "topics.json",
-	} {
-		staged = append(staged, filepath.Join(l.config.StorePathRootDir, "config", name+".tmp"))
-	}
+	names := []string{"consumerOffset.json", "wheelmqConfig.json", "wheelmqDeletions.json", "topicQueueMapping.json", "topics.json"}
+	staged := lists.Map(names, func(name string) string { return filepath.Join(l.config.StorePathRootDir, "config", name+".tmp") })
 	for _, path := range staged {
 		// A save that is under way holds the name for a moment.
 		await.Until(t, "the obstacle", func() bool { return os.MkdirAll(filepath.Join(path, "in the way"), 0o700) == nil })

@@ -232,9 +232,8 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 		}
 		asked++
 		if asked > 1 {
-			if slave.broker.SlaveSync().Status().Synced && len(slave.users.Directory().List()) == 0 {
-				t.Error("the slave counts as synced without any user")
-			}
+			synced := slave.broker.SlaveSync().Status().Synced
+			assert.False(t, synced && len(slave.users.Directory().List()) == 0, "the slave counts as synced without any user")
 			return &remoting.Reply{Body: []byte("[" + kept + "]")}
 		}
 		master.call(remoting.AuthDeleteUser, headers.Fields("username", "deleted"), nil)

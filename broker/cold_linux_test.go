@@ -93,9 +93,8 @@ func TestEventLoop_NeverReadsTheDisk(t *testing.T) {
 		l.evict(firstLogFile)
 		l.onLoop(func() {
 			list := l.receive("G", 32, order)
-			if len(list) == 0 || slices.ContainsFunc(list, func(r receipt) bool { return r.body != body }) {
-				l.t.Errorf("%d messages are popped, or one is not whole", len(list))
-			}
+			assert.NotEqual(l.t, len(list), 0, "popped messages")
+			assert.False(l.t, slices.ContainsFunc(list, func(r receipt) bool { return r.body != body }), "a message is not whole")
 		})
 	}
 	for name, run := range map[string]func(l *diskLab){

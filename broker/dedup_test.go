@@ -1,13 +1,11 @@
 package broker_test
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -15,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -35,8 +34,7 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 	t.Parallel()
 	for name, event := range events {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newTrial(t, sample{}, name == "backup and restore")
+			r := parallelTrial(t, name == "backup and restore")
 			r.setAttributes("+dedup.window=7 days")
 			send := func(kind, body string) *remoting.Command {
 				return r.offer("T", body, append([]string{dedupKey, kind}, keyedKinds[kind]...)...)
@@ -62,8 +60,7 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 			r.wantNew(r.offer("T", "freed", dedupKey, "no"))
 			r.advance(time.Millisecond)
 			r.wantNew(send("plain", "after the window"))
-			part := r.health.Report().Parts["dedup"]
-			assert.Equal(t, part.State, health.Up, "health: %+v", part)
+			r.wantHealth("dedup", health.Up, "")
 		})
 	}
 }
@@ -72,8 +69,7 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 	t.Parallel()
 	for name, event := range events {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newTrial(t, sample{}, name == "backup and restore")
+			r := parallelTrial(t, name == "backup and restore")
 			r.setQueues("T", 2, 2)
 			r.wantNew(r.offer("T", "old", dedupKey, "k"))
 			r.removeTopic("T")
@@ -101,10 +97,8 @@ func TestDedup_LeavesNoTraceUnlessUsed(t *testing.T) {
 	l.wantNew(l.offer("T", "m"))
 	l.wantNew(l.offer("T", "m"))
 	l.restart()
-	files, err := l.disk.List("dedup")
-	if len(files) > 0 || err != nil || len(l.broker.Store().Queues(message.TopicDedup)) > 0 {
-		t.Errorf("files: %v, %v", files, err)
-	}
+	assert.Len(t, rig.Made(l.disk.List("dedup")), 0)
+	assert.Len(t, l.broker.Store().Queues(message.TopicDedup), 0)
 }
 
 func TestDedup_WindowAsTyped(t *testing.T) {
@@ -136,13 +130,10 @@ func TestDedup_RefusesWhatWouldNotWork(t *testing.T) {
 	l.wantNew(l.offer("T", "m", dedupKey, "k"))
 }
 
-func (l *lab) storedProperties() (props []byte) {
+func (l *lab) storedProperties() []byte {
 	l.t.Helper()
-	require.NoError(l.t, l.broker.EachMessage("T", func(v *message.View) error {
-		props = append(props[:0], v.Properties...)
-		return nil
-	}))
-	return props
+	all := mapMessages(l, "T", func(v *message.View) []byte { return slices.Clone(v.Properties) })
+	return all[len(all)-1]
 }
 
 func TestDedup_AClientsRetries(t *testing.T) {
@@ -194,9 +185,7 @@ func TestDedup_PartsOfABatch(t *testing.T) {
 	reply := l.offerBatch("b:2", "c:1", "d", "e:2", "f:3")
 	l.holds("aa b d f")
 	ids := strings.Split(fieldIn(reply, "msgId"), ",")
-	if len(ids) != 5 || ids[1] != fieldIn(single, "msgId") || ids[3] != ids[0] {
-		t.Errorf("IDs: %v", ids)
-	}
+	assert.EqualSlices(t, ids, []string{ids[0], fieldIn(single, "msgId"), ids[2], ids[0], ids[4]})
 	l.same(fieldIn(reply, remoting.FieldDuplicates), "2")
 	l.same(fieldIn(reply, remoting.FieldQueueOffsets), "1,0,2,1,3")
 	l.same(fieldIn(reply, remoting.FieldFirstIDs), ","+idOf("aa")+",,"+idOf("b")+",")
@@ -293,9 +282,7 @@ func TestDedup_ACancelIsNoDuplicateOfItsMessage(t *testing.T) {
 }
 
 func TestDedup_AnAbandonedTransactionFreesItsKey(t *testing.T) {
-	l := parallelLab(t)
-	l.config.TransactionCheckMax = 1
-	l.openUntilTheEnd()
+	l := openedLab(t, "transactionCheckMax=1")
 	l.setQueues("T", 2, 2)
 	l.produce("P").prepare("T", "a", dedupKey, "k")
 	l.advance(5 * time.Minute)
@@ -308,9 +295,7 @@ func TestDedup_AnAbandonedTransactionFreesItsKey(t *testing.T) {
 func TestDedup_AtTheSameInstant(t *testing.T) {
 	for _, flush := range []string{"ASYNC_FLUSH", "SYNC_FLUSH"} {
 		t.Run(flush, func(t *testing.T) {
-			l := parallelLab(t)
-			l.config.FlushDiskType = flush
-			l.openUntilTheEnd()
+			l := openedLab(t, "flushDiskType="+flush)
 			const keys, senders = 200, 4
 			var answers [senders][keys]string
 			var sending sync.WaitGroup
@@ -337,17 +322,9 @@ func TestDedup_AtTheSameInstant(t *testing.T) {
 	}
 }
 
-// slaveAt is a slave that has the log up to an offset.
-type slaveAt struct{ end atomic.Int64 }
-
-func (*slaveAt) Grown() bool               { return false }
-func (*slaveAt) Admit() error              { return nil }
-func (*slaveAt) Slowest() int64            { return math.MaxInt64 }
-func (s *slaveAt) Confirm(end int64) int64 { return min(end, s.end.Load()) }
-
 func TestDedup_ADuplicateIsNoSaferThanItsFirst(t *testing.T) {
 	l := labWithT(t)
-	slave := new(slaveAt)
+	slave := new(slowReplica)
 	l.broker.Store().Replicate(slave, 20)
 	first := l.offer("T", "a", dedupKey, "k")
 	for _, restarts := range []bool{false, true} {
@@ -360,7 +337,7 @@ func TestDedup_ADuplicateIsNoSaferThanItsFirst(t *testing.T) {
 			t.Fatalf("codes %d and %d,%s", first.Code, again.Code, answerIn(again))
 		}
 	}
-	slave.end.Store(math.MaxInt64)
+	slave.has.Store(math.MaxInt64)
 	l.broker.Store().Replicate(slave, await.Patience.Milliseconds())
 	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
 }
@@ -379,50 +356,41 @@ func TestDedup_ACutOfTheLogFreesItsKeys(t *testing.T) {
 	l.wantNew(l.offer("T", "new", dedupKey, "2"))
 }
 
+// damageDedup flips a bit in the first file of a directory, while the broker is stopped.
 func (l *lab) damageDedup(dir string) {
 	l.t.Helper()
-	files, err := l.disk.List(dir)
-	require.NoError(l.t, err, "files in %s", dir)
-	require.NotEqual(l.t, len(files), 0, "files in %s", dir)
-	r := rig.Made(l.disk.Open(dir+"/"+files[0].Name, 0))
+	l.close()
+	r := rig.Made(l.disk.Open(dir+"/"+rig.Made(l.disk.List(dir))[0].Name, 0))
 	r.Bytes()[20] ^= 1
 	require.NoError(l.t, r.Close())
+	l.open(0)
 }
 
 func TestDedup_ADamagedTableRefusesAndIsRebuilt(t *testing.T) {
 	l := labWithT(t)
 	first := l.wantNew(l.offer("T", "a", dedupKey, "k"))
-	l.close()
 	l.damageDedup("dedup/keys")
-	l.open(0)
 	l.wantRefused(l.offer("T", "b", dedupKey, "k"), remoting.ServiceNotAvailable, "cannot read the table of dedup keys")
-	part := l.health.Report().Parts["dedup"]
-	assert.Equal(t, part.State, health.Degraded, "health: %+v", part)
+	l.wantHealth("dedup", health.Degraded, "")
 	l.wantNew(l.offer("T", "plain"))
 	l.restart()
 	l.wantDuplicate(l.offer("T", "c", dedupKey, "k"), first)
 
-	l.close()
 	l.damageDedup("dedup") // the checkpoint
-	l.open(0)
 	l.wantDuplicate(l.offer("T", "d", dedupKey, "k"), first)
 }
 
 func TestDedup_KeysThatCannotBeRebuiltAreReported(t *testing.T) {
-	t.Parallel()
-	r := newTrial(t, sample{}, false)
+	r := parallelTrial(t, false)
 	r.wantNew(r.offer("T", "aa", dedupKey, "k"))
 	r.fillLog()
 	r.expire(r.lab)
-	r.close()
 	r.damageDedup("dedup")
-	r.open(0)
 	r.restart()
 	part := r.health.Report().Parts["dedup"]
 	assert.Contains(t, part.Reason, "topic T may store a duplicate", "health: %+v", part)
 	r.advance(10 * time.Minute)
-	part = r.health.Report().Parts["dedup"]
-	assert.Equal(t, part.State, health.Up, "health after the window: %+v", part)
+	r.wantHealth("dedup", health.Up, "")
 }
 
 const dedupKey = message.PropertyDedupKey
@@ -447,15 +415,10 @@ func (l *lab) offer(topic, body string, named ...string) *remoting.Command {
 // offerBatch sends messages that are written as "body" or "body:key".
 func (l *lab) offerBatch(messages ...string) *remoting.Command {
 	l.t.Helper()
-	var items []byte
-	for _, m := range messages {
+	return l.sendBatch(lists.Map(messages, func(m string) []byte {
 		body, key, _ := strings.Cut(m, ":")
-		props := headers.Properties(message.PropertyUniqKey, idOf(body), dedupKey, key)
-		items = append(items, make([]byte, 16)...)
-		items = append(binary.BigEndian.AppendUint32(items, uint32(len(body))), body...)
-		items = append(binary.BigEndian.AppendUint16(items, uint16(len(props))), props...)
-	}
-	return l.ask(remoting.SendBatchMessage, sendHeader("T", 0, nil), items)
+		return batchItem(body, message.PropertyUniqKey, idOf(body), dedupKey, key)
+	})...)
 }
 
 func (l *lab) trySetting(attributes string) *remoting.Command {

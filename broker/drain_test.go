@@ -58,7 +58,7 @@ func TestDrain_WaitsForWhatAGroupWouldStillGet(t *testing.T) {
 		},
 		"a light queue whose subscriber has not committed": func(l *lab) {
 			l.publish("a", light)
-			defer l.passively("G", light).leave()
+			l.passively("G", light)
 			l.wantLeft("G %LMQ%commands 1", "(T 1)")
 		},
 		"a lite topic that an ordinary group pulls": func(l *lab) {
@@ -79,7 +79,7 @@ func TestDrain_WaitsForWhatAGroupWouldStillGet(t *testing.T) {
 			l.sendTagged("in flight")
 			l.popAll("G", "T", false)
 			l.sendTagged("unread")
-			defer l.passively("G", "other").leave()
+			l.passively("G", "other")
 			l.wantLeft("G T 2")
 		},
 		"a pop with a filter": func(l *lab) {

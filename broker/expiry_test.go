@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -14,7 +13,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -209,9 +207,9 @@ func TestExpiry_ADeadLetterIsMadeOnceAndLivesAnewWhenSentBack(t *testing.T) {
 	l.advance(time.Hour)
 	l.same(l.pullRetries("undertaker"), "second")
 
-	id := fieldIn(l.offer("T", "mm", "WMQ_TTL", "1s"), "msgId")
+	l.offer("T", "mm", "WMQ_TTL", "1s")
 	l.advance(time.Hour)
-	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(id[:16]+fmt.Sprintf("%016X", dead.CommitLogOffset), "", "")))
+	l.resend(dead.CommitLogOffset, "")
 	l.advance(59_999 * time.Millisecond)
 	l.same(l.pullRetries("G"), "second")
 	l.advance(time.Millisecond)
@@ -266,8 +264,7 @@ func TestExpiry_SurvivesTheEvents(t *testing.T) {
 			continue // it deletes the messages
 		}
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r := newTrial(t, sample{}, name == "backup and restore")
+			r := parallelTrial(t, name == "backup and restore")
 			r.keepExpired("G")
 			r.sendTimer("T", "expires", "WMQ_TTL", "1m")
 			r.sendTimer("T", "stays", "WMQ_TTL", "1h")
@@ -283,8 +280,7 @@ func TestExpiry_SurvivesTheEvents(t *testing.T) {
 }
 
 func TestExpiry_ASlaveLeavesOutButMakesNoDeadLetter(t *testing.T) {
-	t.Parallel()
-	r := newTrial(t, sample{}, false)
+	r := parallelTrial(t, false)
 	r.keepExpired("keeps")
 	r.wantPulled("G", "T", "")
 	r.sendTimer("T", "expires", "WMQ_TTL", "1m")
@@ -319,15 +315,7 @@ func TestExpiry_InLiteTopicsAndLightQueues(t *testing.T) {
 
 // sendLives sends a batch with one message for each time to live; "" is none.
 func (l *lab) sendLives(lives ...string) *remoting.Command {
-	var items []byte
-	for _, life := range lives {
-		props := headers.Properties("WMQ_TTL", life)
-		item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 1), 'm')
-		item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
-		binary.BigEndian.PutUint32(item, uint32(len(item)))
-		items = append(items, item...)
-	}
-	return l.ask(remoting.SendBatchMessage, sendHeader("T", 0, nil), items)
+	return l.sendBatch(lists.Map(lives, func(life string) []byte { return batchItem("m", "WMQ_TTL", life) })...)
 }
 
 func TestExpiry_RefusesInWords(t *testing.T) {

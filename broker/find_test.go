@@ -33,7 +33,9 @@ type search struct {
 	ids  map[string][]string // by UNIQ_KEY, every ID that the message has had
 }
 
+// newSearch begins a parallel test.
 func newSearch(t *testing.T, seed uint64, onDisk bool) *search {
+	t.Parallel()
 	r := newTrialWith(t, sample{}, onDisk, func(l *lab) {
 		l.config.MessageIndexEnable = true
 		l.config.MaxHashSlotNum, l.config.MaxIndexNum = 1000, 4000
@@ -186,7 +188,6 @@ func TestFindPending_AgreesWithTheListingThroughEveryEvent(t *testing.T) {
 	t.Parallel()
 	for seed, name := range slices.Sorted(maps.Keys(events)) {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
 			s := newSearch(t, uint64(seed), name == "backup and restore")
 			s.crowd()
 			s.change(searchDelays[1:]) // a near one would keep retention from deleting anything
@@ -202,17 +203,11 @@ func TestFindPending_AgreesWithTheListingThroughEveryEvent(t *testing.T) {
 	}
 }
 
-func pendingIDs(l *lab) (ids []string) {
-	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
-		ids = append(ids, p.ID)
-		return nil
-	})
-	require.NoError(l.t, err)
-	return ids
+func pendingIDs(l *lab) []string {
+	return mapPending(l, func(p broker.Pending) string { return p.ID })
 }
 
 func TestFindPending_OnASlaveAndInABackupAfterRetention(t *testing.T) {
-	t.Parallel()
 	s := newSearch(t, 1, true)
 	s.crowd()
 	s.change(searchDelays[1:])
@@ -246,7 +241,6 @@ func outlivedFiles(s *search) []string {
 }
 
 func TestFindPending_HasNoTableUntilATimerOutlivesTheLog(t *testing.T) {
-	t.Parallel()
 	s := newSearch(t, 1, false)
 	s.fillLog()
 	s.sendWith(searchDelays[1], "KEYS", "order-1")
@@ -256,7 +250,6 @@ func TestFindPending_HasNoTableUntilATimerOutlivesTheLog(t *testing.T) {
 }
 
 func TestFindPending_BuildsADamagedTableAgain(t *testing.T) {
-	t.Parallel()
 	s := newSearch(t, 1, false)
 	s.change(searchDelays[1:])
 	s.fillLog()
@@ -279,7 +272,6 @@ func TestFindPending_BuildsADamagedTableAgain(t *testing.T) {
 
 // Queries are what why, msg, the console's page of a message and mqadmin use.
 func TestQueries_FindATimerThatHasOutlivedTheLog(t *testing.T) {
-	t.Parallel()
 	s := newSearch(t, 1, false)
 	s.sendWith(searchDelays[2], "KEYS", "order-1", "WMQ_TIMER_KEY", "k")
 	offset := s.list()[0].Pending.CommitLogOffset
@@ -300,7 +292,6 @@ func TestQueries_FindATimerThatHasOutlivedTheLog(t *testing.T) {
 }
 
 func TestListPending_SaysWhenNoIndexAnswers(t *testing.T) {
-	t.Parallel()
 	expect := func(s *search, key, scanned string, total int64) {
 		t.Helper()
 		page, err := control.ListPending(t.Context(), s.broker, control.PendingFilter{Key: key, Find: true, Limit: 1})

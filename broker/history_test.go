@@ -38,15 +38,24 @@ func newHistoryLab(t *testing.T) *lab {
 	return l
 }
 
-func openHistoryLab(t *testing.T, onDisk bool) *lab {
+func openHistoryLab(t *testing.T) *lab {
 	l := newHistoryLab(t)
 	l.config.StorePathRootDir = t.TempDir()
-	if onDisk {
-		l.disk = nil
-	}
 	l.open(historyStartMs)
-	t.Cleanup(func() { l.close() })
+	t.Cleanup(l.close)
 	return l
+}
+
+func parallelHistoryLab(t *testing.T) *lab {
+	t.Parallel()
+	return openHistoryLab(t)
+}
+
+// leaveUnread sends messages to T, and puts the group G before the first.
+func (l *lab) leaveUnread(bodies ...string) {
+	l.sendAll("T", bodies...)
+	l.mustEditGroup("G")
+	l.commit("G", "T", 0)
 }
 
 func (l *lab) turnWireClock(ms int64) { l.wireClock.(*clock.Virtual).Set(l.wireClock.NowMillis() + ms) }
@@ -87,13 +96,11 @@ func (l *lab) progressOfG() (standing history.Standing, body string) {
 }
 
 func TestHistory_HasTheFiguresOfTheBrokerATopicAndAGroup(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a", "b", "c", "d", "e")
 	size := l.broker.Store().MaxCommitLogOffset()
 	l.send("T", 0, "in two hours", 18)
 	m := l.passively("G", "T")
-	defer m.leave()
 	m.pull("T", 0, 0, 0)
 	l.commit("G", "T", 2)
 	l.passMinutes(1)
@@ -115,10 +122,11 @@ func TestHistory_HasTheFiguresOfTheBrokerATopicAndAGroup(t *testing.T) {
 
 func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	t.Parallel()
-	l := openHistoryLab(t, true)
-	l.sendAll("T", "a", "b")
-	l.mustEditGroup("G")
-	l.commit("G", "T", 0)
+	l := newHistoryLab(t)
+	l.disk, l.config.StorePathRootDir = nil, t.TempDir()
+	l.open(historyStartMs)
+	t.Cleanup(l.close)
+	l.leaveUnread("a", "b")
 	l.passMinutes(1)
 	l.send("T", 0, "c", 0)
 	l.advance(20 * time.Second)
@@ -134,10 +142,8 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l.restart()
 	l.clock.Set(historyStartMs + 360_000)
 	minutes := lists.Map(l.hourOf(ofT).Points, func(p history.Point) int64 { return (p.AtMs - historyStartMs) / 60_000 })
-	text, _ := json.Marshal(minutes)
-	assert.True(t, string(text) == "[0,1,4]", "the minutes %s are recorded", text)
-	got := l.lastMinute(ofT)
-	assert.True(t, got.In == 1, "%+v, want only the message after the restart", got)
+	assert.EqualSlices(t, minutes, []int64{0, 1, 4}, "the recorded minutes")
+	assert.Equal(t, l.lastMinute(ofT).In, 1, "only the message after the restart")
 	standing, _ := l.progressOfG()
 	assert.Equal(t, standing.SinceMs, historyStartMs, "behind since %d ms after the start", standing.SinceMs-historyStartMs)
 	snapshot := rig.Made(l.broker.Snapshot())
@@ -148,8 +154,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 }
 
 func TestHistory_SamplesByItself(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a")
 	await.Until(t, "a sample", func() bool {
 		l.turnWireClock(history.SampleMs)
@@ -158,12 +163,9 @@ func TestHistory_SamplesByItself(t *testing.T) {
 }
 
 func TestHistory_OfADeletedTopicOrGroupIsGone(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	for round := range 2 {
-		l.sendAll("T", []string{"a", "b", "c"}[round:]...)
-		l.mustEditGroup("G")
-		l.commit("G", "T", 0)
+		l.leaveUnread([]string{"a", "b", "c"}[round:]...)
 		l.passMinutes(1)
 		for _, key := range []history.Key{ofT, ofG} {
 			assert.Equal(t, (l.hourOf(key).Points[0].Lag == 0), (round == 1), round)
@@ -178,9 +180,7 @@ func TestHistory_ASlaveKeepsItsOwnForAFailover(t *testing.T) {
 	t.Parallel()
 	master, slave := newHistoryLab(t), newHistoryLab(t)
 	p := pairOf(t, master, slave)
-	master.sendAll("T", "a")
-	master.mustEditGroup("G")
-	master.commit("G", "T", 0)
+	master.leaveUnread("a")
 	p.sync()
 	slave.passMinutes(1)
 	master.sendAll("T", "b", "c", "d")
@@ -192,9 +192,7 @@ func TestHistory_ASlaveKeepsItsOwnForAFailover(t *testing.T) {
 		in, out = max(in, point.In), max(out, point.Out)
 		lag = float64(point.Lag)
 	}
-	if math.Round(60*in) != 3 || math.Round(60*out) != 2 || lag != 2 {
-		t.Errorf("%+v", slave.hourOf(ofG).Points)
-	}
+	assert.EqualSlices(t, []float64{math.Round(60 * in), math.Round(60 * out), lag}, []float64{3, 2, 2}, "in, out and lag")
 }
 
 func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
@@ -211,22 +209,18 @@ func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
 		"caught up":          {client.Clustering, func(l *lab, _ *member) { l.commit("G", "T", 2) }, false},
 		"broadcasts":         {client.Broadcasting, func(l *lab, _ *member) { l.commit("G", "T", 0) }, false},
 		"works on a pop": {client.Clustering, func(l *lab, _ *member) {
-			l.must(remoting.PopMessage, &remoting.PopMessageRequest{
-				ConsumerGroup: []byte("G"), Topic: []byte("T"), MaxMsgNums: 2, InvisibleTime: 3_600_000,
-			})
+			require.Equal(l.t, l.tryPop("G", "T", 2, time.Hour, false).Code, remoting.Success)
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			l := openHistoryLab(t, false)
+			l := openHistoryLab(t)
 			l.sendAll("T", "a", "b")
 			m := l.join("G", client.ConsumePassively, c.model, "*", "T")
-			defer m.leave()
 			c.prepare(l, m)
 			l.passMinutes(3)
 			standing, body := l.progressOfG()
-			if flagged := standing.StandsStillMs() > 0; flagged != c.flagged || l.broker.Stillness("G") != standing.Stillness {
-				t.Errorf("%+v, %s", l.broker.Stillness("G"), body)
-			}
+			assert.Equal(t, standing.StandsStillMs() > 0, c.flagged, body)
+			assert.Equal(t, l.broker.Stillness("G"), standing.Stillness)
 			l.commit("G", "T", 1)
 			standing, body = l.progressOfG()
 			assert.AtMost(t, standing.StandsStillMs(), 0, "after a commit: %s", body)
@@ -235,11 +229,9 @@ func TestHistory_FlagsOnlyAGroupThatShouldMove(t *testing.T) {
 }
 
 func TestConsumeStats_NameTheOwnerOfAQueue(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a")
 	first, second := l.passively("G", "T"), l.passively("G", "T")
-	defer first.leave()
 	want := func(text string, times int) {
 		t.Helper()
 		_, body := l.progressOfG()
@@ -263,9 +255,7 @@ func TestHistory_CanBeSwitchedOff(t *testing.T) {
 	l.disk, l.config.StorePathRootDir = nil, t.TempDir()
 	l.config.HistoryMaxSeries = 0
 	l.open(historyStartMs)
-	l.sendAll("T", "a")
-	l.mustEditGroup("G")
-	l.commit("G", "T", 0)
+	l.leaveUnread("a")
 	l.passMinutes(2)
 	h := l.hourOf(ofT)
 	assert.True(t, len(h.Points) <= 0 && h.Unrecorded[0].Cause == history.CauseOff, "%+v", h)

@@ -19,8 +19,12 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-func openedLab(t *testing.T) *lab {
+// openedLab begins a parallel test with a running lab. Each setting is key=value.
+func openedLab(t *testing.T, settings ...string) *lab {
 	l := parallelLab(t)
+	for _, setting := range settings {
+		require.Equal(t, rig.Made(l.config.Set(setting)), "")
+	}
 	l.openUntilTheEnd()
 	return l
 }
@@ -115,9 +119,7 @@ func TestDeletedGroup_LeavesNothingToItsSuccessor(t *testing.T) {
 		t.Run(strconv.FormatBool(cleanOffset), func(t *testing.T) {
 			l := openedLab(t)
 			l.failPull("G", "Pulled", "due")
-			l.send("T", 0, "retried", 0)
-			l.same(l.popAll("G", "T", false), "retried")
-			l.advance(time.Minute)
+			l.failPop("G", "T", "retried")
 			l.failPull("G", "Pulled", "waiting")
 			l.send("U", 0, "in flight", 0)
 			l.same(l.popAll("G", "U", false), "in flight")
@@ -210,11 +212,7 @@ func TestRetries_FollowAGroupFromPopToPull(t *testing.T) {
 		`"subscriptionDataSet":[{"topic":"T","subString":"*"},{"topic":"%RETRY%G","subString":"*"}]}]}`
 	l.connect("G", 1).do(remoting.HeartBeat, new(remoting.ExtWriter), []byte(beat))
 	await.Until(t, "the retry", func() bool { return l.pullRetries("G") == "m" })
-	await.Until(t, "the offset", func() bool {
-		reply := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte("G"), Topic: []byte("%RETRY%G_T")})
-		at, _ := reply.Ext.Get("offset")
-		return string(at) == "1"
-	})
+	await.Until(t, "the offset", func() bool { return l.committedAt("G", "%RETRY%G_T") == "1" })
 }
 
 func TestRetries_FollowAGroupThatPullsWithoutAHeartbeat(t *testing.T) {
@@ -237,10 +235,7 @@ func TestShrink_StrandsAndRepeatsNothingThatWasUnderWay(t *testing.T) {
 	l.send("T", 3, "delayed", 1)
 	l.same(l.popAll("G", "T", false), "acknowledged failed")
 	l.setQueues("T", 2, 4)
-	l.must(remoting.AckMessage, &remoting.AckMessageRequest{
-		ConsumerGroup: []byte("G"), Topic: []byte("T"), QueueID: 3,
-		ExtraInfo: fmt.Appendf(nil, "0 %d 60000 0 0 broker-a 3 0", l.broker.NowMillis()),
-	})
+	l.ackIn("G", "T", 3, 0, l.broker.NowMillis(), false)
 	l.advance(time.Minute)
 	l.same(l.popAll("G", "T", false), "delayed failed")
 }

@@ -1,18 +1,16 @@
 package broker_test
 
 import (
-	"bytes"
-	"encoding/binary"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // lastOf returns the names and values of the properties of a topic's last message, and its log offset.
@@ -54,13 +52,12 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 			from := deliver(l)
 			l.advance(10 * time.Second)
 			inherited, _ := l.lastOf(from)
-			props := headers.Properties(inherited...)
-			item := append(binary.BigEndian.AppendUint32(make([]byte, 16), 5), "batch"...)
-			item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
 			l.sendTimer("T", "timer", append(inherited, "TIMER_DELAY_SEC", "60")...)
 			l.sendTimer("T", "level", append(inherited, "DELAY", "3")...) // also the level of the first retry
-			l.wantNoNamesPending()
-			l.call(remoting.SendBatchMessage, sendHeader("T", 0, nil), item)
+			for _, props := range mapPending(l, func(p broker.Pending) string { return string(rig.Made(p.Read()).Properties) }) {
+				assert.False(t, strings.Contains(props, "WMQ_TIMER_"), "%q is listed as a named timer", props)
+			}
+			l.wantNew(l.sendBatch(batchItem("batch", inherited...)))
 			l.sendTimer("T", "plain", inherited...)
 			l.sendTimer("T", "series", append(inherited, "WMQ_REPEAT", "@every 70s")...)
 			l.advance(2 * time.Minute)
@@ -71,16 +68,6 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 			l.same(l.delivered("T"), "batch+10000 "+plain+" level+20000 timer+70000 series+80000")
 		})
 	}
-}
-
-func (l *lab) wantNoNamesPending() {
-	l.t.Helper()
-	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
-		rec, err := p.Read()
-		assert.False(l.t, bytes.Contains(rec.Properties, []byte("WMQ_TIMER_")), "%s is listed as a named timer", rec.Body)
-		return err
-	})
-	require.NoError(l.t, err)
 }
 
 func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {

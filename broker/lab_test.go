@@ -2,10 +2,12 @@ package broker_test
 
 import (
 	"cmp"
+	"encoding/binary"
 	"flag"
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -21,8 +23,10 @@ import (
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -141,6 +145,13 @@ func (l *lab) openUntilTheEnd() {
 	l.t.Cleanup(l.close)
 }
 
+// wantHealth checks the state of a part, and some words of its reason.
+func (l *lab) wantHealth(part string, state health.State, words string) {
+	l.t.Helper()
+	got := l.health.Report().Parts[part]
+	assert.True(l.t, got.State == state && strings.Contains(got.Reason, words), "%s: %+v, want %s with %q", part, got, state, words)
+}
+
 // call sends a request and returns the answer, which must be a success.
 func (l *lab) call(code int32, ext *remoting.ExtWriter, body []byte) *remoting.Command {
 	l.t.Helper()
@@ -171,6 +182,48 @@ func (l *lab) sendMany(n int) {
 	for range n {
 		l.send("T", 0, "x", 0)
 	}
+}
+
+// mapMessages converts the messages of a topic, queue by queue.
+func mapMessages[V any](l *lab, topic string, convert func(*message.View) V) (list []V) {
+	l.t.Helper()
+	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
+		list = append(list, convert(v))
+		return nil
+	}))
+	return list
+}
+
+// mapPending converts the pending messages.
+func mapPending[V any](l *lab, convert func(broker.Pending) V) (list []V) {
+	l.t.Helper()
+	require.Value(l.broker.EachPending(0, func(p broker.Pending) error {
+		list = append(list, convert(p))
+		return nil
+	}))(l.t)
+	return list
+}
+
+// batchItem encodes one message of a batch.
+func batchItem(body string, named ...string) []byte {
+	props := headers.Properties(named...)
+	item := append(binary.BigEndian.AppendUint32(make([]byte, 16), uint32(len(body))), body...)
+	item = append(binary.BigEndian.AppendUint16(item, uint16(len(props))), props...)
+	binary.BigEndian.PutUint32(item, uint32(len(item)))
+	return item
+}
+
+// sendBatch sends items to queue 0 of topic T.
+func (l *lab) sendBatch(items ...[]byte) *remoting.Command {
+	l.t.Helper()
+	return l.ask(remoting.SendBatchMessage, sendHeader("T", 0, nil), slices.Concat(items...))
+}
+
+// resend has an operator send the message at a log offset again.
+func (l *lab) resend(logOffset int64, group string) {
+	l.t.Helper()
+	id := message.AppendOffsetID(nil, l.recordAt(logOffset).StoreHost, logOffset)
+	require.Value(l.broker.Jobs().SendAgain(string(id), group, ""))(l.t)
 }
 
 // sendBack reports that a group failed to consume the message at a log offset.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -428,7 +429,7 @@ func (w *laneWorld) finish() {
 		w.advance(35 * time.Second)
 	}
 	for body, m := range w.messages {
-		unrelated := len(slices.DeleteFunc(slices.Clone(m.finished), func(name string) bool { return name != "other" }))
+		unrelated := lists.Count(m.finished, func(name string) bool { return name == "other" })
 		related := len(m.finished) - unrelated
 		if min(related, unrelated) == 0 || (max(related, unrelated) > 1 && !m.mayRepeat) {
 			w.fail("%s was finished by %q", body, m.finished)

@@ -114,8 +114,7 @@ func TestLanes_MembersFinishWhatTheyHold(t *testing.T) {
 	l.gray("a", "b", "c")
 	l.pullAt("B_gray", "T", 0, 0, 2, "*")
 	l.restart()
-	member := l.passively("B_gray", "unrelated")
-	defer member.leave()
+	l.passively("B_gray", "unrelated")
 	l.setLane("B", "gray", lane.Closed)
 	l.commit("B_gray", "T", 1)
 	l.advance(29 * time.Second)
@@ -143,7 +142,7 @@ func TestLanes_RetriesWaitOutTheirDelayAndKeepTheirCount(t *testing.T) {
 	require.Len(t, list, 1)
 	require.Equal(t, list[0].ReconsumeTimes, 1)
 	l.removeGroup("B_gray", true)
-	l.same(fmt.Sprint(l.lanes("")), "[]")
+	require.Len(t, l.lanes(""), 0)
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
 
@@ -177,7 +176,7 @@ func TestLanes_AFormerLaneHandsOverTheLanesRetriesAndKeepsItsOwn(t *testing.T) {
 	l.same(l.pullRetries("B_gray"), "own")
 	l.advance(time.Minute)
 	l.same(l.consumeAll("B", "T", "*"), "own retry flight")
-	l.same(fmt.Sprint(l.lanes("")), "[]")
+	require.Len(t, l.lanes(""), 0)
 }
 
 func TestLanes_AnOrderedMemberGetsNothingAgainAfterTheClose(t *testing.T) {
@@ -214,8 +213,7 @@ func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l.setLane("B", "gray", lane.Closed)
 	l.same(l.consumeAll("B", "T", "*"), "")
 	letters, _ := l.pullAt("reader", "%DLQ%B_gray", 0, 0, 1, "*")
-	id := message.AppendOffsetID(nil, letters[0].StoreHost, letters[0].CommitLogOffset)
-	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "", "")))
+	l.resend(letters[0].CommitLogOffset, "")
 	l.settle()
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
@@ -277,10 +275,7 @@ func TestLanes_ALargeHandOverTakesSeveralPasses(t *testing.T) {
 	}
 	l.setLane("B", "gray", lane.Closed)
 	got := strings.Fields(l.consumeAll("B", "T", "*"))
-	for i := range n {
-		require.Len(t, got, n)
-		require.Equal(t, got[i], fmt.Sprint(i))
-	}
+	require.EqualSlices(t, got, lists.Of(n, func(i int) string { return fmt.Sprint(i) }))
 }
 
 // The state of a lane outlives the log file in which it was opened.
@@ -289,15 +284,8 @@ func TestLanes_OutliveRetention(t *testing.T) {
 	l.fillLog()
 	l.gray("a")
 	l.restart() // which renews at once
-	s := l.broker.Store()
-	s.SetRetention(store.Retention{
-		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
-	})
-	await.Until(t, "the first log file is deleted", func() bool {
-		require.NoError(t, l.broker.Save())
-		s.DeleteExpired()
-		return s.MinCommitLogOffset() > 0
-	})
+	l.broker.Store().SetRetention(allExpired)
+	l.awaitDeletion()
 	l.kill()
 	l.same(l.consumeAll("B", "T", "*"), "")
 	l.setLane("B", "gray", lane.Closed)

@@ -1,7 +1,6 @@
 package broker_test
 
 import (
-	"encoding/binary"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -15,7 +14,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -49,8 +47,8 @@ func (l *lab) lightHolds(queue, want string) {
 	l.same(strings.Join(bodies, " "), want)
 }
 
-// lightOffset returns a committed offset, or "none".
-func (l *lab) lightOffset(group, queue string) string {
+// committedAt returns a committed offset, or "none".
+func (l *lab) committedAt(group, queue string) string {
 	reply := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte(queue)})
 	if reply.Code == remoting.QueryNotFound {
 		return "none"
@@ -81,8 +79,8 @@ func TestLightQueues_ServeTheMQTTGateway(t *testing.T) {
 	})
 	require.Equal(l.t, unknown.Code, remoting.QueryNotFound)
 	l.commit(deviceGroup, queueA, 1)
-	l.same(l.lightOffset(deviceGroup, queueA), "1")
-	l.same(l.lightOffset(deviceGroup, queueAny), "none")
+	l.same(l.committedAt(deviceGroup, queueA), "1")
+	l.same(l.committedAt(deviceGroup, queueAny), "none")
 }
 
 // A shared subscription of the gateway is a pop.
@@ -115,21 +113,15 @@ func TestLightQueues_ResendReachesTheQueueThatWasPopped(t *testing.T) {
 	l := labWithT(t)
 	at := l.broker.Store().LogEnd()
 	l.publish("a", "%LMQ%unread", "%LMQ%first", "%LMQ%second")
-	resend := func(logOffset int64) {
-		id := message.AppendOffsetID(nil, l.recordAt(logOffset).StoreHost, logOffset)
-		require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "G", "")))
-	}
 	l.same(l.popAll("G", "%LMQ%first", false), "a")
 	for range 17 {
-		l.must(remoting.PopMessage, &remoting.PopMessageRequest{
-			ConsumerGroup: []byte("G"), Topic: []byte("%LMQ%second"), MaxMsgNums: 1, InvisibleTime: 60_000,
-		})
+		require.Equal(t, l.tryPop("G", "%LMQ%second", 1, time.Minute, false).Code, remoting.Success)
 		l.advance(time.Minute)
 	}
 	_, letter := l.lastOf("%DLQ%G")
-	resend(letter)
+	l.resend(letter, "G")
 	l.same(l.popAll("G", "%LMQ%second", false), "a")
-	resend(at) // the original does not say where the group reads
+	l.resend(at, "G") // the original does not say where the group reads
 	l.want(pop.RetryTopic("G", "%LMQ%first", true), "a", "a")
 }
 
@@ -139,13 +131,12 @@ func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 	read := func(device int) {
 		name := fmt.Sprintf("%%LMQ%%retry%%device%d%%", device)
 		require.Equal(l.t, l.pullLight(name, 0).Code, remoting.PullNotFound)
-		l.same(l.lightOffset(name, name), "none")
+		l.same(l.committedAt(name, name), "none")
 		l.same(l.popAll(name, name, false), "")
 	}
 	state := func() string {
-		families := rig.Made(l.metrics.(prometheus.Gatherer).Gather())
 		series := 0
-		for _, family := range families {
+		for _, family := range rig.Made(l.metrics.(prometheus.Gatherer).Gather()) {
 			series += len(family.Metric)
 		}
 		return fmt.Sprint(series, l.tables(), l.gauge("wheelmq_light_offsets", nil), l.broker.Store().LightCount(""), l.broker.Store().LogEnd())
@@ -160,9 +151,7 @@ func TestLightQueues_AReadCreatesNothing(t *testing.T) {
 
 func TestLightQueues_RefuseWhatNoQueueCouldHold(t *testing.T) {
 	l := labWithT(t)
-	l.must(remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
-		Topic: "P", ReadQueueNums: 2, WriteQueueNums: 2, Perm: 6, Attributes: "+message.type=LITE",
-	})
+	l.editTopic("P", "+message.type=LITE")
 	for _, c := range []struct{ topic, property, value, words string }{
 		{"T", lightname.PropertyNames, "plain,%LMQ%ok", `"plain" in INNER_MULTI_DISPATCH does not begin`},
 		{"T", lightname.PropertyNames, "%LMQ%ok,", `"" in INNER_MULTI_DISPATCH`},
@@ -203,14 +192,8 @@ func TestLightQueues_TakeEachKindOfMessageOnce(t *testing.T) {
 	into("run", message.PropertyRepeat, "@every 10s", message.PropertyTimerKey, "r", message.PropertyRepeatTimes, "2")
 	into("once", message.PropertyDedupKey, "d")
 	l.offer("T", "twice", message.PropertyDedupKey, "d", lightname.PropertyNames, queueA)
-	var batch []byte
-	for i, queue := range []string{queueA, queueAny, queueA} {
-		props := headers.Properties(lightname.PropertyNames, queue)
-		batch = append(batch, make([]byte, 16)...)
-		batch = fmt.Appendf(binary.BigEndian.AppendUint32(batch, 2), "b%d", i)
-		batch = append(binary.BigEndian.AppendUint16(batch, uint16(len(props))), props...)
-	}
-	l.wantNew(l.ask(remoting.SendBatchMessage, sendHeader("T", 0, nil), batch))
+	const names = lightname.PropertyNames
+	l.wantNew(l.sendBatch(batchItem("b0", names, queueA), batchItem("b1", names, queueAny), batchItem("b2", names, queueA)))
 	l.lightHolds(queueA, "once b0 b2")
 	l.lightHolds(queueAny, "b1")
 
@@ -251,7 +234,7 @@ func TestLightOffsets_MatchAModel(t *testing.T) {
 					if at, ok := offsets[[2]string{group, queue}]; ok {
 						want = strconv.FormatInt(at, 10)
 					}
-					require.Equal(t, l.lightOffset(group, queue), want, "seed %d", seed)
+					require.Equal(t, l.committedAt(group, queue), want, "seed %d", seed)
 				}
 			}
 		}
@@ -296,13 +279,11 @@ func TestLightOffsets_LeaveOldLogFiles(t *testing.T) {
 	records := func() *store.ConsumeQueue { return l.broker.Store().Queue([]byte(message.TopicLightOffsets), 0) }
 	await.Until(t, "the offset is in the log", func() bool { return records() != nil && records().Max() == 1 })
 	l.fillLog()
-	l.broker.Store().SetRetention(store.Retention{
-		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
-	})
+	l.broker.Store().SetRetention(allExpired)
 	await.Until(t, "the first log file is gone", func() bool {
 		l.broker.Store().DeleteExpired()
 		return l.broker.Store().MinCommitLogOffset() > 0
 	})
 	l.kill()
-	l.same(l.lightOffset(deviceGroup, queueA), "1")
+	l.same(l.committedAt(deviceGroup, queueA), "1")
 }

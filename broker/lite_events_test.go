@@ -63,8 +63,7 @@ func TestLite_GoesOnAfterEveryEvent(t *testing.T) {
 }
 
 func TestLite_ASlaveShowsLagAndLetsNothingExpire(t *testing.T) {
-	t.Parallel()
-	r := newTrial(t, sample{}, false)
+	r := parallelTrial(t, false)
 	r.makeParent(",+lite.topic.expiration=1")
 	r.bind("G")
 	c := r.liteClient("G", "c").add("a")

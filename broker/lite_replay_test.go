@@ -129,8 +129,7 @@ func newReplay(t *testing.T, settings ...string) *replay {
 	r.config.BrokerName = "a"
 	r.config.MessageIndexEnable = true
 	r.config.MaxHashSlotNum, r.config.MaxIndexNum = 100, 1000
-	r.open(startMs)
-	t.Cleanup(r.close)
+	r.openUntilTheEnd()
 	if len(settings) > 0 {
 		r.mustConfigure(settings...)
 	}

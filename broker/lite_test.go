@@ -415,8 +415,7 @@ func TestLite_Expiry(t *testing.T) {
 
 // RocketMQ reads the time of the last send from the log, and counts lag in messages that the log has lost.
 func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
-	t.Parallel()
-	r := newTrial(t, sample{}, false)
+	r := parallelTrial(t, false)
 	r.makeParent(",+lite.topic.expiration=60")
 	r.bind("G")
 	c := r.liteClient("G", "c").add("a")
@@ -436,7 +435,7 @@ func TestLite_ExpiryAndLagAfterRetention(t *testing.T) {
 func TestLite_Lag(t *testing.T) {
 	l := parallelLiteLab(t)
 	l.bind("W", wildcard)
-	defer l.join("G", client.ConsumePassively, client.Clustering, "*", "T").leave()
+	l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
 	c := l.liteClient("G", "c").add("a", "b")
 	l.sendLite("a.0", "a.1", "a.2", "other.0")
 	l.advance(time.Second)
@@ -507,8 +506,7 @@ func TestLite_List(t *testing.T) {
 
 func TestLite_InFlightTracking(t *testing.T) {
 	l := parallelLiteLab(t)
-	member := l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
-	defer member.leave()
+	l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
 	c := l.liteClient("G", l.members("G")[0]).add("a")
 	l.sendLite("other.0")
 	l.same(fmt.Sprint(len(l.busy())), "0")

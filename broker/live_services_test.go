@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
@@ -101,16 +100,6 @@ func (l *liveLab) halveFreeSpace() {
 // hourAfter returns the value of deleteWhen for a time after the start.
 func hourAfter(d time.Duration) string { return time.UnixMilli(startMs).Add(d).Format("15") }
 
-// timerCode returns the answer to a send with one property.
-func (l *liveLab) timerCode(name, value string) int32 {
-	l.t.Helper()
-	req := remoting.SendMessageRequest{
-		ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 1,
-		Properties: message.PropertyAppend(nil, name, value),
-	}
-	return l.ask(remoting.SendMessageV2, headers.SendV2(&req), []byte("m")).Code
-}
-
 // refusesPopsBeyond checks that a key limits the pops that wait.
 func (l *liveLab) refusesPopsBeyond(key string) {
 	l.change(key + "=1")
@@ -147,7 +136,7 @@ var liveEffects = map[string]func(l *liveLab){
 	},
 	"channelExpiredTimeout": func(l *liveLab) {
 		l.change("channelExpiredTimeout=1")
-		defer l.passively("G", "T").leave()
+		l.passively("G", "T")
 		l.until("the client's expiry", func() bool {
 			return l.request(remoting.GetConsumerListByGroup, &remoting.GetConsumerListByGroupRequest{ConsumerGroup: "G"}).Code != remoting.Success
 		})
@@ -254,7 +243,7 @@ var liveEffects = map[string]func(l *liveLab){
 		l.change("defaultPopShareQueueNum=1")
 		l.setQueues("T", 4, 4)
 		for range 4 {
-			defer l.passively("G", "T").leave()
+			l.passively("G", "T")
 		}
 		body := `{"clientId":"` + l.members("G")[0] + `","consumerGroup":"G","messageModel":"CLUSTERING","strategyName":"AVG","topic":"T"}`
 		assigned := string(l.call(remoting.QueryAssignment, nil, []byte(body)).Body)
@@ -262,17 +251,16 @@ var liveEffects = map[string]func(l *liveLab){
 	},
 	"timerMaxDelaySec": func(l *liveLab) {
 		l.change("timerMaxDelaySec=100")
-		require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "101"), remoting.MessageIllegal)
-		require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "100"), remoting.Success)
+		require.Equal(l.t, l.trySend("m", "TIMER_DELAY_SEC", "101").Code, remoting.MessageIllegal)
+		require.Equal(l.t, l.trySend("m", "TIMER_DELAY_SEC", "100").Code, remoting.Success)
 		l.settle()
-		var id string
-		require.Value(l.broker.EachPending(0, func(p broker.Pending) error { id = p.ID; return nil }))(l.t)
+		id := pendingIDs(l.lab)[0]
 		require.ErrorContains(l.t, rig.Err(l.broker.Reschedule(await.Deadline(l.t), id, startMs+101_000)), "100000 ms ahead", "a move beyond the limit")
 	},
 	"timerCongestNumEachSlot": func(l *liveLab) {
 		l.change("timerCongestNumEachSlot=1")
 		for _, want := range []int32{remoting.Success, remoting.Success, remoting.SystemError} {
-			require.Equal(l.t, l.timerCode("TIMER_DELAY_SEC", "60"), want)
+			require.Equal(l.t, l.trySend("m", "TIMER_DELAY_SEC", "60").Code, want)
 		}
 	},
 	"startDeliverTimeEnable": func(l *liveLab) {

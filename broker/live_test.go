@@ -36,8 +36,7 @@ var otherValues = map[string]string{"namesrvAddr": "127.0.0.1:1", "messageDelayL
 // TestLiveConfig_EveryKey: each key that is marked live can be changed, shows its value at once (26),
 // and has it after a restart.
 func TestLiveConfig_EveryKey(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
+	l := openedLab(t)
 	want := make(map[string]string)
 	for _, k := range config.Keys() {
 		if !k.Live {
@@ -60,20 +59,17 @@ func TestLiveConfig_EveryKey(t *testing.T) {
 		}
 	}
 	check("at once")
-	l.close()
-	l.open(startMs)
+	l.restart()
 	check("after a restart")
 	l.close()
 	l.config.FileReservedTime, want["fileReservedTime"] = 100, "100"
-	l.openUntilTheEnd()
+	l.open(startMs)
 	check("configured anew")
 }
 
 // Pending messages keep their due time, new ones get the new delay, and an added level works at once.
 func TestLiveConfig_DelayLevels(t *testing.T) {
-	l := parallelLab(t)
-	l.config.MessageDelayLevel = "10s 20s"
-	l.openUntilTheEnd()
+	l := openedLab(t, "messageDelayLevel=10s 20s")
 	l.send("T", 0, "old 1", 1)
 	l.send("T", 0, "clamped to 2", 3)
 	l.mustConfigure("messageDelayLevel=2s 40s 5s")
@@ -121,10 +117,7 @@ func TestLiveConfig_TopicsAndPermission(t *testing.T) {
 
 // New half messages use the new check times and the new maximum.
 func TestLiveConfig_Transactions(t *testing.T) {
-	l := parallelLab(t)
-	l.config.TransactionTimeOut, l.config.TransactionCheckInterval, l.config.TransactionCheckMax = 60_000, 60_000, 15
-	l.openUntilTheEnd()
-	p := l.produce("P")
+	l, p := producerLab(t, "transactionTimeOut=60000", "transactionCheckInterval=60000", "transactionCheckMax=15")
 	l.mustConfigure("transactionTimeOut=2000", "transactionCheckInterval=3000", "transactionCheckMax=2")
 	p.prepare("T", "open")
 	for _, step := range []struct {
@@ -139,8 +132,7 @@ func TestLiveConfig_Transactions(t *testing.T) {
 
 // TestLiveConfig_Trace: producers are told at once whether to trace.
 func TestLiveConfig_Trace(t *testing.T) {
-	l := openedLab(t)
-	p := l.produce("P")
+	l, p := producerLab(t)
 	for _, on := range []string{"true", "false", "true"} {
 		l.mustConfigure("traceOn=" + on)
 		reply := p.trySend("T", "key"+on)
@@ -150,10 +142,11 @@ func TestLiveConfig_Trace(t *testing.T) {
 }
 
 // trySend sends a message to queue 0 of topic T, and returns the answer.
-func (l *lab) trySend(body string) *remoting.Command {
+func (l *lab) trySend(body string, named ...string) *remoting.Command {
 	l.t.Helper()
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte("P"), Topic: []byte("T"), DefaultTopic: []byte("TBW102"), DefaultTopicQueueNums: 1,
+		Properties: headers.Properties(named...),
 	}
 	return l.ask(remoting.SendMessageV2, headers.SendV2(&req), []byte(body))
 }
@@ -178,8 +171,7 @@ func TestLiveConfig_MaxMessageSize(t *testing.T) {
 // popCode pops from queue 0 without waiting and returns the code of the answer.
 func (l *lab) popCode(group string, most int32) int32 {
 	l.t.Helper()
-	req := remoting.PopMessageRequest{ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000}
-	return l.ask(remoting.PopMessage, headers.Of(&req), nil).Code
+	return l.tryPop(group, "T", most, time.Minute, false).Code
 }
 
 // The threshold includes messages already in flight, and disabling it applies at once.

@@ -40,7 +40,7 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 		"timer/checkpoint": rebuilt, "timer/delay/timerlog/*": rebuilt, "timer/outlived/*": rebuilt, "wheelmqFiles.json": rebuilt,
 		"timer/delay/far/*": "timer files", "pop/0*": "pop", "carried/*": "carried",
 	}
-	model := newBusyLab(t, t.TempDir())
+	model := newBusyLab(t)
 	root := model.config.StorePathRootDir
 	model.open(startMs)
 	model.useEveryFeature()
@@ -64,8 +64,7 @@ func TestLostFile_IsRebuiltOrNamedInHealth(t *testing.T) {
 				continue // all tables have one loader
 			}
 			t.Run(pattern+" "+how, func(t *testing.T) {
-				t.Parallel()
-				l := newBusyLab(t, t.TempDir())
+				l := parallelBusyLab(t)
 				require.NoError(l.t, os.CopyFS(l.config.StorePathRootDir, os.DirFS(root)))
 				l.spoil(pattern, mishaps[how])
 				l.open(model.clock.NowMillis())
@@ -109,8 +108,7 @@ func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
 		},
 	} {
 		t.Run(what, func(t *testing.T) {
-			t.Parallel()
-			l := newBusyLab(t, t.TempDir())
+			l := parallelBusyLab(t)
 			l.open(startMs)
 			l.editTopic("audit", "+reserve.time=10m")
 			require.NoError(l.t, os.Link(l.files("config/topics.json")[0], l.config.StorePathRootDir+"/older"))
@@ -130,7 +128,7 @@ func TestLostFile_AReserveTimeStaysInForce(t *testing.T) {
 func TestLostFile_CarriedIsMissedOnlyIfItHeldRecords(t *testing.T) {
 	t.Parallel()
 	for _, held := range []bool{false, true} {
-		l := newBusyLab(t, t.TempDir())
+		l := newBusyLab(t)
 		root := l.config.StorePathRootDir
 		l.open(startMs)
 		l.editTopic("audit", "+reserve.time=90d")
@@ -153,8 +151,7 @@ func TestLostFile_NothingIsDeletedWhileARuleIsInDoubt(t *testing.T) {
 	t.Parallel()
 	for _, lost := range []string{"config/wheelmqConfig.json*", "config/wheelmqRetention.json config/topics.json*"} {
 		t.Run(lost, func(t *testing.T) {
-			t.Parallel()
-			l := newBusyLab(t, t.TempDir())
+			l := parallelBusyLab(t)
 			l.open(startMs)
 			l.mustConfigure("traceOn=false")
 			l.editTopic("audit", "+reserve.time=90d")

@@ -11,15 +11,13 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
-
-// pullCommit and pullSuspend are bits of a pull's sysFlag.
-const pullCommit, pullSuspend = 1, 2
 
 // member is a consumer: its connection and its progress in each queue.
 type member struct {
@@ -41,15 +39,10 @@ type member struct {
 	wg      sync.WaitGroup
 }
 
-// join brings a member online, a Java client.
+// join brings a Java client online, which leaves when the test ends.
 func (l *lab) join(group, consumeType, model, expression string, topics ...string) *member {
 	l.t.Helper()
-	return l.joinAs(remoting.LanguageJava, group, consumeType, model, expression, topics...)
-}
-
-func (l *lab) joinAs(language remoting.Language, group, consumeType, model, expression string, topics ...string) *member {
-	l.t.Helper()
-	return l.joinBy(language, group, consumeType, model, "TAG", expression, topics...)
+	return l.joinBy(remoting.LanguageJava, group, consumeType, model, "TAG", expression, topics...)
 }
 
 func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expressionType, expression string, topics ...string) *member {
@@ -66,11 +59,15 @@ func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expr
 	body := rig.Made(json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}}))
 	reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body)
 	require.True(l.t, reply != nil && reply.Code == remoting.Success, "heartbeat: %+v", reply)
+	l.t.Cleanup(m.leave)
 	return m
 }
 
 // leave ends the connection.
 func (m *member) leave() {
+	if m.Closed() {
+		return
+	}
 	close(m.gone)
 	m.l.broker.ConnClosed(m)
 	m.wg.Wait()
@@ -123,13 +120,20 @@ func (m *member) consume(topic string, queueID int32, from int64) {
 	})
 }
 
+// take consumes a queue and waits until the member holds n of its messages.
+func (m *member) take(topic string, queueID int32, from, n int64) {
+	m.l.t.Helper()
+	m.consume(topic, queueID, from)
+	await.Until(m.l.t, "the delivery from "+topic, func() bool { return m.took(topic, queueID) == n })
+}
+
 func (m *member) pull(topic string, queueID int32, offset, commit int64) *remoting.Command {
 	req := remoting.PullMessageRequest{
 		ConsumerGroup: []byte(m.group), Topic: []byte(topic), QueueID: queueID, QueueOffset: offset, MaxMsgNums: 32,
-		SysFlag: pullSuspend, SuspendTimeoutMillis: 20_000,
+		SysFlag: remoting.PullFlagSuspend, SuspendTimeoutMillis: 20_000,
 	}
 	if commit > 0 {
-		req.SysFlag, req.CommitOffset = req.SysFlag|pullCommit, commit
+		req.SysFlag, req.CommitOffset = req.SysFlag|remoting.PullFlagCommitOffset, commit
 	}
 	return m.do(remoting.PullMessage, headers.Of(&req), nil)
 }
@@ -229,16 +233,14 @@ func (l *lab) passively(group string, topics ...string) *member {
 
 // After a restart, the member list is complete before the first heartbeats.
 func TestMembersOverARestart(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
+	l := openedLab(t)
 	for range 2 {
 		l.passively("G", "T")
 	}
 	before := l.members("G")
 	require.Len(t, before, 2, "members")
 	l.broker.StopHolding()
-	l.close()
-	l.openUntilTheEnd()
+	l.restart()
 	assert.EqualSlices(t, l.members("G"), before, "members")
 }
 
@@ -253,12 +255,10 @@ func (l *lab) members(group string) []string {
 
 // After a restart, members can pull before their first heartbeat.
 func TestPullAfterARestart(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
+	l := openedLab(t)
 	l.send("T", 0, "a", 0)
 	l.passively("G", "T").leave()
-	l.close()
-	l.openUntilTheEnd()
+	l.restart()
 	for _, version := range []int64{1, 0} { // as Java clients name it, and as the Go client does
 		o := &orderly{m: &sharing{lab: l, t: t}, conn: &wireConn{id: 1<<40 + l.conns.Add(1)}}
 		req := remoting.PullMessageRequest{

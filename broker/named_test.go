@@ -71,9 +71,7 @@ func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
 		stored := l.stored(message.TopicTimer) > before
 		await.Until(t, "the answer", func() bool { return len(p.answer) > 0 })
 		reply := <-p.answer
-		if stored && (reply.Code != remoting.Success || fieldIn(reply, "recallHandle") == "") {
-			t.Fatalf("code %d %s without a recall handle", reply.Code, reply.Remark)
-		}
+		require.True(t, !stored || (reply.Code == remoting.Success && fieldIn(reply, "recallHandle") != ""), "no recall handle: %+v", reply)
 		return stored
 	})
 	l.start()

@@ -67,11 +67,10 @@ func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
 			l := newHistoryLab(t)
 			l.config.HistoryMaxSeries = 0
 			l.open(historyStartMs)
-			defer l.close()
+			t.Cleanup(l.close)
 			l.sendTo("T", 0, "a", message.PropertyTags, "a")
 			l.sendTo("T", 0, "b", message.PropertyTags, "b")
 			m := l.join("G", client.ConsumePassively, c.model, c.tags, "T")
-			defer m.leave()
 			l.commit("G", "T", 0)
 			c.prepare(l, m)
 			l.passMinutes(2)
@@ -128,7 +127,6 @@ func TestBlocked_AfterASkipAdvisesARestartFirst(t *testing.T) {
 					l.kill()
 				}
 				m = l.join("G", c.consumeType, client.Clustering, "*", "T")
-				defer m.leave()
 				c.after(l, m)
 				l.passMinutes(4)
 				assert.Contains(t, l.blockedSays(), c.want)
@@ -151,7 +149,7 @@ func TestBlocked_DoubtsUntilAnAcknowledgementFollowsASkip(t *testing.T) {
 			l.acknowledge(l.receive("G", 1, true)...)
 		}, "has not finished"},
 	} {
-		l := openHistoryLab(t, false)
+		l := openHistoryLab(t)
 		l.sendAll("T", "a")
 		l.wantReceived("G", true, "a")
 		require.NoError(t, l.skip(0))
@@ -170,11 +168,9 @@ type httpConn struct{ *member }
 func (httpConn) GRPCClientID() string { return "" }
 
 func TestBlocked_NamesAnHTTPConsumer(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a")
-	m := l.join("other", client.ConsumePassively, client.Clustering, "*", "T")
-	defer m.leave()
+	m := l.passively("other", "T")
 	answer := make(chan *remoting.Command, 1)
 	m.waiting[0] = answer
 	l.serve(httpConn{m}, m.language, remoting.PopMessage, 0, headers.Of(&remoting.PopMessageRequest{
@@ -186,13 +182,11 @@ func TestBlocked_NamesAnHTTPConsumer(t *testing.T) {
 }
 
 func TestBlocked_NotByAMessageThatExpiredUndelivered(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendTo("T", 0, "a", "WMQ_TTL", "1s")
 	l.sendTo("T", 0, "b", "WMQ_TTL", "90s")
 	l.sendTo("T", 0, "c")
-	m := l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
-	defer m.leave()
+	m := l.passively("G", "T")
 	l.commit("G", "T", 0)
 	l.passMinutes(1)
 	m.pull("T", 0, 0, 0)
@@ -205,7 +199,7 @@ func TestBlocked_NotByAMessageThatExpiredUndelivered(t *testing.T) {
 func TestSkip_PassesOnePoppedMessageForGood(t *testing.T) {
 	t.Parallel()
 	for _, order := range []bool{true, false} {
-		l := openHistoryLab(t, false)
+		l := openHistoryLab(t)
 		l.sendAll("T", "a", "b")
 		l.wantReceived("G", order, "a", "b")
 		require.NoError(t, l.skip(0))
@@ -218,8 +212,7 @@ func TestSkip_PassesOnePoppedMessageForGood(t *testing.T) {
 }
 
 func TestSkip_FollowsThePopRetriesOfAMessage(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a", "b", "c")
 	for range 2 {
 		l.wantReceived("G", false, "a", "b", "c")
@@ -236,8 +229,7 @@ func TestSkip_FollowsThePopRetriesOfAMessage(t *testing.T) {
 }
 
 func TestSkip_DoubtsAPassedMessageBesideADamagedRetry(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "damaged")
 	l.wantReceived("G", false, "damaged")
 	l.advance(time.Minute)
@@ -248,8 +240,7 @@ func TestSkip_DoubtsAPassedMessageBesideADamagedRetry(t *testing.T) {
 }
 
 func TestSkip_InALightQueueOfAnOfflineGroup(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	k := pop.Key{Group: "G", Topic: "%LMQ%q"}
 	l.publish("a", k.Topic)
 	l.publish("b", k.Topic)
@@ -311,8 +302,7 @@ func TestSkip_OfAPoppedMessageOutlivesAFailover(t *testing.T) {
 }
 
 func TestSkip_RepeatedMakesNoSecondDeadLetter(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	l.sendAll("T", "a", "a")
 	l.wantReceived("G", true, "a", "a")
 	require.NoError(t, l.skip(0))
@@ -323,15 +313,13 @@ func TestSkip_RepeatedMakesNoSecondDeadLetter(t *testing.T) {
 	l.want("%DLQ%G", "a", "a")
 
 	_, letter := l.lastOf("%DLQ%G")
-	id := message.AppendOffsetID(nil, l.recordAt(letter).StoreHost, letter)
-	require.NoError(t, rig.Err(l.broker.Jobs().SendAgain(string(id), "", "")))
+	l.resend(letter, "")
 	require.NoError(t, l.skip(1))
 	l.want("%DLQ%G", "a", "a", "a") // a letter that was resent keeps nothing
 }
 
 func TestFindings_OfAnOrderedGroupThatOnlyPolls(t *testing.T) {
-	t.Parallel()
-	l := openHistoryLab(t, false)
+	l := parallelHistoryLab(t)
 	config := remoting.DefaultSubscriptionGroupConfig("G")
 	config.ConsumeMessageOrderly = true
 	l.call(remoting.UpdateAndCreateSubscriptionGroup, new(remoting.ExtWriter), l.encode(config))
@@ -354,7 +342,7 @@ func TestFindings_OfAnOrderedGroupThatOnlyPolls(t *testing.T) {
 func TestBlocked_EverywhereLeadsToASkip(t *testing.T) {
 	t.Parallel()
 	for group, mark := range map[string]string{"G": "other", lane.GroupName("G", "gray"): "gray"} {
-		l := openHistoryLab(t, false)
+		l := openHistoryLab(t)
 		l.setQueues("T", 2, 2)
 		l.mustEditGroup("G")
 		l.commit("G", "T", 0)
@@ -366,7 +354,6 @@ func TestBlocked_EverywhereLeadsToASkip(t *testing.T) {
 		}
 		l.passMinutes(4)
 		assert.Contains(t, fmt.Sprint(l.broker.Findings()), " T 0 0 --broker broker-a")
-		m.leave()
 	}
 }
 
@@ -382,10 +369,8 @@ func TestOut_CountsWhatIsConsumed(t *testing.T) {
 		"popped":       {func(l *lab) { l.receive("G", 3, false) }, 0},
 		"acknowledged": {func(l *lab) { l.acknowledge(l.receive("G", 3, false)[1]) }, 1},
 	} {
-		l := openHistoryLab(t, false)
-		l.sendAll("T", "a", "b", "c")
-		l.mustEditGroup("G")
-		l.commit("G", "T", 0)
+		l := openHistoryLab(t)
+		l.leaveUnread("a", "b", "c")
 		l.broker.SampleHistory(1000)
 		c.do(l)
 		l.broker.SampleHistory(1000)

@@ -65,7 +65,6 @@ type orderly struct {
 	id     string
 	conn   *wireConn // nil while it is cut off
 	frozen bool      // the process does nothing
-	late   bool      // rebalances once before it learns the state of its locks
 
 	lastBeat, lastRenew, lastRebalance int64
 	holds                              map[int32]*held
@@ -112,10 +111,9 @@ func (o *orderly) duties() {
 	if now-o.lastBeat >= beatEvery {
 		o.beat()
 	}
-	if now-o.lastRenew >= renewEvery && !o.late {
+	if now-o.lastRenew >= renewEvery {
 		o.renew()
 	}
-	o.late = false
 	if o.conn.notified.Swap(false) || now-o.lastRebalance >= rebalanceEvery {
 		o.rebalance()
 	}

@@ -18,7 +18,7 @@ import (
 func TestParked_OutlivesTheLog(t *testing.T) {
 	l := parallelLab(t)
 	l.config.FlushCommitLogThoroughInterval, l.config.FileReservedTime = 50, 1
-	l.open(startMs)
+	l.openUntilTheEnd()
 	l.send("gone", 0, "x", 3)
 	l.removeTopic("gone")
 	l.advance(2 * time.Hour)
@@ -31,8 +31,7 @@ func TestParked_OutlivesTheLog(t *testing.T) {
 		l.call(remoting.DeleteExpiredCommitLog, nil, nil)
 		return l.parked() == "1 x"
 	})
-	l.close()
-	l.openUntilTheEnd()
+	l.restart()
 	assert.Equal(t, l.parked(), "1 x", "parked after a start")
 }
 

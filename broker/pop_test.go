@@ -3,11 +3,11 @@ package broker_test
 import (
 	"maps"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -16,12 +16,18 @@ import (
 // pop pops from queue 0 and returns the answer's header.
 func (l *lab) pop(group string, most int32, order bool) (head remoting.PopMessageResponse) {
 	l.t.Helper()
-	req := remoting.PopMessageRequest{
-		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
-	}
-	reply := l.call(remoting.PopMessage, headers.Of(&req), nil)
+	reply := l.tryPop(group, "T", most, time.Minute, order)
+	require.Equal(l.t, reply.Code, remoting.Success, reply.Remark)
 	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head))
 	return head
+}
+
+// tryPop pops from queue 0 without waiting.
+func (l *lab) tryPop(group, topic string, most int32, invisible time.Duration, order bool) *remoting.Command {
+	l.t.Helper()
+	return l.request(remoting.PopMessage, &remoting.PopMessageRequest{
+		ConsumerGroup: []byte(group), Topic: []byte(topic), MaxMsgNums: most, InvisibleTime: invisible.Milliseconds(), Order: order,
+	})
 }
 
 // TestPop_Lag checks the lag, in-flight and ready metrics of pop groups.

@@ -94,10 +94,8 @@ func (p *producer) sent(reply *remoting.Command, key string) half {
 
 func (p *producer) trySend(topic, key string, properties ...string) *remoting.Command {
 	p.l.t.Helper()
-	props := message.PropertyAppend(nil, message.PropertyTransactionPrepared, "true")
-	props = message.PropertyAppend(props, message.PropertyProducerGroup, p.group)
-	props = message.PropertyAppend(props, message.PropertyUniqKey, key)
-	props = append(props, headers.Properties(properties...)...)
+	own := []string{message.PropertyTransactionPrepared, "true", message.PropertyProducerGroup, p.group, message.PropertyUniqKey, key}
+	props := headers.Properties(append(own, properties...)...)
 	req := remoting.SendMessageRequest{
 		ProducerGroup: []byte(p.group), Topic: []byte(topic), DefaultTopic: []byte(message.TopicAutoCreate), DefaultTopicQueueNums: 1,
 		SysFlag: message.SysFlagPrepared, BornTimestamp: p.l.broker.NowMillis(), Properties: props,
@@ -124,6 +122,15 @@ func (p *producer) rollback(h half) {
 	p.l.t.Helper()
 	reply := p.end(h, message.SysFlagRollback, false)
 	require.Equal(p.l.t, reply.Code, remoting.Success, "roll back %s: code %d: %s", h.key, reply.Code, reply.Remark)
+}
+
+// reply answers a check, unless the fate is undecided.
+func (p *producer) reply(q question, f fate) {
+	p.l.t.Helper()
+	if how, decided := map[fate]int32{committed: message.SysFlagCommit, rolledBack: message.SysFlagRollback}[f]; decided {
+		reply := p.end(half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}, how, true)
+		require.Equal(p.l.t, reply.Code, remoting.Success, "answer about %s: %s", q.body, reply.Remark)
+	}
 }
 
 // questions returns and clears the recorded checks.

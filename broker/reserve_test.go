@@ -233,11 +233,8 @@ func TestReserve_CarriedMessagesArePoppedRetriedAndResent(t *testing.T) {
 	}
 	r.passLog(day)
 	r.wantDeadLetters(2, 0)
-	var ids []string
-	r.pullAll(message.PrefixDLQ+"pulls", func(v *message.View) {
-		ids = append(ids, string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)))
-	})
-	require.NoError(r.pair.t, rig.Err(r.broker.Jobs().SendAgain(ids[0], "", "")))
+	letters, _ := r.pullAt("reader", message.PrefixDLQ+"pulls", 0, 0, 1, "*")
+	r.resend(letters[0].CommitLogOffset, "")
 	r.same(r.pullRetries("pulls"), "m")
 	r.passLog(day)
 	r.restart()
@@ -364,9 +361,7 @@ func TestReserve_OneOfManyRulesIsLoggedAndNotSavedAtOnce(t *testing.T) {
 // popForAYear returns the bodies of an ordered or unordered pop of T, and their handle.
 func (l *lab) popForAYear(group string, order bool) (bodies string, handle []byte) {
 	l.t.Helper()
-	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
-		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: 32, InvisibleTime: (365 * day).Milliseconds(), Order: order,
-	})
+	reply := l.tryPop(group, "T", 32, 365*day, order)
 	return strings.Join(bodiesIn(reply), " "),
 		fmt.Appendf(nil, "0 %s 1 %s 0 broker-a 0 0", fieldIn(reply, "popTime"), fieldIn(reply, "reviveQid"))
 }
@@ -385,8 +380,7 @@ func TestReserve_AHeldMessageThatIsGoneBlocksNothing(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			r := newReserveTrial(t, false)
-			r.send("T", 0, "a", 0)
-			r.send("T", 0, "b", 0)
+			r.sendAll("T", "a", "b")
 			groups, handles := map[string]bool{"fifo": true, "plain": false}, make(map[string][]byte)
 			for group, order := range groups {
 				_, handles[group] = r.popForAYear(group, order)
@@ -434,8 +428,7 @@ func TestReserve_TheRestOfABlockKeepsItsOrder(t *testing.T) {
 }
 
 func TestPurge_FreesALiteTopicWhoseBatchIsOut(t *testing.T) {
-	t.Parallel()
-	l, c := subscribedLab(t, "a")
+	l, c := parallelSubscribedLab(t, "a")
 	l.sendLite("a.1", "a.2")
 	held := c.wantPop("a.1 a.2")
 	l.purge("T")

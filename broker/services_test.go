@@ -269,6 +269,12 @@ func newTrial(t *testing.T, s sample, onDisk bool) *trial {
 	return newTrialWith(t, s, onDisk, func(*lab) {})
 }
 
+// parallelTrial begins a parallel test without a sample.
+func parallelTrial(t *testing.T, onDisk bool) *trial {
+	t.Parallel()
+	return newTrial(t, sample{}, onDisk)
+}
+
 func newTrialWith(t *testing.T, s sample, onDisk bool, configure func(*lab)) *trial {
 	master, slave := newLab(t), newLab(t)
 	for _, l := range []*lab{master, slave} {
@@ -397,6 +403,9 @@ func (l *lab) fillLog() {
 	}
 }
 
+// allExpired makes every log file deletable on request.
+var allExpired = store.Retention{ReservedMs: -day.Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true}
+
 // expire runs retention as if every log file had expired.
 func (r *trial) expire(l *lab) {
 	r.t.Helper()
@@ -404,9 +413,7 @@ func (r *trial) expire(l *lab) {
 	pins := r.sample.pins || (r.sample.service == "park" && l.standby)
 	pins = pins && !r.delivered
 	s := l.broker.Store()
-	s.SetRetention(store.Retention{
-		ReservedMs: -(24 * time.Hour).Milliseconds(), WarnRatio: 1, MaxRatio: 1, ForceRatio: 1, IntervalMs: 1_000_000, Keep: true,
-	})
+	s.SetRetention(allExpired)
 	await.Until(r.t, "a round of retention", func() bool {
 		require.NoError(r.pair.t, l.broker.Save())
 		s.DeleteExpired()

@@ -19,8 +19,7 @@ import (
 
 // newSpaceLab has log files of 1 MiB, which retention deletes unasked.
 func newSpaceLab(t *testing.T) *lab {
-	t.Parallel()
-	l := newLab(t)
+	l := parallelLab(t)
 	l.expires = true
 	l.config.MappedFileSizeCommitLog, l.config.MaxMessageSize = 1<<20, 200_000
 	l.config.FlushIntervalCommitLog, l.config.FlushCommitLogThoroughInterval = 5, 5

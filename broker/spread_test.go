@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/model/spread"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,6 +25,8 @@ func labWithT(t *testing.T) *lab {
 	l.setQueues("T", 2, 2)
 	return l
 }
+
+func dueTimes(l *lab) []int64 { return mapPending(l, func(p broker.Pending) int64 { return p.Due }) }
 
 func TestSpread_MovesEachKindOfDelayByTheHashOfItsID(t *testing.T) {
 	l := labWithT(t)
@@ -51,12 +54,7 @@ func TestSpread_TellsAReusedIDFromARetry(t *testing.T) {
 	l := labWithT(t)
 	wantDueTimes := func(want int) {
 		t.Helper()
-		times := map[int64]bool{}
-		require.NoError(t, rig.Err(l.broker.EachPending(0, func(p broker.Pending) error {
-			times[p.Due] = true
-			return nil
-		})))
-		require.Equal(t, len(times), want)
+		require.Len(t, slices.Compact(slices.Sorted(slices.Values(dueTimes(l)))), want)
 	}
 	sendTwice := func(id, span string) {
 		for i := range 40 {
@@ -79,10 +77,7 @@ func TestSpread_RecallAndCancelFindTheMessage(t *testing.T) {
 	l.sendTimer("T", "cancelled", "UNIQ_KEY", "B", "TIMER_DELIVER_MS", at, "WMQ_SPREAD", "10m")
 	l.sendTimer("T", "kept", "UNIQ_KEY", "C", "TIMER_DELIVER_MS", at, "WMQ_SPREAD", "10m")
 	l.sendTimer("T", "cancel", "UNIQ_KEY", "D", "TIMER_DELIVER_MS", at, "WMQ_SPREAD", "10m", "TIMER_DEL_UNIQKEY", "B")
-	var ext remoting.ExtWriter
-	ext.String("topic", "T")
-	ext.Bytes("recallHandle", handle)
-	l.call(remoting.RecallMessage, &ext, nil)
+	l.call(remoting.RecallMessage, headers.Fields("topic", "T", "recallHandle", string(handle)), nil)
 	l.advance(11 * time.Minute)
 	l.want("T", "kept")
 }
@@ -136,9 +131,8 @@ func TestSpread_AJobLevelsAPeakAsItsPreviewSays(t *testing.T) {
 	await.Until(t, "the end of the job", func() bool { return err != nil || l.broker.Jobs().Jobs()[0].State == bulk.Done })
 	require.NoError(t, err, job)
 	after := make([]int64, len(c.After))
-	require.NoError(t, rig.Err(l.broker.EachPending(0, func(p broker.Pending) error {
-		after[(p.Due-c.FromMs)/c.StepMs]++
-		return nil
-	})))
+	for _, due := range dueTimes(l) {
+		after[(due-c.FromMs)/c.StepMs]++
+	}
 	require.EqualSlices(t, after, c.After)
 }

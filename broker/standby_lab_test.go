@@ -162,10 +162,7 @@ type receipt struct {
 // receive pops from queue 0 of topic T, and the group's retries, for a minute.
 func (l *lab) receive(group string, most int32, order bool) (list []receipt) {
 	l.t.Helper()
-	reply := l.request(remoting.PopMessage, &remoting.PopMessageRequest{
-		ConsumerGroup: []byte(group), Topic: []byte("T"), MaxMsgNums: most, InvisibleTime: 60_000, Order: order,
-	})
-	for _, v := range rig.Records(reply.Body) {
+	for _, v := range rig.Records(l.tryPop(group, "T", most, time.Minute, order).Body) {
 		r := receipt{group, "T", string(v.Body), v.QueueOffset, l.broker.NowMillis()}
 		if v.ReconsumeTimes > 0 && !order {
 			r.topic = pop.RetryTopic(group, "T", false)
@@ -201,9 +198,7 @@ func (l *lab) sendAll(topic string, bodies ...string) {
 const pullGroup = "TOOLS_CONSUMER"
 
 func (l *lab) commitOffset(at int64) {
-	l.request(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
-		ConsumerGroup: []byte(pullGroup), Topic: []byte("T"), CommitOffset: at,
-	})
+	l.commit(pullGroup, "T", at)
 }
 
 // wantOffset checks an offset in queue 0 of topic T, as a RocketMQ slave would get it.

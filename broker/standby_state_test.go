@@ -92,9 +92,8 @@ func TestStandby_LocksAndTables(t *testing.T) {
 	static := topic.Mapping{TopicQueueMappingInfo: remoting.TopicQueueMappingInfo{Topic: "S", BrokerName: "broker-a"}}
 	require.NoError(p.t, p.master.broker.Topics().UpdateStatic(topic.Default("S"), &static, false))
 	p.sync()
-	for _, name := range []string{"Gone", "Again"} {
-		p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: name})
-	}
+	p.master.removeTopic("Gone")
+	p.master.removeTopic("Again")
 	p.master.sendAll("Again", "new")
 	p.sync()
 	p.master.sendAll("Young", "y")
@@ -224,7 +223,7 @@ func TestStandby_Parked(t *testing.T) {
 	p := parallelPair(t)
 	p.master.send("Gone", 0, "dropped", 1)
 	p.master.send("Gone", 0, "stays", 1)
-	p.master.request(remoting.DeleteTopicInBroker, &remoting.DeleteTopicRequest{Topic: "Gone"})
+	p.master.removeTopic("Gone")
 	p.master.advance(time.Second)
 	require.NoError(p.t, p.master.broker.DropParked(0))
 	p.sync()

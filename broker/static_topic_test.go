@@ -15,8 +15,7 @@ import (
 func TestStaticTopic_PrunesEmptySegments(t *testing.T) {
 	l, wire := parallelLab(t), clock.NewVirtual(startMs)
 	l.wireClock = wire
-	l.open(startMs)
-	defer l.broker.Close()
+	l.openUntilTheEnd()
 	self, topics := l.config.BrokerName, l.broker.Topics()
 	moved := func(from string, queueID int32) []remoting.QueueSegment {
 		return []remoting.QueueSegment{

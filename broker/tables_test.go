@@ -2,7 +2,6 @@ package broker_test
 
 import (
 	"context"
-	"strings"
 	"testing"
 
 	"github.com/sirupsen/logrus/hooks/test"
@@ -18,11 +17,9 @@ import (
 
 // The log and health report a fallback to .bak until a start reads all tables.
 func TestTables_ReadFromTheirBackup(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
-	for _, topic := range []string{"A", "B"} {
-		l.send(topic, 0, "x", 0)
-	}
+	l := openedLab(t)
+	l.sendAll("A", "x")
+	l.sendAll("B", "x")
 	l.close()
 	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte("\x00\x00")))
 	log, lines := test.NewNullLogger()
@@ -35,40 +32,33 @@ func TestTables_ReadFromTheirBackup(t *testing.T) {
 		}
 	}
 	assert.Contains(t, said, ".bak", "the log")
-	if got := l.health.Report().Parts["tables"]; got.State != health.Degraded || !strings.Contains(got.Reason, "topics.json") {
-		t.Errorf("health: %+v", got)
-	}
+	l.wantHealth("tables", health.Degraded, "topics.json")
 	l.send("C", 0, "x", 0)
-	l.close()
-	l.openUntilTheEnd()
-	got := l.health.Report().Parts["tables"]
-	assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
+	l.restart()
+	l.wantHealth("tables", health.Up, "")
 }
 
 // A table read from its .bak is rewritten even if it never changes.
 func TestTables_AreRestored(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
+	l := openedLab(t)
 	l.mustConfigure("traceOn=false")
 	l.mustConfigure("fileReservedTime=48")
 	l.close()
 	require.NoError(t, l.disk.WriteFile("config/wheelmqConfig.json", []byte("{")))
+	l.open(startMs)
 	for _, want := range []health.State{health.Degraded, health.Up} {
-		l.open(startMs)
-		got := l.health.Report().Parts["tables"]
-		assert.True(t, got.State == want, "health: %+v, want %v", got, want)
+		l.wantHealth("tables", want, "")
 		assert.False(t, l.broker.Config().TraceOn, "what was changed before the last change is lost")
-		l.close()
+		l.restart()
 	}
 }
 
 func TestTables_AnIntactTableKeepsATopicDeleted(t *testing.T) {
-	l := parallelLab(t)
-	l.open(startMs)
+	l := openedLab(t)
 	l.send("Deleted", 1, "x", 0)
 	l.close()
 	require.NoError(t, l.disk.WriteFile("config/topics.json", []byte(`{"topicConfigTable":{}}`)))
-	l.openUntilTheEnd()
+	l.open(startMs)
 	assert.True(t, l.broker.Topics().GetString("Deleted") == nil, "the deleted topic is back")
 }
 
@@ -82,8 +72,7 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 		"both are gone":    {"topics.json": removed, "topics.json.bak": removed},
 	} {
 		t.Run(what, func(t *testing.T) {
-			l := parallelLab(t)
-			l.open(startMs)
+			l := openedLab(t)
 			l.send("Deleted", 0, "x", 0)
 			l.removeTopic("Deleted")
 			l.send("First", 1, "x", 0)
@@ -104,13 +93,9 @@ func TestTables_TopicsWithMessagesAreMadeAnew(t *testing.T) {
 			}
 			c := l.broker.Topics().GetString("Deleted")
 			assert.True(t, c == nil, "the deleted topic is %+v", c)
-			if got := l.health.Report().Parts["tables"]; got.State != health.Degraded || !strings.Contains(got.Reason, "Last") {
-				t.Errorf("health: %+v", got)
-			}
-			l.close()
-			l.openUntilTheEnd()
-			got := l.health.Report().Parts["tables"]
-			assert.Equal(t, got.State, health.Up, "the next start: %+v", got)
+			l.wantHealth("tables", health.Degraded, "Last")
+			l.restart()
+			l.wantHealth("tables", health.Up, "")
 			assert.True(t, l.broker.Topics().GetString("Last") != nil, "the next start does not know the topic that was made anew")
 		})
 	}

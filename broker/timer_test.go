@@ -27,32 +27,23 @@ func (l *lab) sendTimer(topic, body string, named ...string) {
 
 func (l *lab) delivered(topic string) string {
 	l.t.Helper()
-	var got []string
-	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
-		got = append(got, fmt.Sprintf("%s+%d", v.Body, v.StoreTimestamp-startMs))
-		return nil
-	}))
+	got := mapMessages(l, topic, func(v *message.View) string { return fmt.Sprintf("%s+%d", v.Body, v.StoreTimestamp-startMs) })
 	return strings.Join(got, " ")
 }
 
 func (l *lab) pending() string {
 	l.t.Helper()
-	var got []string
-	_, err := l.broker.EachPending(0, func(p broker.Pending) error {
+	got := mapPending(l, func(p broker.Pending) string {
 		rec := rig.Made(p.Read())
-		got = append(got, fmt.Sprintf("%s/%s level %d +%d", rec.Topic, rec.Body, p.Level, p.Due-startMs))
-		return nil
+		return fmt.Sprintf("%s/%s level %d +%d", rec.Topic, rec.Body, p.Level, p.Due-startMs)
 	})
-	require.NoError(l.t, err)
 	return strings.Join(got, ", ")
 }
 
 // TestVirtualTime_Timers has delay levels and timers in one order, levels first at the same instant,
 // over a restart and for months.
 func TestVirtualTime_Timers(t *testing.T) {
-	l := parallelLab(t)
-	l.config.TimerMaxDelaySec = 366 * 86_400
-	l.openUntilTheEnd()
+	l := openedLab(t, fmt.Sprint("timerMaxDelaySec=", 366*86_400))
 	l.sendTimer("T", "timer", "TIMER_DELAY_MS", "10000")
 	l.send("T", 0, "level", 3) // 10 s
 	l.sendTimer("T", "early", "TIMER_DELAY_MS", "1")
@@ -61,9 +52,8 @@ func TestVirtualTime_Timers(t *testing.T) {
 	l.sendTimer("T", "hours", "TIMER_DELAY_SEC", "30000")
 	l.sendTimer("T", "months", "TIMER_DELAY_SEC", strconv.Itoa(200*86_400))
 	assert.Equal(t, l.pending(), "T/early level 0 +1, T/level level 3 +10000, T/timer level 0 +10000, T/hours level 0 +30000000, T/months level 0 +17280000000", "pending")
-	if next, n := l.broker.Due(); next != startMs+1 || n != 5 {
-		t.Errorf("%d pend, the first due at +%d", n, next-startMs)
-	}
+	next, n := l.broker.Due()
+	assert.True(t, next == startMs+1 && n == 5, "%d pend, the first due at +%d", n, next-startMs)
 	ctx := await.Deadline(t)
 	m, err := l.broker.VirtualTime().Advance(ctx, time.Hour)
 	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 3}))

@@ -222,19 +222,16 @@ var transactions = flag.Int("transactions", 3000, "transactions of TestTransacti
 // delayed, over kills: those committed are in the topic once, those rolled back never, and every
 // producer is asked on time.
 func TestTransaction_Many(t *testing.T) {
-	l := parallelLab(t)
-	l.config.TransactionCheckMax = 60_000
 	// These clients send no heartbeats and must not expire on a slow machine.
-	l.config.ChannelExpiredTimeout = int64(time.Hour / time.Millisecond)
-	l.openUntilTheEnd()
-	m := &many{lab: l, p: l.produce("P"), rng: rand.New(rand.NewPCG(1, 2)), fates: make(map[string]fate), born: make(map[string]int64), asked: make(map[string]bool)}
+	l, p := producerLab(t, "transactionCheckMax=60000", "channelExpiredTimeout=3600000")
+	m := &many{lab: l, p: p, rng: rand.New(rand.NewPCG(1, 2)), fates: make(map[string]fate), born: make(map[string]int64), asked: make(map[string]bool)}
 	step := max(1, *transactions/20)
 	for from := 0; from < *transactions; from += step {
 		for i := from; i < min(from+step, *transactions); i++ {
 			m.deal(i)
 		}
 		m.advance(time.Duration(m.rng.Int64N(20_000)) * time.Millisecond)
-		m.answer(t)
+		m.answer()
 		if m.rng.IntN(2) == 0 {
 			m.kill()
 			m.p = m.produce("P")
@@ -242,7 +239,7 @@ func TestTransaction_Many(t *testing.T) {
 	}
 	for range 4 {
 		m.advance(31 * time.Second)
-		m.answer(t)
+		m.answer()
 	}
 	m.advance(time.Minute) // the last delays
 	m.conclude(t)
@@ -287,8 +284,7 @@ func (m *many) deal(i int) {
 }
 
 // answer answers all checks and verifies their times.
-func (m *many) answer(t *testing.T) {
-	t.Helper()
+func (m *many) answer() {
 	for _, q := range m.p.questions() {
 		if m.fates[q.body] == undecided && m.rng.IntN(3) > 0 {
 			m.fates[q.body] = 1 + fate(m.rng.IntN(2))
@@ -298,13 +294,7 @@ func (m *many) answer(t *testing.T) {
 			m.asked[q.body] = true
 			m.late = max(m.late, q.at-m.born[q.body]-m.config.TransactionTimeOut)
 		}
-		how := map[fate]int32{committed: message.SysFlagCommit, rolledBack: message.SysFlagRollback}[m.fates[q.body]]
-		if how == 0 {
-			continue
-		}
-		h := half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}
-		reply := m.p.end(h, how, true)
-		require.Equal(t, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
+		m.p.reply(q, m.fates[q.body])
 	}
 }
 

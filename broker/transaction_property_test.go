@@ -26,15 +26,12 @@ const (
 type deal struct {
 	half
 	fate fate
-	// told means that the broker received the decision; only a power cut may lose it.
-	told bool
 }
 
 // deals is the model: the topic holds each committed transaction once and no other.
 type deals struct {
 	*lab
 	p        *producer
-	now      int64
 	all      map[string]*deal // by body
 	open     []string
 	sent     int
@@ -46,12 +43,12 @@ type deals struct {
 func TestTransaction_AnyFate(t *testing.T) {
 	t.Parallel()
 	rapid.Check(t, func(rt *rapid.T) {
-		m := &deals{lab: newLab(rt), now: startMs, all: make(map[string]*deal), lastSeen: make(map[string]int64)}
+		m := &deals{lab: newLab(rt), all: make(map[string]*deal), lastSeen: make(map[string]int64)}
 		m.config.TransactionCheckMax = 60_000
 		if rapid.Bool().Draw(rt, "sync") {
 			m.config.FlushDiskType = "SYNC_FLUSH"
 		}
-		m.lab.open(m.now)
+		m.lab.open(startMs)
 		m.p = m.produce("P")
 		defer func() { m.close() }()
 		rt.Repeat(map[string]func(*rapid.T){
@@ -82,7 +79,7 @@ func (m *deals) decide(rt *rapid.T) {
 
 func (m *deals) end(body string, f fate) {
 	d := m.all[body]
-	d.fate, d.told = f, true
+	d.fate = f
 	if f == committed {
 		m.p.commit(d.half)
 	} else {
@@ -100,9 +97,7 @@ func (m *deals) repeat(rt *rapid.T) {
 
 // turn lets time pass.
 func (m *deals) turn(rt *rapid.T) {
-	d := time.Duration(rapid.Int64Range(1, 40_000).Draw(rt, "ms")) * time.Millisecond
-	m.advance(d)
-	m.now += d.Milliseconds()
+	m.advance(time.Duration(rapid.Int64Range(1, 40_000).Draw(rt, "ms")) * time.Millisecond)
 }
 
 // answer replies to checks with an old decision, a new one, or not at all.
@@ -119,14 +114,7 @@ func (m *deals) answer(rt *rapid.T) {
 			d.fate = rapid.SampledFrom([]fate{committed, rolledBack}).Draw(rt, "fate")
 			m.forget(q.body)
 		}
-		how := map[fate]int32{committed: message.SysFlagCommit, rolledBack: message.SysFlagRollback}[d.fate]
-		if how == 0 {
-			continue
-		}
-		at := half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}
-		reply := m.p.end(at, how, true)
-		require.Equal(rt, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
-		d.told = true
+		m.p.reply(q, d.fate)
 	}
 }
 
@@ -198,18 +186,13 @@ func (m *deals) conclude(rt *rapid.T) {
 			if d.fate == undecided {
 				d.fate = rolledBack
 			}
-			how := map[fate]int32{committed: message.SysFlagCommit, rolledBack: message.SysFlagRollback}[d.fate]
-			reply := m.p.end(half{q.header.TranStateTableOffset, q.header.CommitLogOffset, q.body}, how, true)
-			require.Equal(rt, reply.Code, 0, "answer about %s: %d, %s", q.body, reply.Code, reply.Remark)
+			m.p.reply(q, d.fate)
 		}
 	}
 	m.check(rt)
-	in := make(map[string]bool)
-	for _, body := range m.bodies("T") {
-		in[body] = true
-	}
+	in := m.bodies("T")
 	for body, d := range m.all {
-		require.False(rt, d.fate == committed && !in[body], "%s was committed and is not in the topic", body)
+		require.False(rt, d.fate == committed && !slices.Contains(in, body), "%s was committed and is not in the topic", body)
 	}
 	require.Equal(rt, m.broker.OpenTransactions(), 0, "transactions are open")
 }

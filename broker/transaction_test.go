@@ -17,13 +17,9 @@ import (
 )
 
 // bodies are the bodies of a topic's messages, queue by queue.
-func (l *lab) bodies(topic string) (list []string) {
+func (l *lab) bodies(topic string) []string {
 	l.t.Helper()
-	require.NoError(l.t, l.broker.EachMessage(topic, func(v *message.View) error {
-		list = append(list, string(v.Body))
-		return nil
-	}))
-	return list
+	return mapMessages(l, topic, func(v *message.View) string { return string(v.Body) })
 }
 
 // want fails the test unless a topic holds just these messages.
@@ -186,21 +182,17 @@ func TestTransaction_Checks(t *testing.T) {
 	asked = p.questions()
 	require.Equal(t, len(asked), 1, "after the message was taken up again")
 	require.Equal(t, asked[0].times, 1, "after the message was taken up again")
-	header := asked[0].header
-	reply := p.end(half{header.TranStateTableOffset, header.CommitLogOffset, "K"}, message.SysFlagCommit, true)
-	require.Equal(t, reply.Code, 0, reply.Remark)
+	p.reply(asked[0], committed)
 	l.want("T", "K")
 }
 
 // resume resumes the first given-up message.
 func (l *lab) resume() {
 	l.t.Helper()
-	var id []byte
-	require.NoError(l.t, l.broker.EachMessage(message.TopicTransCheckMax, func(v *message.View) error {
-		id = message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)
-		return nil
-	}))
-	l.must(remoting.ResumeCheckHalfMessage, &remoting.ResumeCheckHalfMessageRequest{MsgID: string(id)})
+	ids := mapMessages(l, message.TopicTransCheckMax, func(v *message.View) []byte {
+		return message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)
+	})
+	l.must(remoting.ResumeCheckHalfMessage, &remoting.ResumeCheckHalfMessageRequest{MsgID: string(ids[0])})
 }
 
 // The immunity time delays checks without reducing their number. After it, only the answer to a check ends the
@@ -292,10 +284,6 @@ func TestTransaction_Delays(t *testing.T) {
 
 // producerLab begins a parallel test with a producer of the group P.
 func producerLab(t *testing.T, settings ...string) (*lab, *producer) {
-	l := parallelLab(t)
-	for _, setting := range settings {
-		require.Equal(t, rig.Made(l.config.Set(setting)), "")
-	}
-	l.openUntilTheEnd()
+	l := openedLab(t, settings...)
 	return l, l.produce("P")
 }

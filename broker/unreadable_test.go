@@ -31,15 +31,20 @@ type busyLab struct {
 	half half
 }
 
-func newBusyLab(t *testing.T, dir string) *busyLab {
+func newBusyLab(t *testing.T) *busyLab {
 	l := &busyLab{lab: newLab(t), test: t}
 	l.disk = nil
 	c := l.config
-	c.StorePathRootDir, c.FileReservedTime = dir, 1
+	c.StorePathRootDir, c.FileReservedTime = t.TempDir(), 1
 	c.MaxMessageSize, c.MappedFileSizeCommitLog = 32<<10, 256<<10
 	c.MessageIndexEnable, c.MaxHashSlotNum, c.MaxIndexNum = true, 100, 1000
 	c.DiskSpaceCleanForciblyRatio, c.DiskSpaceWarningLevelRatio = 100, 100
 	return l
+}
+
+func parallelBusyLab(t *testing.T) *busyLab {
+	t.Parallel()
+	return newBusyLab(t)
 }
 
 func (l *busyLab) useEveryFeature() {
@@ -69,11 +74,7 @@ func (l *busyLab) useEveryFeature() {
 func (l *busyLab) outliveLog() {
 	l.fillLog()
 	l.advance(2 * time.Hour)
-	await.Until(l.t, "retention", func() bool {
-		require.NoError(l.t, l.broker.Save())
-		l.broker.Store().DeleteExpired()
-		return l.broker.Store().MinCommitLogOffset() > 0
-	})
+	l.awaitDeletion()
 }
 
 func (l *busyLab) offerEveryKind(judge func(*remoting.Command)) {
@@ -159,8 +160,7 @@ func TestUnreadablePage_TheBrokerLivesAndHealthNamesTheFile(t *testing.T) {
 				continue
 			}
 			t.Run(pattern+" "+flush, func(t *testing.T) {
-				t.Parallel()
-				l := newBusyLab(t, t.TempDir())
+				l := parallelBusyLab(t)
 				l.config.FlushDiskType = flush
 				l.open(startMs)
 				defer l.broker.Close() // would hang on a lock that a fault has left held
@@ -183,8 +183,7 @@ func TestUnreadablePage_TheBrokerLivesAndHealthNamesTheFile(t *testing.T) {
 }
 
 func TestUnreadablePage_TheLoopsOfADrainingBrokerLeaveTheProcessAlive(t *testing.T) {
-	t.Parallel()
-	l := newBusyLab(t, t.TempDir())
+	l := parallelBusyLab(t)
 	l.open(startMs)
 	l.useEveryFeature()
 	require.NoError(l.t, l.broker.OrderDrain())
@@ -203,8 +202,7 @@ func TestUnreadablePage_TheLoopsOfADrainingBrokerLeaveTheProcessAlive(t *testing
 
 // The disk may come back, so no consumer passes the message.
 func TestUnreadablePage_AConsumerGetsAnErrorAndSkipsNothing(t *testing.T) {
-	t.Parallel()
-	l := newBusyLab(t, t.TempDir())
+	l := parallelBusyLab(t)
 	l.config.MessageIndexEnable = false
 	l.openUntilTheEnd()
 	body := strings.Repeat("x", 30_000)
@@ -219,8 +217,7 @@ func TestUnreadablePage_AConsumerGetsAnErrorAndSkipsNothing(t *testing.T) {
 }
 
 func TestUnreadablePage_ThePopJournalMovesToANewFile(t *testing.T) {
-	t.Parallel()
-	l := newBusyLab(t, t.TempDir())
+	l := parallelBusyLab(t)
 	l.openUntilTheEnd()
 	l.send("T", 0, "a", 0)
 	l.same(l.popAll("G", "T", false), "a")
@@ -242,7 +239,7 @@ func TestUnreadablePage_APoppedMessageReturnsWithTheDisk(t *testing.T) {
 	t.Parallel()
 	for _, pattern := range []string{"commitlog/*", "consumequeue/T/0/*"} {
 		t.Run(pattern, func(t *testing.T) {
-			l := newBusyLab(t, t.TempDir())
+			l := newBusyLab(t)
 			l.openUntilTheEnd()
 			l.send("T", 0, "m", 0)
 			l.same(l.popAll("G", "T", false), "m")
@@ -259,8 +256,7 @@ func TestUnreadablePage_APoppedMessageReturnsWithTheDisk(t *testing.T) {
 }
 
 func TestUnreadablePage_RetentionKeepsWhatAQueueMayStillNeed(t *testing.T) {
-	t.Parallel()
-	l := newBusyLab(t, t.TempDir())
+	l := parallelBusyLab(t)
 	l.config.TransactionTimeOut = day.Milliseconds()
 	l.config.FileReservedTime = 72
 	l.openUntilTheEnd()

@@ -37,23 +37,12 @@ func TestVirtualTime_Advance(t *testing.T) {
 	m, err := e.Advance(ctx, time.Hour+time.Microsecond)
 	require.Equal(t, m, (virtualtime.Moved{From: startMs, Now: startMs + 3_600_000, Steps: 2, Delivered: 2}))
 	require.NoError(t, err)
-	var got []string
-	require.NoError(t, l.broker.EachMessage("T", func(v *message.View) error {
-		got = append(got, string(v.Body)+" "+time.Duration(v.StoreTimestamp-startMs).String())
-		return nil
-	}))
-	assert.Equal(t, strings.Join(got, ", "), "1s 1µs, 1m 60µs", "delivered")
-	if m, err := e.Advance(ctx, 0); err != nil || m.Now != m.From || m.Steps != 0 {
-		t.Errorf("advance by nothing: %+v, %v", m, err)
-	}
+	assert.Equal(t, l.delivered("T"), "1s+1000 1m+60000")
+	assert.Equal(t, rig.Made(e.Advance(ctx, 0)), virtualtime.Moved{From: m.Now, Now: m.Now}, "advance by nothing")
 	assert.ErrorIs(t, rig.Err(e.Advance(ctx, -1)), virtualtime.ErrNegative, "advance backwards")
-	if m, err := e.AdvanceToNext(ctx); err != nil || m.Now != startMs+7_200_000 || m.Delivered != 1 {
-		t.Errorf("to the next: %+v, %v", m, err)
-	}
+	assert.Equal(t, rig.Made(e.AdvanceToNext(ctx)), virtualtime.Moved{From: m.Now, Now: startMs + 7_200_000, Steps: 1, Delivered: 1})
 	assert.ErrorIs(t, rig.Err(e.AdvanceToNext(ctx)), virtualtime.ErrNothingPending, "with nothing pending")
-	if m, err := e.Advance(ctx, 1<<62); err != nil || m.Now <= m.From {
-		t.Errorf("advance by 146 years: %+v, %v", m, err)
-	}
+	assert.AtLeast(t, rig.Made(e.Advance(ctx, 1<<62)).Now, startMs+7_200_001, "advance by 146 years")
 }
 
 // TestVirtualTime_Until stops at the limit, at the condition, and at its error.
@@ -65,9 +54,7 @@ func TestVirtualTime_Until(t *testing.T) {
 	ctx := await.Deadline(t)
 	e := l.broker.VirtualTime()
 	has := func(n int64) virtualtime.Condition { return func() (bool, error) { return l.stored("T") >= n, nil } }
-	if m, err := e.AdvanceUntil(ctx, has(3), time.Hour); err != nil || m.Now != startMs+10_000 || m.Steps != 3 {
-		t.Errorf("until there are three: %+v, %v", m, err)
-	}
+	assert.Equal(t, rig.Made(e.AdvanceUntil(ctx, has(3), time.Hour)), virtualtime.Moved{From: startMs, Now: startMs + 10_000, Steps: 3, Delivered: 3})
 	if m, err := e.AdvanceUntil(ctx, has(18), time.Hour); !errors.Is(err, virtualtime.ErrLimit) || errors.Is(err, virtualtime.ErrNothingPending) || m.Now != startMs+3_600_000 {
 		t.Errorf("at the limit: %+v, %v", m, err)
 	}
@@ -87,11 +74,9 @@ func TestVirtualTime_Until(t *testing.T) {
 func TestVirtualTime_Busy(t *testing.T) {
 	l := openedLab(t)
 	m := l.passively("G", "T")
-	defer m.leave()
 	l.send("T", 0, "x", 0)
 	l.send("T", 0, "later", 1)
-	m.consume("T", 0, 0)
-	await.Until(t, "the delivery", func() bool { return m.took("T", 0) == 1 })
+	m.take("T", 0, 0, 1)
 	e := l.broker.VirtualTime()
 	isBusy := func(advance func(ctx context.Context) error) {
 		t.Helper()
@@ -100,13 +85,9 @@ func TestVirtualTime_Busy(t *testing.T) {
 		assert.Equal(t, e.Now(), startMs, "the clock overtook a consumer")
 	}
 	isBusy(func(ctx context.Context) error {
-		_, err := e.AdvanceUntil(ctx, func() (bool, error) { return false, nil }, time.Hour)
-		return err
+		return rig.Err(e.AdvanceUntil(ctx, func() (bool, error) { return false, nil }, time.Hour))
 	})
-	isBusy(func(ctx context.Context) error {
-		_, err := e.AdvanceToNext(ctx)
-		return err
-	})
+	isBusy(func(ctx context.Context) error { return rig.Err(e.AdvanceToNext(ctx)) })
 	// Advance does not wait.
 	assert.Equal(t, rig.Made(e.Advance(await.Deadline(t), time.Second)).Delivered, 1, "advance")
 }
@@ -136,17 +117,14 @@ func TestVirtualTime_AutoSkip(t *testing.T) {
 	l.send("T", 0, "while it is on", 18)
 	await.Until(t, "the delivery of what came", func() bool { return l.stored("T") == 2 })
 	m := l.passively("G", "T")
-	defer m.leave()
-	m.consume("T", 0, 0)
-	await.Until(t, "the consumption", func() bool { return m.took("T", 0) == 2 })
+	m.take("T", 0, 0, 2)
 	l.send("T", 1, "to be overtaken", 1)
 	// A waiting auto-skip must not block other callers.
 	require.Equal(t, rig.Made(e.Advance(await.Deadline(t), time.Millisecond)).Now, startMs+2*7_200_000+1, "advance")
 	require.Equal(t, l.stored("T"), 2, "the clock overtook a consumer")
 	m.finish("T", 0, 2)
 	await.Until(t, "the next delivery", func() bool { return l.stored("T") == 3 })
-	m.consume("T", 1, 0)
-	await.Until(t, "its consumption", func() bool { return m.took("T", 1) == 1 })
+	m.take("T", 1, 0, 1)
 	m.finish("T", 1, 1)
 	e.SetAutoSkip(false)
 	l.send("T", 0, "when it is off", 1)
@@ -305,13 +283,8 @@ func (m *model) fail(rt *rapid.T) {
 	i := rapid.IntRange(0, len(m.failable)-1).Draw(rt, "message")
 	at := m.failable[i]
 	m.failable = slices.Delete(m.failable, i, i+1)
-	var body string
-	var times int
-	m.each(func(v *message.View, _ bool) {
-		if v.CommitLogOffset == at {
-			body, times = string(v.Body), int(v.ReconsumeTimes)
-		}
-	})
+	v := m.recordAt(at)
+	body, times := string(v.Body), int(v.ReconsumeTimes)
 	m.sendBack("G", at)
 	if times < 16 {
 		m.wait(body+"/"+strconv.Itoa(times+1), 3+times)

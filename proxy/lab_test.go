@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -106,11 +107,7 @@ func (l *lab) status(response interface{ GetStatus() *v2.Status }, want v2.Code)
 func (l *lab) admin(code int32, header remoting.Header, body string) (*remoting.Command, error) {
 	conn := must(client.Dial(l.Context(), l.broker.BrokerAddr()))
 	defer conn.Close()
-	var ext remoting.ExtWriter
-	if header != nil {
-		remoting.EncodeHeader(&ext, header)
-	}
-	return conn.Call(l.Context(), code, &ext, []byte(body))
+	return conn.Call(l.Context(), code, headers.Of(header), []byte(body))
 }
 
 func (l *lab) createTopic(kind string, queues int32) *lab {
@@ -209,9 +206,7 @@ func (u *user) trySend(messages ...*v2.Message) *v2.SendMessageResponse {
 
 func (u *user) send(body string, sys *v2.SystemProperties) *v2.SendResultEntry {
 	u.Helper()
-	response := u.trySend(newMessage(body, sys))
-	u.status(response, v2.Code_OK)
-	return response.Entries[0]
+	return u.sendOnce(newMessage(body, sys))[0]
 }
 
 // batch is the result of a receive or a pull.
@@ -291,6 +286,11 @@ func (u *user) change(handle string, d time.Duration) *v2.ChangeInvisibleDuratio
 	return must(u.ChangeInvisibleDuration(u.ctx, &v2.ChangeInvisibleDurationRequest{
 		Group: group, Topic: topic, ReceiptHandle: handle, InvisibleDuration: durationpb.New(d),
 	}))
+}
+
+func (u *user) forward(to *v2.Resource, handle, messageID string) *v2.ForwardMessageToDeadLetterQueueResponse {
+	request := &v2.ForwardMessageToDeadLetterQueueRequest{Group: group, Topic: to, ReceiptHandle: handle, MessageId: messageID}
+	return must(u.ForwardMessageToDeadLetterQueue(u.ctx, request))
 }
 
 func (u *user) route(endpoints *v2.Endpoints) *v2.QueryRouteResponse {

@@ -12,7 +12,6 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/types/known/durationpb"
-	"google.golang.org/protobuf/types/known/timestamppb"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
@@ -187,10 +186,9 @@ func TestLite_SuspendCostsNoAttemptAndTheLastMakesADeadLetter(t *testing.T) {
 		u.nothingAfter(time.Hour) // the proxy makes the dead letter
 
 		u.sendLite("a", "1")
-		forward := &v2.ForwardMessageToDeadLetterQueueRequest{Group: group, Topic: topic, ReceiptHandle: u.receiveOne(1) + "x"}
-		l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, forward)), v2.Code_INVALID_RECEIPT_HANDLE)
-		forward.ReceiptHandle = strings.TrimSuffix(forward.ReceiptHandle, "x")
-		l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, forward)), v2.Code_OK)
+		handle := u.receiveOne(1)
+		l.status(u.forward(topic, handle+"x", ""), v2.Code_INVALID_RECEIPT_HANDLE)
+		l.status(u.forward(topic, handle, ""), v2.Code_OK)
 		u.sendLite("a", "2")
 		u.consumeLite("a:2")
 		end, _ := must(l.admin(remoting.GetMaxOffset, &remoting.GetMaxOffsetRequest{Topic: []byte("%DLQ%G")}, "")).Ext.Get("offset")
@@ -304,18 +302,16 @@ func TestLite_TakesDelayedNamedAndRecurringMessages(t *testing.T) {
 	both(t, func(l *lab) {
 		u := l.createLite().connect().subscribe("a")
 		l.equal(fmt.Sprint(u.route(nil).MessageQueues[0].AcceptMessageTypes), "[LITE DELAY]")
-		delayed := func(body string, liteTopic *string, properties map[string]string) *v2.SendMessageResponse {
-			now := time.Now()
-			m := newMessage(body, &v2.SystemProperties{
-				LiteTopic: liteTopic, BornTimestamp: timestamppb.New(now), DeliveryTimestamp: timestamppb.New(now.Add(time.Hour)),
-			})
+		inAnHour := func(body string, liteTopic *string, properties map[string]string) *v2.SendMessageResponse {
+			m := newMessage(body, delayed(time.Hour))
+			m.SystemProperties.LiteTopic = liteTopic
 			m.UserProperties = properties
 			return u.trySend(m)
 		}
-		l.status(delayed("nowhere", nil, nil), v2.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE)
-		l.status(delayed("replaced", new("a"), map[string]string{"WMQ_TIMER_KEY": "k"}), v2.Code_OK)
-		l.status(delayed("time-out", nil, map[string]string{"WMQ_TIMER_KEY": "k", "__LITE_TOPIC": "a"}), v2.Code_OK)
-		recall := &v2.RecallMessageRequest{Topic: topic, RecallHandle: delayed("recalled", new("a"), nil).Entries[0].RecallHandle}
+		l.status(inAnHour("nowhere", nil, nil), v2.Code_MESSAGE_PROPERTY_CONFLICT_WITH_TYPE)
+		l.status(inAnHour("replaced", new("a"), map[string]string{"WMQ_TIMER_KEY": "k"}), v2.Code_OK)
+		l.status(inAnHour("time-out", nil, map[string]string{"WMQ_TIMER_KEY": "k", "__LITE_TOPIC": "a"}), v2.Code_OK)
+		recall := &v2.RecallMessageRequest{Topic: topic, RecallHandle: inAnHour("recalled", new("a"), nil).Entries[0].RecallHandle}
 		l.status(must(u.RecallMessage(u.ctx, recall)), v2.Code_OK)
 		u.nothingAfter(50 * time.Minute)
 		l.advance(20 * time.Minute)

@@ -11,15 +11,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 )
 
 func TestOversizedRequest_IsRefusedInWords(t *testing.T) {
 	l := newLab(t, "memoryLimit=335544320")
-	l.createTopic("NORMAL", 1)
-	u, many := l.connect(), make([]*v2.Message, 500_001)
-	for i := range many {
-		many[i] = new(v2.Message)
-	}
+	u := l.createTopic("NORMAL", 1).connect()
+	many := lists.Of(500_001, func(int) *v2.Message { return new(v2.Message) })
 	for words, messages := range map[string][]*v2.Message{
 		"the limit is 500000":       many,
 		"has no room for the 40000": many[:400_000],

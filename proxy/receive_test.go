@@ -163,11 +163,10 @@ func TestForward_MakesOneDeadLetterOfTheNamedTopic(t *testing.T) {
 		other.Topic = &v2.Resource{Name: "Other"}
 		u.trySend(other)
 		u.send("m", nil)
-		request := &v2.ForwardMessageToDeadLetterQueueRequest{Group: group, Topic: other.Topic, ReceiptHandle: u.receiveOne(1)}
-		l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, request)), v2.Code_INVALID_RECEIPT_HANDLE)
-		request.Topic = topic
+		handle := u.receiveOne(1)
+		l.status(u.forward(other.Topic, handle, ""), v2.Code_INVALID_RECEIPT_HANDLE)
 		for range 2 {
-			l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, request)), v2.Code_OK)
+			l.status(u.forward(topic, handle, ""), v2.Code_OK)
 		}
 		u.nothingAfter(2 * time.Hour)
 		l.equal(l.broker.Control().Stored("%DLQ%G"), int64(1))
@@ -211,8 +210,7 @@ func TestForward_RefusesTheHandleOfAnotherMessage(t *testing.T) {
 		earlier := must(convert.ParseHandle(u.receiveOne(1)))
 		earlier.PopTime--
 		for _, id := range []string{"", "OLD"} {
-			request := &v2.ForwardMessageToDeadLetterQueueRequest{Group: group, Topic: topic, ReceiptHandle: earlier.String(), MessageId: id}
-			l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, request)), v2.Code_INVALID_RECEIPT_HANDLE)
+			l.status(u.forward(topic, earlier.String(), id), v2.Code_INVALID_RECEIPT_HANDLE)
 		}
 		u.ack(earlier.String())
 		l.equal(l.broker.Control().Stored("%DLQ%G"), int64(0))

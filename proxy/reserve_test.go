@@ -25,8 +25,6 @@ func TestReserve_AHeldMessageIsSettledAfterItsTime(t *testing.T) {
 		changed := u.change(*held[1].SystemProperties.ReceiptHandle, time.Hour)
 		l.status(changed, v2.Code_OK)
 		l.status(u.ack(changed.ReceiptHandle), v2.Code_OK)
-		l.status(must(u.ForwardMessageToDeadLetterQueue(u.ctx, &v2.ForwardMessageToDeadLetterQueueRequest{
-			Group: group, Topic: topic, ReceiptHandle: *held[2].SystemProperties.ReceiptHandle,
-		})), v2.Code_OK)
+		l.status(u.forward(topic, *held[2].SystemProperties.ReceiptHandle, ""), v2.Code_OK)
 	})
 }

@@ -108,9 +108,8 @@ func delayed(d time.Duration) *v2.SystemProperties {
 }
 
 func TestDelay_IsDueAtItsMillisecondUnlessRecalled(t *testing.T) {
-	both(t, func(l *lab) {
+	bothConnected(t, func(l *lab, u *user) {
 		const delay = 48*time.Hour + 7*time.Millisecond
-		u := l.connect()
 		u.send("due", delayed(delay))
 		sent := u.send("recalled", delayed(time.Hour))
 		recalled := must(u.RecallMessage(u.ctx, &v2.RecallMessageRequest{Topic: topic, RecallHandle: sent.RecallHandle}))

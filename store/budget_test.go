@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -29,6 +30,7 @@ func started(t testing.TB, opts Options) *Store {
 	t.Helper()
 	s := require.Value(Open(opts))(t)
 	require.NoError(t, s.Start())
+	t.Cleanup(func() { _ = s.Close() }) // a test that cares for the result closes the store itself
 	return s
 }
 
@@ -47,16 +49,12 @@ func TestStore_ManyFiles_StayWithinTheBudget(t *testing.T) {
 	}
 	require.NoError(t, s.Close())
 	s = started(t, opts)
-	defer s.Close()
 	require.AtLeast(t, len(*s.commitLog.files.Load()), 10, "only this many log files")
 	var readers sync.WaitGroup
 	for r := range 4 {
 		readers.Go(func() {
 			for i := range queues {
-				if err := readQueue(s, int32((i+r*7)%queues), each); err != nil {
-					t.Error(err)
-					return
-				}
+				assert.NoError(t, readQueue(s, int32((i+r*7)%queues), each))
 			}
 		})
 	}
@@ -107,8 +105,7 @@ func BenchmarkOpen_ManyQueues(b *testing.B) {
 	}
 	require.NoError(b, s.Close())
 	for b.Loop() {
-		s, err := Open(opts)
-		require.NoError(b, err)
+		s := require.Value(Open(opts))(b)
 		b.StopTimer()
 		require.NoError(b, s.Close())
 		b.StartTimer()
@@ -130,8 +127,7 @@ func BenchmarkOpen_LargeLog(b *testing.B) {
 	}
 	require.NoError(b, s.Close())
 	for b.Loop() {
-		s, err := Open(opts)
-		require.NoError(b, err)
+		s := require.Value(Open(opts))(b)
 		b.StopTimer()
 		require.AtMost(b, s.budget.count(), 10, "mapped files")
 		require.NoError(b, s.Close())

@@ -41,22 +41,17 @@ func newArchive(t *testing.T, fs region.FS) *archive {
 	a.opts.FS, a.opts.Clock, a.opts.Retention = fs, a.clock, store.DefaultRetention()
 	a.opts.Retention.ReservedMs, a.opts.Retention.MaxRatio = hourMs, -1
 	a.opts.Log, a.said = test.NewNullLogger()
-	a.open()
+	a.s = openIdle(a, a.opts)
 	t.Cleanup(func() { require.NoError(a, a.s.Close()) })
 	require.NoError(a, a.s.SetReserve("audit", 90*dayMs))
 	return a
-}
-
-func (a *archive) open() {
-	a.Helper()
-	a.s = openIdle(a, a.opts)
 }
 
 func (a *archive) reopen(meanwhile func()) {
 	a.Helper()
 	require.NoError(a, a.s.Close())
 	meanwhile()
-	a.open()
+	a.s = openIdle(a, a.opts)
 }
 
 func (a *archive) put(topic string, n int) store.PutResult {
@@ -64,9 +59,7 @@ func (a *archive) put(topic string, n int) store.PutResult {
 	rec := record(n)
 	rec.Topic = topic
 	rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyKeys, fmt.Sprintf("all k%d", n))
-	res, _ := a.s.Put(rec, nil)
-	require.True(a, res.OK(), "put: %+v", res)
-	return res
+	return putOK(a, a.s, rec)
 }
 
 // days stores some records of the audit topic and a log file of others each day, and runs retention.
@@ -92,16 +85,6 @@ func (a *archive) pass(ms int64) {
 	a.s.CleanStep()
 }
 
-func (a *archive) query(key string) (offsets []int64) {
-	found := a.s.Query(store.KeyQuery{Topic: "audit", Key: key, MaxNum: 64, End: math.MaxInt64})
-	defer found.Release()
-	for _, r := range found.Records {
-		v := require.Value(message.Parse(r.Bytes))(a)
-		offsets = append(offsets, v.CommitLogOffset)
-	}
-	return offsets
-}
-
 // holds wants the audit topic to have its records from one on, by queue, log offset, key and time, and no earlier ones.
 func (a *archive) holds(first int) {
 	a.Helper()
@@ -109,7 +92,7 @@ func (a *archive) holds(first int) {
 	for n, put := range a.puts {
 		q := a.s.Queue([]byte("audit"), int32(n%2))
 		u, listed := q.Unit(put.QueueOffset)
-		byKey := a.query(fmt.Sprint("k", n))
+		byKey := found(a.s, store.KeyQuery{Topic: "audit", Key: fmt.Sprint("k", n)})
 		if kept := n >= first; listed != kept || (len(byKey) == 1) != kept || a.s.Hidden([]byte("audit"), put.CommitLogOffset) == kept {
 			a.Fatalf("record %d: listed %v, by key %v; the first is %d", n, listed, byKey, first)
 		}
@@ -123,7 +106,7 @@ func (a *archive) holds(first int) {
 		stamp, _ := a.s.StoreTimestamp(q, a.s.OffsetByTime(q, put.StoreTimestamp, false))
 		require.Equal(a, stamp, put.StoreTimestamp, "record %d", n)
 	}
-	all := a.query("all")
+	all := found(a.s, store.KeyQuery{Topic: "audit", Key: "all"})
 	require.Equal(a, len(all), min(64, len(a.puts)-first), "the common key finds this many records of %d", len(a.puts)-first)
 }
 

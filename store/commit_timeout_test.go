@@ -41,10 +41,6 @@ func (r slowRegion) Sync(from, to int) error {
 	return r.Region.Sync(from, to)
 }
 
-type told chan PutResult
-
-func (c told) PutDone(res PutResult) { c <- res }
-
 // While a sync hangs, the running and the queued put each time out once. Both become readable when it ends.
 func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	t.Parallel()
@@ -56,8 +52,8 @@ func TestStore_SyncFlushTimeout_AnswersAndPublishesLater(t *testing.T) {
 	opts.Retention = DefaultRetention()
 	opts.Retention.IntervalMs = 1_000_000
 	s := started(t, opts)
-	put := func(topic, body string) told {
-		got := make(told, 2)
+	put := func(topic, body string) Results {
+		got := make(Results, 2)
 		rec := message.Record{Topic: topic, Body: []byte(body)}
 		_, pending := s.Put(&rec, got)
 		require.True(t, pending, "the put did not wait")

@@ -2,6 +2,7 @@ package store_test
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -28,10 +30,7 @@ type wreck struct {
 func makeWreck(t *testing.T, dir string) wreck {
 	t.Helper()
 	s := mustOpen(t, options(dir))
-	w := wreck{dir: dir}
-	for i := range corrupted {
-		w.puts = append(w.puts, putOK(t, s, record(i)))
-	}
+	w := wreck{dir, lists.Of(corrupted, func(i int) store.PutResult { return putOK(t, s, record(i)) })}
 	require.NoError(t, s.FlushStep())
 	mustClose(t, s)
 	return w
@@ -77,11 +76,6 @@ func (w wreck) touches(i int, from, to int64) bool {
 func (w wreck) end() int64 {
 	last := w.puts[len(w.puts)-1]
 	return last.CommitLogOffset + int64(last.Size)
-}
-
-func (w wreck) truncate(t *testing.T, path string, size int64) {
-	t.Helper()
-	require.NoError(t, os.Truncate(path, size))
 }
 
 func (w wreck) write(t *testing.T, name string, b []byte) {
@@ -138,26 +132,19 @@ func (c corruption) check(t *testing.T, w wreck) {
 	t.Helper()
 	if c.refused != "" {
 		before := fixture.Fingerprint(t, w.dir)
-		_, err := store.Open(options(w.dir))
-		assert.ErrorContains(t, err, c.refused)
+		assert.ErrorContains(t, refusal(options(w.dir)), c.refused)
 		assert.Equal(t, fixture.Fingerprint(t, w.dir), before, "the store changed")
 		return
 	}
 	s := mustOpen(t, options(w.dir))
 	c.verify(t, s, w, corrupted)
 	again := w.copyTo(t, filepath.Join(fixture.MemoryDir(t), "again"))
-	next := corrupted
-	if c.cut > 0 {
-		next = c.cut
-	}
+	next := cmp.Or(c.cut, corrupted)
 	fill(t, s, next, 10)
-	mustClose(t, s)
-	s = mustOpen(t, options(w.dir))
+	s = reopen(t, s, options(w.dir))
 	c.verify(t, s, w, next+10)
-	mustClose(t, s)
-	s = mustOpen(t, options(again.dir))
+	s = reopen(t, s, options(again.dir))
 	c.verify(t, s, w, corrupted)
-	mustClose(t, s)
 }
 
 // verify wants every record below n that is not gone, in its place, and the queues' ends.
@@ -227,11 +214,11 @@ func logCorruptions() []corruption {
 		{name: "middle file missing", refused: "commitlog/00000000000000131072 is missing",
 			damage: func(t *testing.T, w wreck) { remove(t, w.dir, "commitlog/00000000000000131072") }},
 		{name: "middle file short", refused: "commitlog/00000000000000131072 has 5000 bytes",
-			damage: func(t *testing.T, w wreck) { w.truncate(t, w.logFile(logFileSize), 5000) }},
+			damage: func(t *testing.T, w wreck) { truncate(t, w.logFile(logFileSize), 5000) }},
 		{name: "middle file empty", refused: "commitlog/00000000000000131072 has 0 bytes",
-			damage: func(t *testing.T, w wreck) { w.truncate(t, w.logFile(logFileSize), 0) }},
+			damage: func(t *testing.T, w wreck) { truncate(t, w.logFile(logFileSize), 0) }},
 		{name: "last file short", refused: "commitlog/00000000000000393216 has 100000 bytes",
-			damage: func(t *testing.T, w wreck) { w.truncate(t, w.logFile(3*logFileSize), 100_000) }},
+			damage: func(t *testing.T, w wreck) { truncate(t, w.logFile(3*logFileSize), 100_000) }},
 		{name: "a file that is none of the log", refused: "commitlog/notes is not a log file",
 			damage: func(t *testing.T, w wreck) { w.write(t, "commitlog/notes", []byte("x")) }},
 		{name: "an empty file behind the last", damage: func(t *testing.T, w wreck) { w.write(t, "commitlog/00000000000000524288", nil) }},
@@ -250,13 +237,11 @@ var oldUnits = map[string]func(wreck, int) bool{
 func queueCorruptions() (table []corruption) {
 	for n, which := range map[int]string{0: "first", 2: "middle", 4: "last"} {
 		for what, damage := range map[string]func(t *testing.T, w wreck){
-			"missing": func(t *testing.T, w wreck) {
-				require.NoError(t, os.Remove(w.queueFile(n)))
-			},
-			"empty":      func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 0) },
-			"short":      func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 1000) },
-			"not whole":  func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 1007) },
-			"too long":   func(t *testing.T, w wreck) { w.truncate(t, w.queueFile(n), 4000) },
+			"missing":    func(t *testing.T, w wreck) { require.NoError(t, os.Remove(w.queueFile(n))) },
+			"empty":      func(t *testing.T, w wreck) { truncate(t, w.queueFile(n), 0) },
+			"short":      func(t *testing.T, w wreck) { truncate(t, w.queueFile(n), 1000) },
+			"not whole":  func(t *testing.T, w wreck) { truncate(t, w.queueFile(n), 1007) },
+			"too long":   func(t *testing.T, w wreck) { truncate(t, w.queueFile(n), 4000) },
 			"half zero":  func(t *testing.T, w wreck) { overwrite(t, w.queueFile(n), 0, make([]byte, 1000)) },
 			"all zero":   func(t *testing.T, w wreck) { overwrite(t, w.queueFile(n), 0, make([]byte, 2000)) },
 			"of garbage": func(t *testing.T, w wreck) { overwrite(t, w.queueFile(n), 0, bytes.Repeat([]byte{0xEE}, 2000)) },

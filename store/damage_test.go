@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
+	"slices"
 	"sync"
 	"testing"
 
@@ -13,29 +13,6 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
-
-// TestStore_DamageInside_CostsOnlyWhatIsDamaged breaks one record in the middle of what was
-// durable: the records behind it stay.
-func TestStore_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {
-	t.Parallel()
-	for name, at := range map[string]int64{"size": 0, "magic": 4, "body": 100} {
-		t.Run(name, func(t *testing.T) {
-			s, dir := filledStore(t, 10)
-			hurt, _ := s.Put(record(10), nil)
-			fill(t, s, 11, 10)
-			end := s.MaxCommitLogOffset()
-			mustClose(t, s)
-			overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), hurt.CommitLogOffset+at, []byte{0xEE, 0xEE, 0xEE, 0xEE})
-			write(t, dir, "abort", "1")
-			s = keepOpen(t, options(dir))
-			require.Equal(t, s.MaxCommitLogOffset(), end, "the log ends at")
-			for id, want := range map[int32]int64{0: 11, 1: 10} {
-				q := s.Queue([]byte("T"), id)
-				assert.True(t, q != nil && q.Max() == want, "queue %d: %v, want %d units", id, q, want)
-			}
-		})
-	}
-}
 
 // No kind of restart restores the old records of a deleted and recreated topic.
 func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
@@ -55,17 +32,11 @@ func TestStore_DeletedTopic_StaysDeleted(t *testing.T) {
 				remove(t, dir, "consumequeue")
 			}
 			s = keepOpen(t, options(dir))
-			verifyFrom(t, s, 6)
+			verify(t, s, 6)
+			for _, q := range s.Queues("T") {
+				assert.Equal(t, q.Min(), 0, "queue %d", q.QueueID())
+			}
 		})
-	}
-}
-
-// verifyFrom is verify for a topic whose records follow others in the log.
-func verifyFrom(t *testing.T, s *store.Store, n int) {
-	t.Helper()
-	verify(t, s, n)
-	for _, q := range s.Queues("T") {
-		assert.Equal(t, q.Min(), 0, "queue %d", q.QueueID())
 	}
 }
 
@@ -85,10 +56,8 @@ func TestStore_ReaderSeesNothingUnreadable(t *testing.T) {
 				for i := range n {
 					rec := record(i)
 					rec.QueueID = 0
-					if res, _ := s.Put(rec, nil); !res.OK() {
-						t.Errorf("put %d: %+v", i, res)
-						return
-					}
+					res, _ := s.Put(rec, nil)
+					assert.True(t, res.OK(), "put %d: %+v", i, res)
 				}
 			})
 			units := make([]store.Unit, 32)
@@ -101,8 +70,7 @@ func TestStore_ReaderSeesNothingUnreadable(t *testing.T) {
 				assert.NoError(t, err)
 				for _, u := range units[:got] {
 					slice, err := s.Record(u.CommitLogOffset, 0)
-					if err != nil {
-						t.Errorf("unit %d: %v", at, err)
+					if !assert.NoError(t, err, "unit %d", at) {
 						break
 					}
 					v, err := message.ParseVerify(slice.Bytes)
@@ -126,11 +94,9 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 		}
 	}
 	s := keepOpen(t, opts)
-	batch := make([]message.Record, 250) // more than two queue files
-	for i := range batch {
-		batch[i] = *record(0)
-		batch[i].Body = []byte("b")
-	}
+	rec := *record(0)
+	rec.Body = []byte("b")
+	batch := slices.Repeat([]message.Record{rec}, 250) // more than two queue files
 	res, pending := s.PutBatch(batch, nil)
 	require.True(t, !pending && res.OK() && res.QueueOffset == 0, "%+v, pending %v", res, pending)
 	next := res.CommitLogOffset
@@ -156,8 +122,7 @@ func TestStore_PutBatch_IsOneUnit(t *testing.T) {
 }
 
 func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
+	s, _ := filledStore(t, 0)
 	for _, topic := range []string{"", ".", "..", "../x", "a/b", `a\b`, "a\x00"} {
 		rec := record(0)
 		rec.Topic = topic
@@ -168,9 +133,7 @@ func TestStore_TopicsThatAreNoNames_AreRefused(t *testing.T) {
 }
 
 func TestStore_AfterClose_NothingIsServedAndNothingCrashes(t *testing.T) {
-	t.Parallel()
-	s := mustOpen(t, options(t.TempDir()))
-	fill(t, s, 0, 4)
+	s, _ := filledStore(t, 4)
 	q := s.Queue([]byte("T"), 0)
 	u, _ := q.Unit(0)
 	mustClose(t, s)
@@ -182,16 +145,6 @@ func TestStore_AfterClose_NothingIsServedAndNothingCrashes(t *testing.T) {
 	assert.Error(t, err, "a record is served")
 	assert.Error(t, s.DeleteTopic("T"), "a topic is deleted")
 	mustClose(t, s)
-}
-
-func TestStore_ForeignDirectories_AreRefused(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	require.NoError(t, os.MkdirAll(filepath.Join(dir, "batchconsumequeue", "T", "0"), 0o755))
-	_, err := store.Open(options(dir))
-	require.ErrorIs(t, err, store.ErrUnsupported)
-	entries, err := os.ReadDir(dir)
-	assert.True(t, err == nil && len(entries) == 1, "Open wrote before it refused: %v, %v", entries, err)
 }
 
 var errDisk = errors.New("disk on fire")
@@ -213,16 +166,12 @@ func TestStore_AfterAFailedSync_NothingIsAcknowledged(t *testing.T) {
 }
 
 func putAndWait(s *store.Store, n int) store.PutResult {
-	got := make(result, 1)
+	got := make(store.Results, 1)
 	if res, pending := s.Put(record(n), got); !pending {
 		return res
 	}
 	return <-got
 }
-
-type result chan store.PutResult
-
-func (r result) PutDone(res store.PutResult) { r <- res }
 
 func overwrite(t *testing.T, path string, at int64, b []byte) {
 	t.Helper()

@@ -87,7 +87,7 @@ func (d *deletion) open(fs region.FS) *store.Store {
 	opts.FS, opts.MessageIndexDisabled = fs, true
 	// Nothing but the deletion writes.
 	opts.FlushThoroughMs, opts.FlushIntervalMs = 1<<40, 1<<40
-	return mustOpen(d, opts)
+	return keepOpen(d, opts)
 }
 
 func (d *deletion) put(topic string, queueID int32) store.PutResult {
@@ -138,11 +138,8 @@ func TestDeleteTopic_HoldsNobodyUp(t *testing.T) {
 	mustClose(t, d.s)
 	d.s = d.open(d.disk)
 	d.holds(d.s, 1, 0, 2, 1)
-	mustClose(t, d.s)
 	// What came after the deletion was not durable yet, the deletion was.
-	again := d.open(killed)
-	d.holds(again, 0, 0, 0, 0)
-	mustClose(t, again)
+	d.holds(d.open(killed), 0, 0, 0, 0)
 }
 
 // Only the topic's own puts are refused until the deletion is saved. A failed save undoes the deletion.
@@ -165,7 +162,6 @@ func TestDeleteTopic_IsNotedFirst(t *testing.T) {
 		mustClose(t, d.s)
 		d.s = d.open(d.disk)
 		d.holds(d.s, want...)
-		mustClose(t, d.s)
 	}
 }
 
@@ -174,9 +170,7 @@ func TestDeleteTopic_LeavesNoDirectory(t *testing.T) {
 	t.Parallel()
 	d := beginDeletion(t, "consumequeue/T/1", false)
 	require.NoError(t, d.goOn())
-	entries := require.Value(d.disk.List("consumequeue"))(t)
-	for _, e := range entries {
+	for _, e := range require.Value(d.disk.List("consumequeue"))(t) {
 		assert.NotEqual(t, e.Name, "T", "the topic's directory is left")
 	}
-	mustClose(t, d.s)
 }

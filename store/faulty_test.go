@@ -41,6 +41,11 @@ func faulty(dir string, s *switches) store.Options {
 	return opts
 }
 
+func wantUnavailable(t *testing.T, res store.PutResult, words string) {
+	t.Helper()
+	require.True(t, res.Status == store.ServiceNotAvailable && strings.Contains(res.Reason, words), res)
+}
+
 // A simulated full disk refuses the next client put, lets internal records use the reserve, deletes nothing, and ends
 // at once when the fault is removed.
 func TestStore_FullByAFault(t *testing.T) {
@@ -53,22 +58,18 @@ func TestStore_FullByAFault(t *testing.T) {
 			fill(t, s, 0, 10)
 			why.full.Store(true)
 			s.CheckSpace()
-			if res, _ := s.Put(record(10), nil); res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "no space left on the device (by a test)") {
-				t.Fatalf("%+v", res)
-			}
+			wantUnavailable(t, putAndWait(s, 10), "no space left on the device (by a test)")
 			for i := range 4 {
 				rec := record(i)
 				rec.Topic, rec.Internal = "own", true
 				putOK(t, s, rec)
 			}
-			st := s.Stats()
-			assert.Contains(t, st.DiskFull, "(by a test)", st)
+			assert.Contains(t, s.Stats().DiskFull, "(by a test)")
 			why.full.Store(false)
 			s.CheckSpace()
 			fill(t, s, 10, 10)
 			verify(t, s, 20)
-			st = s.Stats()
-			assert.Equal(t, st.DiskFull, "", st)
+			assert.Equal(t, s.Stats().DiskFull, "")
 		})
 	}
 }
@@ -96,9 +97,7 @@ func TestStore_SyncFailsByAFault(t *testing.T) {
 			assert.NotEqual(t, res.OK(), synced, res)
 			assert.ErrorContains(t, <-broken, "(by a test)")
 			why.unsynced.Store(false)
-			if res := put(5); res.Status != store.ServiceNotAvailable || !strings.Contains(res.Reason, "input/output error (by a test)") {
-				t.Errorf("%+v", res)
-			}
+			wantUnavailable(t, put(5), "input/output error (by a test)")
 			assert.ErrorIs(t, s.Close(), store.ErrBroken)
 			assert.ErrorIs(t, s.Writable(), store.ErrBroken)
 			s = keepOpen(t, opts)
@@ -113,10 +112,5 @@ func TestStore_FaultyIsLocked(t *testing.T) {
 	t.Parallel()
 	opts := faulty(t.TempDir(), new(switches))
 	keepOpen(t, opts)
-	_, err := store.Open(opts)
-	assert.ErrorIs(t, err, store.ErrLocked)
+	assert.ErrorIs(t, refusal(opts), store.ErrLocked)
 }
-
-type completion func(store.PutResult)
-
-func (c completion) PutDone(res store.PutResult) { c(res) }

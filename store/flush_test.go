@@ -25,20 +25,18 @@ func TestStore_AsyncFlush_ByTheClock(t *testing.T) {
 	at, armed := nextFlush(v)
 	require.False(t, armed, "an idle store waits for %d", at)
 	fill(t, s, 0, 3)
-	require.Equal(t, awaitArmed(t, v), 1_500, "the flusher waits for")
+	await.Until(t, "the flusher waits", func() bool { at, armed = nextFlush(v); return armed })
+	require.Equal(t, at, 1_500, "the flusher waits for")
 	got := s.Stats()
 	assert.True(t, got.FlushedOffset == 0 && got.DirtyBytes == got.MaxOffset && got.Puts == 3, "before: %+v", got)
 	v.Set(1_500)
-	until(t, func() bool { return s.FlushedOffset() == s.MaxCommitLogOffset() })
+	await.Until(t, "the flush", func() bool { return s.FlushedOffset() == s.MaxCommitLogOffset() })
 	for now := int64(2_000); now <= 20_000; now += 500 {
-		awaitQuiet(t, v, now-500)
+		await.Until(t, "the flusher sleeps or waits for later", func() bool { at, armed := nextFlush(v); return !armed || at > now-500 })
 		v.Set(now)
 	}
-	until(t, func() bool { _, armed := nextFlush(v); return !armed })
-	crashed := opts
-	crashed.Memory = opts.Memory.Crash()
-	again := keepOpen(t, crashed)
-	verify(t, again, 3)
+	await.Until(t, "the flusher sleeps", func() bool { _, armed := nextFlush(v); return !armed })
+	verify(t, afterCrash(t, opts), 3)
 }
 
 // seldom is the interval of disk checks in these tests, in ms.
@@ -54,23 +52,6 @@ func seldomCleaned() store.Retention {
 func nextFlush(v *clock.Virtual) (at int64, armed bool) {
 	at, armed = v.Next()
 	return at, armed && at < seldom
-}
-
-// awaitQuiet waits until the flusher sleeps or waits for an instant later than now.
-func awaitQuiet(t *testing.T, v *clock.Virtual, now int64) {
-	t.Helper()
-	until(t, func() bool { at, armed := nextFlush(v); return !armed || at > now })
-}
-
-func awaitArmed(t *testing.T, v *clock.Virtual) (at int64) {
-	t.Helper()
-	until(t, func() (armed bool) { at, armed = nextFlush(v); return armed })
-	return at
-}
-
-func until(t *testing.T, condition func() bool) {
-	t.Helper()
-	await.Until(t, "the condition", condition)
 }
 
 // TestStore_HalfRecords_HaveNoUnit keeps queues the same when they are rebuilt.
@@ -91,9 +72,7 @@ func TestStore_HalfRecords_HaveNoUnit(t *testing.T) {
 
 // TestFlush_OfAFileThatRetentionDeletes must not make the store refuse everything.
 func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
-	fill(t, s, 0, 700)
+	s, _ := filledStore(t, 700)
 	s.DiscardOldest()
 	require.NoError(t, s.FlushLogStep(), "flush")
 	require.NoError(t, s.Writable())

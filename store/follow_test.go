@@ -3,7 +3,6 @@ package store_test
 import (
 	"errors"
 	"fmt"
-	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -46,10 +45,13 @@ func copyLog(t testing.TB, slave, master *store.Store, at int64) {
 	}
 }
 
-func startOf(master *store.Store, n int) int64 {
-	u, _ := master.Queue([]byte("T"), int32(n%2)).Unit(int64(n / 2))
-	return u.CommitLogOffset
+// unitOfRecord returns the unit of record(n).
+func unitOfRecord(s *store.Store, n int) store.Unit {
+	u, _ := s.Queue([]byte("T"), int32(n%2)).Unit(int64(n / 2))
+	return u
 }
+
+func startOf(s *store.Store, n int) int64 { return unitOfRecord(s, n).CommitLogOffset }
 
 func TestFollow_PublishesWhatIsConfirmedAndLeadsWithTheRest(t *testing.T) {
 	t.Parallel()
@@ -186,17 +188,13 @@ func TestDropQueues_GoesByTheLastRecordEvenIfItHasExpired(t *testing.T) {
 		catchUp(t, s, master)
 		require.NoError(t, s.FlushStep())
 		s.ExpireStep()
-		if q := s.Queue([]byte("T"), 0); q.Min() != q.Max() {
-			t.Fatalf("the records [%d, %d) have not expired", q.Min(), q.Max())
-		}
+		q := s.Queue([]byte("T"), 0)
+		require.Equal(t, q.Min(), q.Max(), "the records have not expired")
 		require.NoError(t, s.DropQueues("T", master.Deletions()["T"]))
 		for _, s := range []*store.Store{s, follower(t, disk.Killed())} {
-			switch q := s.Queue([]byte("T"), 0); {
-			case !recreated && q != nil:
-				t.Error("the queue of the deleted topic stays")
-			case recreated && (q == nil || q.Max() != 2):
-				t.Error("the queue of the new topic has lost its end, so that consumers would skip its next messages")
-			}
+			q := s.Queue([]byte("T"), 0)
+			assert.Equal(t, q != nil, recreated, "the queue exists")
+			assert.True(t, q == nil || q.Max() == 2, "the queue of the new topic has lost its end, so that consumers would skip its next messages")
 		}
 	}
 }
@@ -305,7 +303,5 @@ func TestPowerCut_AdoptedOriginStays(t *testing.T) {
 func tagged(s *store.Store) int {
 	s.Tune(store.Tuning{MaxMsgsNumBatch: 1000})
 	s.IndexStep()
-	found := s.Query(store.KeyQuery{Topic: "T", Key: "TagA", Tags: true, MaxNum: 1000, End: math.MaxInt64})
-	defer found.Release()
-	return len(found.Records)
+	return len(found(s, store.KeyQuery{Topic: "T", Key: "TagA", Tags: true, MaxNum: 1000}))
 }

@@ -38,8 +38,8 @@ func TestStore_PutGroup_IsLikeOnePutEach(t *testing.T) {
 					n++
 				}
 				collect(t, s, &g, half)
-				told := make(chan store.PutResult, 1)
-				stored, res, pending := s.PutGroup(&g, completion(func(res store.PutResult) { told <- res }))
+				told := make(store.Results, 1)
+				stored, res, pending := s.PutGroup(&g, told)
 				require.True(t, stored == 41 && res.OK() && pending == synced, "%d stored: %+v, pending %v", stored, res, pending)
 				if pending {
 					<-told
@@ -47,9 +47,8 @@ func TestStore_PutGroup_IsLikeOnePutEach(t *testing.T) {
 				last := g.Result(39)
 				require.True(t, last.QueueOffset == int64(n/2-1) && last.StoreTimestamp != 0, "the last: %+v", last)
 			}
-			if s.Flush() != nil || len(arrived) != 1000 || arrived[999].Offset != 499 || arrived[999].QueueID != 1 {
-				t.Fatalf("%d arrived", len(arrived))
-			}
+			require.NoError(t, s.Flush())
+			require.True(t, len(arrived) == 1000 && arrived[999].Offset == 499 && arrived[999].QueueID == 1, "%d arrived", len(arrived))
 			verify(t, s, 1000)
 		})
 	}
@@ -90,9 +89,7 @@ func TestStore_PutGroup_StopsWhereThereIsNoRoom(t *testing.T) {
 
 // TestStore_PutGroup_AfterItsTopicWasDeleted goes into a new queue of the name.
 func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
-	fill(t, s, 0, 4)
+	s, _ := filledStore(t, 4)
 	var g store.Group
 	collect(t, s, &g, record(0), record(1), record(2))
 	require.NoError(t, s.DeleteTopic("T"))
@@ -103,8 +100,7 @@ func TestStore_PutGroup_AfterItsTopicWasDeleted(t *testing.T) {
 
 // TestStore_Collect_RefusesWhatIsNeverStored and leaves the group as it was.
 func TestStore_Collect_RefusesWhatIsNeverStored(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
+	s, _ := filledStore(t, 0)
 	var g store.Group
 	collect(t, s, &g, record(0))
 	long := record(1)

@@ -3,6 +3,7 @@ package store_test
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -32,10 +33,14 @@ func TestIndex_SurvivesEveryKindOfEnd(t *testing.T) {
 				remove(t, dir, name)
 			}
 		},
-		"first file empty": func(t *testing.T, dir string, names []string) { truncate(t, dir, names[0], 0) },
-		"a file cut":       func(t *testing.T, dir string, names []string) { truncate(t, dir, names[1], 100) },
-		"last file cut":    func(t *testing.T, dir string, names []string) { truncate(t, dir, names[len(names)-1], 60) },
-		"last file longer": func(t *testing.T, dir string, names []string) { truncate(t, dir, names[len(names)-1], 8192) },
+		"first file empty": func(t *testing.T, dir string, names []string) { truncate(t, filepath.Join(dir, names[0]), 0) },
+		"a file cut":       func(t *testing.T, dir string, names []string) { truncate(t, filepath.Join(dir, names[1]), 100) },
+		"last file cut": func(t *testing.T, dir string, names []string) {
+			truncate(t, filepath.Join(dir, names[len(names)-1]), 60)
+		},
+		"last file longer": func(t *testing.T, dir string, names []string) {
+			truncate(t, filepath.Join(dir, names[len(names)-1]), 8192)
+		},
 		"first header lost": func(t *testing.T, dir string, names []string) {
 			overwrite(t, filepath.Join(dir, names[0]), 0, make([]byte, 40))
 		},
@@ -92,17 +97,16 @@ func endOf(t *testing.T, s *store.Store, dir string, clean bool) string {
 // indexNames are the index files below dir, oldest first.
 func indexNames(t *testing.T, dir string) (names []string) {
 	t.Helper()
-	for name := range readIndexFiles(t, filepath.Join(dir, "index")) {
+	for _, name := range slices.Sorted(maps.Keys(readIndexFiles(t, filepath.Join(dir, "index")))) {
 		names = append(names, "index/"+name)
 	}
 	require.AtLeast(t, len(names), 4, "index files are too few for the damages")
-	slices.Sort(names)
 	return names
 }
 
-func truncate(t *testing.T, dir, name string, size int64) {
+func truncate(t *testing.T, path string, size int64) {
 	t.Helper()
-	require.NoError(t, os.Truncate(filepath.Join(dir, name), size))
+	require.NoError(t, os.Truncate(path, size))
 }
 
 // The index must drop the keys of a lost log tail, because new records reuse those offsets.
@@ -158,14 +162,9 @@ func TestIndex_Crash_KeepsWhatACheckpointNamed(t *testing.T) {
 	for i := range 10 {
 		putKeyed(t, s, 7*i, 7)
 		verifyIndex(t, s)
-		crashed := opts
-		crashed.Memory = opts.Memory.Crash()
-		again := mustOpen(t, crashed)
-		verifyIndex(t, again)
-		mustClose(t, again)
+		verifyIndex(t, afterCrash(t, opts))
 		if i%3 == 0 {
-			mustClose(t, s)
-			s = mustOpen(t, opts)
+			s = reopen(t, s, opts)
 		}
 	}
 	mustClose(t, s)

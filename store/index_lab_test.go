@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"maps"
@@ -82,12 +83,7 @@ func putKeyed(t testing.TB, s *store.Store, from, n int) {
 
 // found are the log offsets of what a query finds.
 func found(s *store.Store, q store.KeyQuery) (offsets []int64) {
-	if q.MaxNum == 0 {
-		q.MaxNum = 64
-	}
-	if q.End == 0 {
-		q.End = math.MaxInt64
-	}
+	q.MaxNum, q.End = cmp.Or(q.MaxNum, 64), cmp.Or(q.End, math.MaxInt64)
 	result := s.Query(q)
 	defer result.Release()
 	for _, r := range result.Records {

@@ -19,7 +19,6 @@ func TestIndex_FullDisk_LeavesTheReserve(t *testing.T) {
 	opts.MaxMessageSize = 16 << 10
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 1e-9, false, 20
 	s := started(t, opts)
-	defer s.Close()
 	await.Until(t, "the disk is full", func() bool { return s.Stats().DiskFull != "" })
 
 	rec := message.Record{
@@ -47,17 +46,11 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 	t.Parallel()
 	opts := quietOptions("")
 	opts.Memory, opts.MaxHashSlotNum, opts.MaxIndexNum = region.NewMemory(), 4, 5
-	s, err := Open(opts)
-	require.NoError(t, err)
+	s := require.Value(Open(opts))(t)
 	full := false
 	s.index.full = func() bool { return full }
-	var records []message.Record
-	for range 3 {
-		records = append(records, message.Record{
-			Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, message.PropertyKeys, "a b c d e f"),
-		})
-	}
-	res, _ := s.PutBatch(records, nil)
+	rec := message.Record{Topic: "T", Body: []byte("x"), Properties: message.PropertyAppend(nil, message.PropertyKeys, "a b c d e f")}
+	res, _ := s.PutBatch([]message.Record{rec, rec, rec}, nil)
 	require.True(t, res.OK(), res)
 	full = true
 	s.index.build(s.published.Load, nil)
@@ -67,7 +60,7 @@ func TestIndex_FullDisk_InTheMiddleOfARecord(t *testing.T) {
 		s.index.full = func() bool { defer func() { full = true }(); return full }
 		s.index.build(s.published.Load, nil)
 	}
-	err = s.index.err()
+	err := s.index.err()
 	require.True(t, err == nil && s.indexBehind() == 0, "%v, %d bytes behind", err, s.indexBehind())
 	count := make(map[int64]int)
 	for _, f := range s.index.files {

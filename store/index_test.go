@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -191,9 +192,9 @@ func TestIndex_FullDisk_WaitsAndGoesOn(t *testing.T) {
 		t.Errorf("without room: %+v", stats)
 	}
 	opts.Memory.SetLimit(0)
-	until(t, func() bool { return len(found(s, store.KeyQuery{Topic: "T", Key: "k1"})) == 1 })
+	await.Until(t, "the key is found", func() bool { return len(found(s, store.KeyQuery{Topic: "T", Key: "k1"})) == 1 })
 	verifyIndex(t, s)
-	until(t, func() bool { stats := s.Stats(); return stats.IndexError == nil && stats.IndexBehind == 0 })
+	await.Until(t, "the index catches up", func() bool { stats := s.Stats(); return stats.IndexError == nil && stats.IndexBehind == 0 })
 }
 
 // TestQuery_WhileBuilding queries from several goroutines while records are put, across many
@@ -202,9 +203,9 @@ func TestQuery_WhileBuilding(t *testing.T) {
 	t.Parallel()
 	s := keepOpen(t, indexOptions(t.TempDir()))
 	const n = 600
-	var done, readers sync.WaitGroup
+	var running sync.WaitGroup
 	put := make(chan int, n)
-	done.Go(func() {
+	running.Go(func() {
 		for i := range n {
 			res, _ := s.Put(keyed(i), nil)
 			assert.True(t, res.OK(), "put %d: %+v", i, res)
@@ -213,14 +214,13 @@ func TestQuery_WhileBuilding(t *testing.T) {
 		close(put)
 	})
 	for range 3 {
-		readers.Go(func() {
+		running.Go(func() {
 			for i := range put {
 				assert.Len(t, found(s, store.KeyQuery{Topic: "T", Key: fmt.Sprintf("k%d", i)}), 1, i)
 			}
 		})
 	}
-	done.Wait()
-	readers.Wait()
+	running.Wait()
 	verifyIndex(t, s)
 }
 
@@ -266,15 +266,13 @@ func FuzzIndexRecovery(f *testing.F) {
 	f.Add(uint8(1), uint16(120), []byte{0x7F, 0, 0, 1, 0, 0, 0, 0}, false, false)
 	f.Fuzz(func(t *testing.T, file uint8, at uint16, damage []byte, clean, keepMeta bool) {
 		const n = 30
-		disk := region.NewMemory()
 		opts := indexOptions("")
-		opts.Memory, opts.Clock = disk, clock.NewVirtual(1_700_000_000_000)
+		opts.Memory, opts.Clock = region.NewMemory(), clock.NewVirtual(1_700_000_000_000)
 		s := mustOpen(t, opts)
 		putKeyed(t, s, 0, n)
 		mustClose(t, s)
-		if !clean {
-			require.NoError(t, disk.WriteFile("abort", []byte("1")))
-		}
+		opts = endedCopy(t, opts, clean)
+		disk := opts.Memory
 		if !keepMeta {
 			require.NoError(t, disk.Remove("config/wheelmqStore.json"))
 		}

@@ -96,21 +96,14 @@ func TestLetterCase_TopicsStayApart(t *testing.T) {
 			putThree(t, s, topic, 0)
 		}
 		wantThree(t, s, topics...)
-		mustClose(t, s)
-
-		s = mustOpen(t, opts)
+		s = reopen(t, s, opts)
 		wantThree(t, s, topics...)
 		require.NoError(t, s.DeleteTopic("Orders"))
-		mustClose(t, s)
-
-		s = mustOpen(t, opts)
+		s = reopen(t, s, opts)
 		wantThree(t, s, topics[1:]...)
 		putThree(t, s, "Orders", 0)
-		mustClose(t, s)
-
-		s = mustOpen(t, options(opts.Dir)) // the store has moved to a disk where case matters
+		s = reopen(t, s, options(opts.Dir)) // the store has moved to a disk where case matters
 		wantThree(t, s, topics...)
-		mustClose(t, s)
 	}
 }
 
@@ -144,8 +137,6 @@ func TestLetterCase_MergedDirectoriesAreSeparated(t *testing.T) {
 		require.NoError(t, os.Rename(from[0], to))
 		remove(t, dir, "consumequeue/orders")
 
-		s = mustOpen(t, caselessOptions(dir, false))
-		wantThree(t, s, "Orders", "orders")
-		mustClose(t, s)
+		wantThree(t, keepOpen(t, caselessOptions(dir, false)), "Orders", "orders")
 	}
 }

@@ -185,7 +185,7 @@ func (w *lightWorld) step() {
 	switch n := w.rng.IntN(100); {
 	case n < 30:
 		rec, e := w.record(w.topic())
-		w.stored(e, putRecord(t, w.s, &rec).CommitLogOffset)
+		w.stored(e, putOK(t, w.s, &rec).CommitLogOffset)
 	case n < 42:
 		w.putBatch()
 	case n < 54:
@@ -384,9 +384,4 @@ func lightRecord(topic, body string, names ...string) *message.Record {
 	return &message.Record{
 		Topic: topic, Body: []byte(body), Properties: message.PropertyAppend(properties, lightname.PropertyNames, strings.Join(names, ",")),
 	}
-}
-
-func putRecord(t testing.TB, s *store.Store, rec *message.Record) store.PutResult {
-	t.Helper()
-	return putOK(t, s, rec)
 }

@@ -67,11 +67,17 @@ func unstarted(t testing.TB, opts store.Options) *store.Store {
 	return s
 }
 
+func emptyPair(t *testing.T) (master, slave *store.Store) {
+	master, slave = masterOf(t, 0), follower(t, region.NewMemory())
+	t.Cleanup(func() { assert.NoError(t, errors.Join(slave.Close(), master.Close())) })
+	return master, slave
+}
+
 // expireAll fills the log's file and deletes it and all before it.
 func expireAll(t *testing.T, s *store.Store) {
 	t.Helper()
 	for end := s.LogEnd(); s.MinCommitLogOffset() < end; s.ExpireStep() {
-		putRecord(t, s, &message.Record{Topic: "T", Body: make([]byte, 30<<10)})
+		putOK(t, s, &message.Record{Topic: "T", Body: make([]byte, 30<<10)})
 		require.NoError(t, s.FlushStep())
 	}
 }
@@ -87,10 +93,10 @@ func wantSoundStore(t *testing.T, dir string, sound bool) {
 func TestLight_RecordHasItsOffsets(t *testing.T) {
 	t.Parallel()
 	s := unstarted(t, options(t.TempDir()))
-	putRecord(t, s, lightRecord("P", "first", "%LMQ%b"))
+	putOK(t, s, lightRecord("P", "first", "%LMQ%b"))
 	rec := lightRecord("P", "second", "%LMQ%a", "plain", "%LMQ%b", "%LMQ%a")
 	sent := string(rec.Properties)
-	res := putRecord(t, s, rec)
+	res := putOK(t, s, rec)
 	v, slice, err := s.Read(res.CommitLogOffset, res.Size)
 	require.NoError(t, err)
 	defer slice.Release()
@@ -101,9 +107,9 @@ func TestLight_RecordHasItsOffsets(t *testing.T) {
 		t.Errorf("the topics are %q, with %d light queues", s.QueueTopics(), s.LightCount(""))
 	}
 	q := s.Queues("%LMQ%b")[0]
-	if s.OffsetByTime(q, math.MaxInt64, false) != 2 || q.Search(res.CommitLogOffset) != 1 || !s.UnitsInMemory(q, 0, 32) {
-		t.Error("the view cannot be searched")
-	}
+	assert.Equal(t, s.OffsetByTime(q, math.MaxInt64, false), 2)
+	assert.Equal(t, q.Search(res.CommitLogOffset), 1)
+	assert.True(t, s.UnitsInMemory(q, 0, 32))
 }
 
 func TestLight_Limits(t *testing.T) {
@@ -124,12 +130,11 @@ func TestLight_Limits(t *testing.T) {
 	fill(t, s, 0, 3)
 	require.NoError(t, s.DeleteTopic("T"))
 	mustClose(t, s)
-	meta, err := os.ReadFile(filepath.Join(dir, store.MetaFile))
-	if _, missing := os.Stat(filepath.Join(dir, store.LightDir)); err != nil || missing == nil || strings.Contains(string(meta), "light") {
-		t.Errorf("a store without light queues has their files: %s, %v", meta, err)
-	}
+	assert.False(t, bytes.Contains(readFile(t, filepath.Join(dir, store.MetaFile)), []byte("light")), "the meta file names light queues")
+	_, err := os.Stat(filepath.Join(dir, store.LightDir))
+	assert.ErrorIs(t, err, os.ErrNotExist, "a store without light queues has their directory")
 	s = unstarted(t, options(dir))
-	putRecord(t, s, lightRecord("P", "x", names[1:]...))
+	putOK(t, s, lightRecord("P", "x", names[1:]...))
 	assert.Equal(t, s.LightCount(""), lightname.MaxPerRecord, "queues")
 }
 
@@ -143,7 +148,7 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 	name := func(i int) string { return lightname.OfLite("P", fmt.Sprintf("%05d", i)) }
 	var odd []string
 	for i := range n {
-		putRecord(t, s, lightRecord("P", "x", name(i)))
+		putOK(t, s, lightRecord("P", "x", name(i)))
 		if i%2 == 1 {
 			odd = append(odd, name(i))
 		}
@@ -178,13 +183,11 @@ func TestLight_ManyQueuesAreCheap(t *testing.T) {
 
 func TestLight_NewMasterFinishesADeletion(t *testing.T) {
 	t.Parallel()
-	master, s := masterOf(t, 0), follower(t, region.NewMemory())
-	defer mustClose(t, master)
-	defer mustClose(t, s)
-	putRecord(t, master, lightRecord("P", "old", "%LMQ%$P$old", "%LMQ%plain"))
-	below := putRecord(t, master, lightRecord("P", "new", "%LMQ%$P$new")).CommitLogOffset
-	copyLog(t, s, master, 0)
-	require.NoError(t, errors.Join(s.Confirm(s.LogEnd()), s.DropQueues("P", below)))
+	master, s := emptyPair(t)
+	putOK(t, master, lightRecord("P", "old", "%LMQ%$P$old", "%LMQ%plain"))
+	below := putOK(t, master, lightRecord("P", "new", "%LMQ%$P$new")).CommitLogOffset
+	catchUp(t, s, master)
+	require.NoError(t, s.DropQueues("P", below))
 	wantLight(t, s, "%LMQ%$P$old", "0: old")
 	require.NoError(t, errors.Join(s.Lead(), s.DropQueues("P", below)))
 	wantLight(t, s, "%LMQ%$P$old", "none", "%LMQ%$P$new", "0: new", "%LMQ%plain", "0: old")
@@ -237,7 +240,7 @@ func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
 	opts := options(t.TempDir())
 	s := unstarted(t, opts)
 	for range 500 {
-		putRecord(t, s, lightRecord("P", "old", "%LMQ%a", "%LMQ%b"))
+		putOK(t, s, lightRecord("P", "old", "%LMQ%a", "%LMQ%b"))
 	}
 	require.Value(s.DeleteLight([]string{"%LMQ%b"}, math.MaxInt64))(t)
 	before, _ := s.Light("%LMQ%a")
@@ -249,7 +252,7 @@ func TestLight_EndsOutliveRecordsAndDeadUnitsGo(t *testing.T) {
 	before.Min = 500
 	after, _ := s.Light("%LMQ%a")
 	assert.Equal(t, after, before, "the queue")
-	putRecord(t, s, lightRecord("P", "new", "%LMQ%a", "%LMQ%b"))
+	putOK(t, s, lightRecord("P", "new", "%LMQ%a", "%LMQ%b"))
 	wantLight(t, s, "%LMQ%a", "500: new", "%LMQ%b", "0: new")
 }
 
@@ -258,13 +261,13 @@ func lightStore(t *testing.T) (dir string, born int64) {
 	dir = t.TempDir()
 	s := unstarted(t, options(dir))
 	fill(t, s, 0, 1)
-	born = putRecord(t, s, lightRecord("P", "expired", "%LMQ%a", "%LMQ%gone")).CommitLogOffset
+	born = putOK(t, s, lightRecord("P", "expired", "%LMQ%a", "%LMQ%gone")).CommitLogOffset
 	expireAll(t, s)
-	putRecord(t, s, lightRecord("P", "one", "%LMQ%a", "%LMQ%b", "%LMQ%deleted"))
+	putOK(t, s, lightRecord("P", "one", "%LMQ%a", "%LMQ%b", "%LMQ%deleted"))
 	require.Value(s.DeleteLight([]string{"%LMQ%b", "%LMQ%deleted"}, math.MaxInt64))(t)
-	putRecord(t, s, lightRecord("P", "two", "%LMQ%a", "%LMQ%b"))
+	putOK(t, s, lightRecord("P", "two", "%LMQ%a", "%LMQ%b"))
 	for range 300 { // the last blocks of the table hold only units
-		putRecord(t, s, lightRecord("P", "x", "%LMQ%long"))
+		putOK(t, s, lightRecord("P", "x", "%LMQ%long"))
 	}
 	mustClose(t, s)
 	return dir, born
@@ -333,11 +336,11 @@ func TestLight_BackupWhileItRuns(t *testing.T) {
 		return source
 	}
 	s := unstarted(t, opts)
-	putRecord(t, s, lightRecord("P", "unsaved", "%LMQ%new"))
+	putOK(t, s, lightRecord("P", "unsaved", "%LMQ%new"))
 	snapshot := require.Value(source.Snapshot(s, 1))(t)
 	defer snapshot.Close()
 	for range 700 { // merges replace the files
-		putRecord(t, s, lightRecord("P", "later", "%LMQ%new"))
+		putOK(t, s, lightRecord("P", "later", "%LMQ%new"))
 	}
 	require.NoError(t, errors.Join(s.FlushStep(), s.LightStep(), s.FlushStep(), s.LightStep()))
 	var stream strings.Builder
@@ -373,7 +376,7 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 	disk.full.Store(false)
 	require.NoError(t, s.LightStep())
 	s.CheckSpace()
-	putRecord(t, s, lightRecord("P", "x", name(stored)))
+	putOK(t, s, lightRecord("P", "x", name(stored)))
 	mustClose(t, s)
 	s = unstarted(t, opts)
 	assert.Equal(t, s.LightCount(""), stored+1, "%d of %d queues", s.LightCount(""), stored+1)
@@ -394,12 +397,10 @@ func (d *fullForLight) Open(name string, size int) (region.Region, error) {
 
 func TestLight_RepairGivesTheUnitBack(t *testing.T) {
 	t.Parallel()
-	master, s := masterOf(t, 0), follower(t, region.NewMemory())
-	defer mustClose(t, master)
-	defer mustClose(t, s)
+	master, s := emptyPair(t)
 	var lost store.PutResult
 	for _, body := range []string{"one", "two", "three"} {
-		if res := putRecord(t, master, lightRecord("P", body, "%LMQ%a")); body == "two" {
+		if res := putOK(t, master, lightRecord("P", body, "%LMQ%a")); body == "two" {
 			lost = res
 		}
 	}
@@ -418,8 +419,8 @@ func TestLight_DamageThatItsReaderFindsIsRepaired(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	s := unstarted(t, options(dir))
-	putRecord(t, s, lightRecord("P", "first", "%LMQ%other"))
-	res := putRecord(t, s, lightRecord("P", "intact", "%LMQ%a"))
+	putOK(t, s, lightRecord("P", "first", "%LMQ%other"))
+	res := putOK(t, s, lightRecord("P", "intact", "%LMQ%a"))
 	slice, err := s.Record(res.CommitLogOffset, res.Size)
 	require.NoError(t, err)
 	intact := slices.Clone(slice.Bytes)
@@ -439,8 +440,8 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	s := unstarted(t, options(dir))
 	dead := lightRecord("%DLQ%g", "dead", "%LMQ%b")
 	dead.Properties = message.PropertyAppend(dead.Properties, lightname.PropertyOffsets, "0")
-	letter := putRecord(t, s, dead)
-	last := putRecord(t, s, lightRecord("P", "three", "%LMQ%b", "%LMQ%expired"))
+	letter := putOK(t, s, dead)
+	last := putOK(t, s, lightRecord("P", "three", "%LMQ%b", "%LMQ%expired"))
 	require.NoError(t, s.ExportLight())
 	mustClose(t, s)
 	wantSoundStore(t, dir, true)
@@ -462,7 +463,7 @@ func TestLight_ExportAndReturn(t *testing.T) {
 	s = unstarted(t, options(dir))
 	inside, end := s.LightOffsetFromRocketMQ("%LMQ%b", 2), s.LightOffsetFromRocketMQ("%LMQ%b", 3)
 	assert.True(t, inside == 1 && end == 3, "the groups go on at %d and %d", inside, end)
-	putRecord(t, s, lightRecord("P", "four", "%LMQ%b", "%LMQ%gone"))
+	putOK(t, s, lightRecord("P", "four", "%LMQ%b", "%LMQ%gone"))
 	for range 2 {
 		wantLight(t, s, "%LMQ%a", "1: one two", "%LMQ%b", "0: two three - four", "%LMQ%gone", "1: four", "%LMQ%expired", "none")
 		mustClose(t, s)
@@ -479,8 +480,8 @@ func TestLight_GivenQueuesAreKept(t *testing.T) {
 	opts.LightQueues = map[string]store.LightBounds{"%LMQ%a": {Min: 2, Max: 3}, "%LMQ%x": {Max: 7}, "%LMQ%y": {Max: 7}}
 	mustClose(t, unstarted(t, opts))
 	s := unstarted(t, options(dir))
-	putRecord(t, s, lightRecord("P", "x", "%LMQ%x"))
-	putRecord(t, s, lightRecord("P", "y", "%LMQ%y"))
+	putOK(t, s, lightRecord("P", "x", "%LMQ%x"))
+	putOK(t, s, lightRecord("P", "y", "%LMQ%y"))
 	wantLight(t, s, "%LMQ%a", "2: two", "%LMQ%b", "none", "%LMQ%x", "7: x", "%LMQ%y", "7: y")
 }
 
@@ -505,16 +506,13 @@ func FuzzLight_Properties(f *testing.F) {
 	f.Add([]byte("INNER_MULTI_DISPATCH\x01%LMQ%x\x02INNER_MULTI_DISPATCH\x01%LMQ%a\x01"))
 	f.Add([]byte("INNER_MULTI_QUEUE_OFFSET\x010\x02INNER_MULTI_DISPATCH\x01"))
 	f.Fuzz(func(t *testing.T, properties []byte) {
-		master, s := masterOf(t, 0), follower(t, region.NewMemory())
-		defer mustClose(t, master)
-		defer mustClose(t, s)
+		master, s := emptyPair(t)
 		for range 2 {
 			if res, _ := master.Put(&message.Record{Topic: "P", Body: []byte("x"), Properties: properties[:min(len(properties), 300)]}, nil); !res.OK() {
 				return
 			}
 		}
-		copyLog(t, s, master, 0)
-		require.NoError(t, s.Confirm(s.LogEnd()))
+		catchUp(t, s, master)
 		require.NoError(t, master.EachLight("", "", func(name string, _ store.LightQueue) bool {
 			wantLight(t, master, name, "0: x x")
 			wantLight(t, s, name, "0: x x")

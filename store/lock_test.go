@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -25,12 +24,7 @@ func TestLockShared(t *testing.T) {
 	assert.ErrorIs(t, err, store.ErrLocked, "beside a server")
 	mustClose(t, s)
 	unlock = require.Value(store.LockShared(dir))(t)
-	if s, err := store.Open(options(dir)); !errors.Is(err, store.ErrLocked) {
-		t.Errorf("a server beside a reader: %v", err)
-		if err == nil {
-			mustClose(t, s)
-		}
-	}
+	assert.ErrorIs(t, refusal(options(dir)), store.ErrLocked, "a server beside a reader")
 	unlock()
 	mustClose(t, mustOpen(t, options(dir)))
 }

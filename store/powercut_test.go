@@ -8,6 +8,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"slices"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -90,11 +91,8 @@ type put struct {
 }
 
 func (l ledger) clone() ledger {
-	l.puts = l.puts[:len(l.puts):len(l.puts)]
-	l.delivered = l.delivered[:len(l.delivered):len(l.delivered)]
-	deleted := make(map[string]int64, len(l.deleted))
-	maps.Copy(deleted, l.deleted)
-	l.deleted = deleted
+	l.puts, l.delivered = slices.Clip(l.puts), slices.Clip(l.delivered)
+	l.deleted = maps.Clone(l.deleted)
 	return l
 }
 

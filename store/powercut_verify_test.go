@@ -31,17 +31,10 @@ func (w *workload) verify() error {
 		}
 		w.deleting = ""
 	}
-	if err := w.verifyKept(); err != nil {
-		return err
-	}
-	if err := w.verifyQueues(); err != nil {
-		return err
-	}
-	if err := w.verifyIndex(); err != nil {
-		return err
-	}
-	if err := w.verifyProgress(); err != nil {
-		return err
+	for _, check := range []func() error{w.verifyKept, w.verifyQueues, w.verifyIndex, w.verifyProgress} {
+		if err := check(); err != nil {
+			return err
+		}
 	}
 	if epoch := w.s.Epoch(); w.epoch != 0 && epoch != w.epoch {
 		return fmt.Errorf("the epoch was %d, is %d", w.epoch, epoch)

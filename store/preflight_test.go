@@ -13,6 +13,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -77,8 +78,7 @@ func TestOpen_LogLostAndCheckpointRemoved_KeepsOpening(t *testing.T) {
 	// The second round shows that the refusal is back as soon as there is a log to lose.
 	for range 2 {
 		remove(t, dir, store.CommitLogDir)
-		_, err := store.Open(opts)
-		require.ErrorContains(t, err, "remove the checkpoint")
+		require.ErrorContains(t, refusal(opts), "remove the checkpoint")
 		remove(t, dir, store.CheckpointFile)
 		mustClose(t, openIdle(t, opts))
 		s = mustOpen(t, opts)
@@ -91,8 +91,7 @@ func TestOpen_DirectoryIsAFile_SaysSo(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "file")
 	write(t, filepath.Dir(path), "file", "content")
-	_, err := store.Open(options(path))
-	assert.ErrorContains(t, err, "storePathRootDir="+path+" is a file, want a directory")
+	assert.ErrorContains(t, refusal(options(path)), "storePathRootDir="+path+" is a file, want a directory")
 }
 
 // An empty RocksDB and empty option directories do not prevent Open.
@@ -119,12 +118,7 @@ func TestOpen_SharedDirectory_Warns(t *testing.T) {
 	opts.Log = log
 	mustClose(t, mustOpen(t, opts))
 	mustClose(t, mustOpen(t, opts))
-	var warnings []string
-	for _, e := range hook.AllEntries() {
-		if e.Level <= logrus.WarnLevel {
-			warnings = append(warnings, fmt.Sprintf("%s %v", e.Message, e.Data["files"]))
-		}
-	}
+	warnings := lists.Where(hook.AllEntries(), func(e *logrus.Entry) bool { return e.Level <= logrus.WarnLevel })
 	require.Len(t, warnings, 1)
-	assert.Contains(t, warnings[0], "photo.jpg")
+	assert.Contains(t, fmt.Sprint(warnings[0].Data["files"]), "photo.jpg")
 }

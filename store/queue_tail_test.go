@@ -88,8 +88,7 @@ func readQueues(t testing.TB, s *Store, queues int, each int64) {
 
 func queueDirs(t testing.TB, disk region.FS) int {
 	t.Helper()
-	dirs := require.Value(disk.List(ConsumeQueueDir + "/T"))(t)
-	return len(dirs)
+	return len(require.Value(disk.List(ConsumeQueueDir + "/T"))(t))
 }
 
 func TestTails_ManyQueuesStayWithinTheMappings(t *testing.T) {

@@ -11,8 +11,7 @@ import (
 )
 
 func TestAppendRecords_JoinsNeighboursAndStopsAtDamage(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
+	s, _ := filledStore(t, 0)
 	var units []store.Unit
 	var want []byte
 	for i := range 5 {

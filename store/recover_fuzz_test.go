@@ -16,18 +16,26 @@ import (
 )
 
 // fuzzedStore is a small store that was closed: two log files, queues of several files.
-func fuzzedStore(f *testing.F) (*region.Memory, store.Options) {
+func fuzzedStore(f *testing.F) store.Options {
 	f.Helper()
-	disk := region.NewMemory()
-	opts := options("")
-	opts.Clock, opts.Memory = clock.NewVirtual(1_700_000_000_000), disk
+	opts := memoryOptions(region.NewMemory())
+	opts.Clock = clock.NewVirtual(1_700_000_000_000)
 	opts.MaxMessageSize, opts.CommitLogFileSize, opts.ConsumeQueueFileSize = 4<<10, 70<<10, 30*20
 	opts.MaxHashSlotNum, opts.MaxIndexNum = 16, 100
 	s := openIdle(f, opts)
 	fill(f, s, 0, 200)
 	require.NoError(f, s.DeleteTopic("gone"))
 	mustClose(f, s)
-	return disk, opts
+	return opts
+}
+
+// endedCopy returns the options of a copy of a store, which has ended cleanly or not.
+func endedCopy(t *testing.T, opts store.Options, clean bool) store.Options {
+	opts.Memory = opts.Memory.Crash()
+	if !clean {
+		require.NoError(t, opts.Memory.WriteFile("abort", []byte("1")))
+	}
+	return opts
 }
 
 // filesBelow names the files of a disk, sorted.
@@ -80,22 +88,17 @@ func damage(t *testing.T, disk *region.Memory, script []byte) {
 // FuzzRecover opens damaged stores. Open must terminate, serve only valid records and keep later puts. A second Open
 // must move no end and lose no message; it may correct more units, because it starts from a checkpoint.
 func FuzzRecover(f *testing.F) {
-	base, opts := fuzzedStore(f)
+	base := fuzzedStore(f)
 	f.Add([]byte{0, 0, 0, 0, 7, 4, 1, 2, 3, 4}, true)
 	f.Add([]byte{1, 1, 0, 80, 0, 200}, false)
 	f.Add([]byte{4, 2, 0, 1, 0, 0, 6, 3, 0, 0, 0, 0}, false)
 	f.Add([]byte{3, 0, 0, 0, 9, 3, '9', '9', '9', 0, 1, 0, 200, 0, 255}, true)
 	f.Fuzz(func(t *testing.T, script []byte, clean bool) {
-		opts := opts
-		opts.Memory = base.Crash()
-		if !clean {
-			require.NoError(t, opts.Memory.WriteFile("abort", []byte("1")))
-		}
+		opts := endedCopy(t, base, clean)
 		damage(t, opts.Memory, script)
 		s, err := store.Open(opts)
 		if err != nil {
-			_, err := store.Open(opts)
-			require.Error(t, err, "it was refused, and opened the next time")
+			require.Error(t, refusal(opts), "it was refused, and opened the next time")
 			return
 		}
 		ends, messages := dump(t, s)
@@ -131,9 +134,7 @@ func dump(t *testing.T, s *store.Store) (ends string, messages map[string]bool) 
 			// A damaged record may claim to be far ahead: what lies between is nothing.
 			for at := max(q.Min(), q.Max()-1000); at < q.Max(); at++ {
 				u, ok := q.Unit(at)
-				if !ok {
-					t.Fatalf("unit %d of queue %d in [%d, %d) cannot be read", at, q.QueueID(), q.Min(), q.Max())
-				}
+				require.True(t, ok, "unit %d of queue %d in [%d, %d) cannot be read", at, q.QueueID(), q.Min(), q.Max())
 				if v, slice, err := s.ReadMessage(q, at, u); err == nil {
 					messages[fmt.Sprintf("%s/%d/%d at log offset %d", topic, q.QueueID(), at, v.CommitLogOffset)] = true
 					slice.Release()
@@ -147,25 +148,20 @@ func dump(t *testing.T, s *store.Store) (ends string, messages map[string]bool) 
 // FuzzQueue opens a store, one of whose queue files has any content. What a reader gets from the
 // queue are records or errors, and the other queue is as before.
 func FuzzQueue(f *testing.F) {
-	base, opts := fuzzedStore(f)
+	base := fuzzedStore(f)
 	f.Add(uint8(0), []byte{}, true)
 	f.Add(uint8(1), unit(0, 441), false)
 	f.Add(uint8(3), append(unit(0, 0x7FFFFFFF), unit(441, -1)...), false)
 	f.Fuzz(func(t *testing.T, file uint8, content []byte, clean bool) {
-		opts := opts
-		opts.Memory = base.Crash()
-		if !clean {
-			require.NoError(t, opts.Memory.WriteFile("abort", []byte("1")))
-		}
+		opts := endedCopy(t, base, clean)
 		files := filesBelow(t, opts.Memory, "consumequeue/T/0")
 		b := make([]byte, 30*20)
 		copy(b, content)
 		require.NoError(t, opts.Memory.WriteFile(files[int(file)%len(files)], b))
 		s := openIdle(t, opts)
 		defer mustClose(t, s)
-		if q := s.Queue([]byte("T"), 1); q.Min() != 0 || q.Max() != 100 {
-			t.Errorf("the other queue is [%d, %d)", q.Min(), q.Max())
-		}
+		other := s.Queue([]byte("T"), 1)
+		assert.EqualSlices(t, []int64{other.Min(), other.Max()}, []int64{0, 100}, "the other queue")
 		q, units := s.Queue([]byte("T"), 0), make([]store.Unit, 7)
 		assert.Equal(t, q.Max(), 100, "the queue ends at")
 		for at := q.Min(); at < q.Max(); {

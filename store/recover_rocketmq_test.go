@@ -60,9 +60,7 @@ func TestOpen_ForeignDirectory_DeletedTopicsStayDeleted(t *testing.T) {
 	t.Parallel()
 	for name, clean := range map[string]bool{"stopped": true, "killed": false} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			dir := t.TempDir()
-			s := mustOpen(t, options(dir))
+			s, dir := filledStore(t, 0)
 			for i := range 5 {
 				putBody(t, s, "Gone", fmt.Sprint("gone ", i))
 				putBody(t, s, "Again", fmt.Sprint("first life ", i))
@@ -97,8 +95,7 @@ func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 	for id := range 2 {
 		overwrite(t, filepath.Join(dir, fmt.Sprintf("consumequeue/T/%d/%020d", id, 400*20)), 50*20, make([]byte, 50*20))
 	}
-	s = keepOpen(t, options(dir))
-	verify(t, s, 1000)
+	verify(t, keepOpen(t, options(dir)), 1000)
 }
 
 // TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged breaks a record in the first

@@ -33,8 +33,7 @@ func newLeader(t *testing.T) *leader {
 	l := &leader{t: t, clock: clock.NewVirtual(1000)}
 	opts := options("")
 	opts.Memory, opts.WireClock = region.NewMemory(), l.clock
-	l.Store = mustOpen(t, opts)
-	t.Cleanup(func() { mustClose(t, l.Store) })
+	l.Store = keepOpen(t, opts)
 	return l
 }
 

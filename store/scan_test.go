@@ -13,10 +13,8 @@ import (
 // TestStore_Scan_VisitsEveryRecordAcrossFiles writes several log files and reads from the
 // beginning, from before it, and from a record in the middle.
 func TestStore_Scan_VisitsEveryRecordAcrossFiles(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
 	const n = 1000
-	fill(t, s, 0, n)
+	s, _ := filledStore(t, n)
 	offsets := scan(t, s, -1)
 	require.Equal(t, len(offsets), n)
 	require.Equal(t, offsets[0], 0)

@@ -39,7 +39,6 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	opts.MaxMessageSize = 16 << 10
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 1, false, 20
 	s := started(t, opts)
-	defer s.Close()
 
 	var res PutResult
 	clients := 0
@@ -61,9 +60,8 @@ func TestStore_FullDisk_KeepsRoomForTheBrokersOwnRecords(t *testing.T) {
 	assert.False(t, putTo(s, 0, false).OK(), "a client's record was accepted on a full disk")
 	disk.SetLimit(4 << 20)
 	await.Until(t, "records are accepted again", func() bool { return putTo(s, 0, false).OK() })
-	if st := s.Stats(); st.DiskFull != "" || st.ReserveBytes == 0 {
-		t.Errorf("the reserve is not taken back: %+v", st)
-	}
+	st = s.Stats()
+	assert.True(t, st.DiskFull == "" && st.ReserveBytes != 0, "the reserve is not taken back: %+v", st)
 }
 
 func countRecords(t *testing.T, s *Store) (n int) {
@@ -79,7 +77,6 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	opts, disk := onSmallDisk(4 << 20)
 	opts.Retention.WarnRatio, opts.Retention.ForceEnabled, opts.Retention.IntervalMs = 0.5, false, 20
 	s := started(t, opts)
-	defer s.Close()
 	require.Equal(t, putTo(s, 0, false).Status, PutOK)
 	other := require.Value(disk.Open("other", 3<<20))(t)
 	require.NoError(t, other.Reserve(0, 3<<20))
@@ -132,10 +129,8 @@ func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	require.NoError(t, s.Close())
 
 	s = started(t, opts)
-	defer s.Close()
-	if q := s.Queue([]byte("T"), 0); q.Min() != minUnit || q.Max() != maxUnit {
-		t.Errorf("after a restart the queue is [%d, %d), want [%d, %d)", q.Min(), q.Max(), minUnit, maxUnit)
-	}
+	q = s.Queue([]byte("T"), 0)
+	assert.EqualSlices(t, []int64{q.Min(), q.Max()}, []int64{minUnit, maxUnit}, "the queue after a restart")
 	assert.Equal(t, putTo(s, 0, false).QueueOffset, maxUnit, "the next offset")
 }
 
@@ -146,7 +141,6 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	opts.FlushIntervalMs, opts.FlushThoroughMs = 5, 10
 	opts.Retention.IntervalMs, opts.Retention.ForceRatio, opts.Retention.WarnRatio = 10, 0.5, 1
 	s := started(t, opts)
-	defer s.Close()
 	for range 3000 { // 3 MB: more than the disk holds
 		await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 	}
@@ -207,7 +201,6 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	assert.Error(t, s.Close(), "Close is silent about the checkpoint")
 	disk.full.Store(false)
 	s = started(t, opts)
-	defer s.Close()
 	q := s.Queue([]byte("T"), 0)
 	assert.True(t, q != nil && q.Max() == 2, "records are missing after the start")
 	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })

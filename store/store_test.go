@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"runtime/debug"
 	"strings"
-	"sync"
 	"testing"
 
 	"go.uber.org/goleak"
@@ -71,7 +70,7 @@ func keepOpen(t testing.TB, opts store.Options) *store.Store {
 func filledStore(t *testing.T, n int) (s *store.Store, dir string) {
 	t.Parallel()
 	dir = t.TempDir()
-	s = mustOpen(t, options(dir))
+	s = keepOpen(t, options(dir))
 	fill(t, s, 0, n)
 	return s, dir
 }
@@ -79,6 +78,25 @@ func filledStore(t *testing.T, n int) (s *store.Store, dir string) {
 func mustClose(t testing.TB, s *store.Store) {
 	t.Helper()
 	require.NoError(t, s.Close())
+}
+
+// reopen stops a store, and returns a running one that ends with the test.
+func reopen(t testing.TB, s *store.Store, opts store.Options) *store.Store {
+	t.Helper()
+	mustClose(t, s)
+	return keepOpen(t, opts)
+}
+
+// afterCrash opens what a power cut would leave of a store in memory.
+func afterCrash(t testing.TB, opts store.Options) *store.Store {
+	opts.Memory = opts.Memory.Crash()
+	return keepOpen(t, opts)
+}
+
+// refusal returns why Open fails.
+func refusal(opts store.Options) error {
+	_, err := store.Open(opts)
+	return err
 }
 
 func record(n int) *message.Record {
@@ -146,55 +164,32 @@ func TestStore_SurvivesEveryKindOfEnd(t *testing.T) {
 			s = mustOpen(t, options(dir))
 			verify(t, s, n)
 			fill(t, s, n, 10)
-			mustClose(t, s)
-			s = keepOpen(t, options(dir))
+			s = reopen(t, s, options(dir))
 			verify(t, s, n+10)
 		})
 	}
 }
 
-func TestStore_TornTail_IsCut(t *testing.T) {
-	s, dir := filledStore(t, 9)
-	last, _ := s.Put(record(9), nil)
-	mustClose(t, s)
-	write(t, dir, "abort", "1")
-	overwrite(t, filepath.Join(dir, "commitlog", fmt.Sprintf("%020d", 0)), last.CommitLogOffset+int64(last.Size)-50, make([]byte, 50))
-	s = keepOpen(t, options(dir))
-	verify(t, s, 9)
-	fill(t, s, 9, 1)
-	verify(t, s, 10)
-}
-
 func TestStore_SyncFlush_PublishesOnlyWhatIsDurable(t *testing.T) {
 	t.Parallel()
-	mem := region.NewMemory()
-	opts := options("")
-	opts.Memory, opts.SyncFlush = mem, true
-	s := mustOpen(t, opts)
-	var wg sync.WaitGroup
+	opts := memoryOptions(region.NewMemory())
+	opts.SyncFlush = true
+	s := keepOpen(t, opts)
+	told := make(store.Results, 50)
 	for i := range 50 {
-		wg.Add(1)
 		rec := record(0)
 		rec.QueueID = int32(i % 5)
-		_, pending := s.Put(rec, done(wg.Done))
+		_, pending := s.Put(rec, told)
 		require.True(t, pending, "a put under SYNC_FLUSH did not wait")
 	}
-	wg.Wait()
-	crashed := opts
-	crashed.Memory = mem.Crash()
-	mustClose(t, s)
-	again := keepOpen(t, crashed)
+	await.Until(t, "all answers", func() bool { return len(told) == 50 })
+	again := afterCrash(t, opts)
 	total := lists.Sum(again.Queues("T"), (*store.ConsumeQueue).Max)
 	require.Equal(t, total, 50, "this many of 50 acknowledged records survived the power cut")
 }
 
-type done func()
-
-func (d done) PutDone(store.PutResult) { d() }
-
 func TestStore_Limits(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
+	s, _ := filledStore(t, 0)
 	for name, c := range map[string]struct {
 		change func(*message.Record)
 		want   store.Status
@@ -215,24 +210,11 @@ func TestStore_Limits(t *testing.T) {
 	}
 	opts := options(t.TempDir())
 	opts.MaxMessageSize = 128 << 10
-	_, err := store.Open(opts)
-	assert.Error(t, err, "a message that fits no log file was not refused at start")
-}
-
-func TestStore_Lock(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	s := mustOpen(t, options(dir))
-	_, err := store.Open(options(dir))
-	require.ErrorIs(t, err, store.ErrLocked, "second Open")
-	mustClose(t, s)
-	mustClose(t, mustOpen(t, options(dir)))
+	assert.Error(t, refusal(opts), "a message that fits no log file was not refused at start")
 }
 
 func TestStore_View_RefusesWhatIsNoRecord(t *testing.T) {
-	t.Parallel()
-	s := keepOpen(t, options(t.TempDir()))
-	fill(t, s, 0, 4)
+	s, _ := filledStore(t, 4)
 	second, _ := s.Put(record(4), nil)
 	for _, offset := range []int64{-1, 1, second.CommitLogOffset + 7, 1 << 50} {
 		_, err := s.Record(offset, 0)

@@ -49,8 +49,7 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 			case 1:
 				c.ahead.Add(random.Int64N(30) * minute)
 			case 2:
-				mustClose(t, s)
-				s = mustOpen(t, opts)
+				s = reopen(t, s, opts)
 				require.NoError(t, s.Lead())
 			}
 			rec := record(0)
@@ -70,9 +69,8 @@ func TestTimestamps_SearchesSkipNothingAfterSteps(t *testing.T) {
 			got = slave.OffsetByTime(slave.Queue([]byte("T"), 0), at, false)
 			require.Equal(t, got, want, "seed %d: on the slave the first offset since %d", seed, at)
 			within := slices.DeleteFunc(slices.Clone(stamps), func(stamp int64) bool { return stamp < at || stamp > at+minute })
-			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: math.MaxInt32, Begin: at, End: at + minute})
-			require.Equal(t, len(found.Records), len(within), "seed %d: records in the minute from %d", seed, at)
-			found.Release()
+			offsets := found(s, store.KeyQuery{Topic: "T", Key: "k", MaxNum: math.MaxInt32, Begin: at, End: at + minute})
+			require.Len(t, offsets, len(within), "seed %d: records in the minute from %d", seed, at)
 		}
 		mustClose(t, s)
 		mustClose(t, slave)
@@ -119,9 +117,8 @@ func TestTimestamps_OfAnEarlierVersionAreFoundByWallTime(t *testing.T) {
 			s.Put(record(0), nil)
 			got := s.OffsetByTime(s.Queue([]byte("T"), 0), now-60_000, false)
 			assert.Equal(t, got, 0, "offset %v: a minute ago is offset", offset)
-			found := s.Query(store.KeyQuery{Topic: "T", Key: "k", MaxNum: 1, Begin: now - 60_000, End: now + 60_000})
-			assert.Equal(t, len(found.Records), 1, "offset %v: the key is not found", offset)
-			found.Release()
+			offsets := found(s, store.KeyQuery{Topic: "T", Key: "k", MaxNum: 1, Begin: now - 60_000, End: now + 60_000})
+			assert.Len(t, offsets, 1, "offset %v: the key is not found", offset)
 			mustClose(t, s)
 		}
 	}

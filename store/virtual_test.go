@@ -70,8 +70,7 @@ func TestVirtual_WantsAVirtualClock(t *testing.T) {
 	t.Parallel()
 	opts := options(t.TempDir())
 	opts.Virtual = true
-	_, err := store.Open(opts)
-	require.Error(t, err, "a store of a virtual clock was opened with the real one")
+	require.Error(t, refusal(opts), "a store of a virtual clock was opened with the real one")
 }
 
 // A restart restores the saved virtual time, whether the new clock is earlier or later.

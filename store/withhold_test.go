@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -29,16 +30,19 @@ type stopped struct {
 
 // stoppedStore begins a parallel test.
 func stoppedStore(t *testing.T) stopped {
-	t.Parallel()
-	st := stopped{disk: region.NewMemory()}
-	s := onDisk(t, st.disk)
-	fill(t, s, 0, withheldOf)
-	for i := range withheldOf {
-		u, _ := s.Queue([]byte("T"), int32(i%2)).Unit(int64(i / 2))
-		st.units = append(st.units, u)
-	}
+	s, disk := filledDisk(t, withheldOf)
+	units := lists.Of(withheldOf, func(i int) store.Unit { return unitOfRecord(s, i) })
 	mustClose(t, s)
-	return st
+	return stopped{disk, units}
+}
+
+// filledDisk begins a parallel test with an idle store of n records.
+func filledDisk(t *testing.T, n int) (*store.Store, *region.Memory) {
+	t.Parallel()
+	disk := region.NewMemory()
+	s := onDisk(t, disk)
+	fill(t, s, 0, n)
+	return s, disk
 }
 
 func onDisk(t *testing.T, disk *region.Memory) *store.Store {
@@ -164,7 +168,7 @@ func TestDamagedUnit_IsCorrected(t *testing.T) {
 		scrubbed, read := onDisk(t, disk.Killed()), onDisk(t, disk)
 		assert.Len(t, unserved(t, read), 0, "damage %d", n)
 		report := scrubAll(t, scrubbed)
-		u, _ := scrubbed.Queue([]byte("T"), 0).Unit(2)
+		u := unitOfRecord(scrubbed, 4)
 		assert.True(t, u == base.units[4] && report.Repaired == 1 && len(report.List) == 0, "damage %d: the scrub left %+v: %+v", n, u, report)
 	}
 }
@@ -191,23 +195,18 @@ func TestDamagedRecord_IsCopiedAsDamage(t *testing.T) {
 }
 
 func TestDamageAfterTheCheckpoint_CutsNothing(t *testing.T) {
-	t.Parallel()
-	disk := region.NewMemory()
-	s := onDisk(t, disk)
-	fill(t, s, 0, withheldOf)
+	_, disk := filledDisk(t, withheldOf)
 	disk = disk.Killed()
 	flipLog(t, disk, 100, 1)
-	s = onDisk(t, disk)
+	s := onDisk(t, disk)
 	assert.EqualSlices(t, unserved(t, s), []int{0})
 	assert.Len(t, s.Damages().List, 1)
 }
 
 // killedStore is stoppedStore without a checkpoint.
 func killedStore(t *testing.T) stopped {
-	st := stopped{disk: region.NewMemory(), units: stoppedStore(t).units}
-	fill(t, onDisk(t, st.disk), 0, withheldOf)
-	st.disk = st.disk.Killed()
-	return st
+	s, disk := filledDisk(t, withheldOf)
+	return stopped{disk.Killed(), lists.Of(withheldOf, func(i int) store.Unit { return unitOfRecord(s, i) })}
 }
 
 func TestDamagedHeaderAfterAKill_CostsOneRecord(t *testing.T) {
@@ -312,19 +311,14 @@ func TestOwnRecords_AreCheckedOnlyWhereItIsCheap(t *testing.T) {
 		t.Error("a pull would serve known damage")
 	}
 	u, _ = q.Unit(1)
-	if n := testing.AllocsPerRun(10, func() {
+	assert.Equal(t, testing.AllocsPerRun(10, func() {
 		slice, _ := s.Message(q, 1, u)
 		slice.Release()
-	}); n > 0 {
-		t.Errorf("a checked read allocates %v times", n)
-	}
+	}), 0, "allocations of a checked read")
 }
 
 func TestRecord_TellsADamagedRecordFromADamagedReference(t *testing.T) {
-	t.Parallel()
-	disk := region.NewMemory()
-	s := onDisk(t, disk)
-	fill(t, s, 0, 4)
+	s, disk := filledDisk(t, 4)
 	u, _ := s.Queue([]byte("T"), 1).Unit(0)
 	for _, wrong := range []store.Unit{{CommitLogOffset: u.CommitLogOffset + 8, Size: u.Size}, {CommitLogOffset: u.CommitLogOffset, Size: u.Size + 8}} {
 		_, err := s.Record(wrong.CommitLogOffset, wrong.Size)
@@ -349,9 +343,7 @@ func TestScrub_RestoresTheEndOfAFile(t *testing.T) {
 }
 
 func TestDamages_SayWhenTheListIsFull(t *testing.T) {
-	t.Parallel()
-	disk := region.NewMemory()
-	s := onDisk(t, disk)
+	s, disk := filledDisk(t, 0)
 	for i := range 1001 {
 		r := s.Damages()
 		require.Equal(t, r.Full(), i == 1000, "with %d damaged records the list is full", i)
