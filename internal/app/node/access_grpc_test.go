@@ -141,10 +141,7 @@ func TestAccess_GRPCSignatures(t *testing.T) {
 func TestAccess_ProxyLendsNoRights(t *testing.T) {
 	g := startGuarded(t, node.Config{}, protection...)
 	g.addUser("app", "Topic:T=Pub")
-	sends := func(through guarded) bool {
-		const request = "messages{" + onT + `system_properties{message_id:"1" message_type:NORMAL} body:"x"}`
-		return through.rpc("SendMessage", request, append(signedBy("app"), "x-mq-client-id", "c")).Code == v2.Code_OK
-	}
+	sends := func(through guarded) bool { return through.sendByGRPC("app") == v2.Code_OK }
 	alone := g.startProxy(protection...)
 	await.Until(t, "sends through both ports", func() bool { return sends(g) && sends(alone) })
 	inner := protection[3]

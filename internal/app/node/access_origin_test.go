@@ -4,8 +4,6 @@ import (
 	"bytes"
 	"compress/zlib"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -32,8 +31,12 @@ func (g guarded) deny(user, topic, action string) {
 // put sends a message and returns its log offset.
 func (g guarded) put(user, fields, body string) int64 {
 	g.t.Helper()
-	id, _ := g.want(0, user, remoting.SendMessageV2, fields, body).Ext.Get("msgId")
-	_, offset, err := message.ParseOffsetID(string(id))
+	return g.offsetOf(g.want(0, user, remoting.SendMessageV2, fields, body))
+}
+
+func (g guarded) offsetOf(sent *remoting.Command) int64 {
+	g.t.Helper()
+	_, offset, err := message.ParseOffsetID(fieldOf(sent, "msgId"))
 	require.NoError(g.t, err)
 	return offset
 }
@@ -136,8 +139,7 @@ func TestOrigin_AMadeUpNameIsNoLabel(t *testing.T) {
 	g.giveUp(g.put("", withProperties("%RETRY%G", "RETRY_TOPIC=madeup2"), "x"))
 	g.callAt(g.BrokerAddr(), "", remoting.PullMessage, pullFields("G", "%LMQ%$madeup3$a"), "")
 	g.callAt(g.BrokerAddr(), "", remoting.UpdateConsumerOffset, "consumerGroup=G topic=madeup4 queueId=0 commitOffset=1", "")
-	_, scraped := ask(g.HTTPAddr(), "/metrics")
-	for line := range strings.Lines(scraped) {
+	for line := range strings.Lines(g.page("/metrics")) {
 		assert.False(t, strings.Contains(line, "madeup"), line)
 	}
 }
@@ -228,9 +230,8 @@ func TestOrigin_ADenyHidesTheNamesOfLiteTopics(t *testing.T) {
 }
 
 func TestOrigin_ADenyOfPlainACLHoldsOverGRPC(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "acl.yml")
 	const rest = ", defaultTopicPerm: PUB|SUB, defaultGroupPerm: SUB, secretKey: " + password + "}"
-	require.NoError(t, os.WriteFile(file, []byte("accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]"), 0o600))
+	file := fixture.File(t, "acl.yml", "accounts: [{accessKey: allowed"+rest+", {accessKey: limited, topicPerms: [S=DENY]"+rest+"]")
 	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file, "grpcClientConsumerMinLongPollingTimeoutMillis=0")
 	g.put("allowed", withProperties("%RETRY%G", "RETRY_TOPIC=S;UNIQ_KEY=a")+" j=99", "x")
 	for user, want := range map[string]v2.Code{"allowed": v2.Code_OK, "limited": v2.Code_MESSAGE_NOT_FOUND} {

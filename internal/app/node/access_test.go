@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -20,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -84,12 +84,8 @@ func (g guarded) logged(text string) (n int) {
 // callAt sends "key=value" fields as a user, unsigned for "".
 func (g guarded) callAt(addr, user string, code int32, fields, body string) *remoting.Command {
 	g.t.Helper()
-	var d client.Dialer
-	if user != "" {
-		d.AccessKey, d.Key = user, signature.NewKey(password)
-	}
 	ctx := await.Deadline(g.t)
-	conn := require.Value(d.Dial(ctx, addr))(g.t)
+	conn := require.Value(dialerAs(user).Dial(ctx, addr))(g.t)
 	defer conn.Close()
 	return require.Value(conn.Exchange(ctx, code, extOf(fields), []byte(body)))(g.t)
 }
@@ -168,9 +164,8 @@ func TestAccess_ChangesActAtOnceAndRefusalsShow(t *testing.T) {
 	for range 3 {
 		g.want(16, "app", remoting.SendMessageV2, sendFields("T"), "x")
 	}
-	_, figures := ask(g.HTTPAddr(), "/metrics")
 	assert.Equal(t, g.logged("acl grant 'app' Pub 'Topic:T'"), 1, "logged refusals")
-	assert.Contains(t, figures, `_refused_total{reason="no_permission"} 3`)
+	assert.Contains(t, g.page("/metrics"), `_refused_total{reason="no_permission"} 3`)
 }
 
 func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {
@@ -178,9 +173,7 @@ func TestAccess_PutTopicNeedsOnlyCreate(t *testing.T) {
 	g.addUser("blind", "Topic:blind=Create")
 	g.addUser("owner", "Topic:owner=All")
 	for _, user := range []string{"blind", "owner"} {
-		dialer := client.Dialer{AccessKey: user, Key: signature.NewKey(password)}
-		c := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
-		defer c.Close()
+		c := adminAs(t, user, g.NameServerAddr())
 		require.NoError(t, c.CreateTopic(t.Context(), user, 16, ""))
 		require.NoError(t, c.CreateTopic(t.Context(), user, 3, ""))
 		require.NoError(t, c.CreateTopic(t.Context(), user, 0, "DELAY"))
@@ -195,9 +188,7 @@ func TestAccess_StoredMessagesCountForTheirOwnTopic(t *testing.T) {
 	for fields, want := range map[string]int32{
 		"T": 0, "T i=DELAY\x0118\x02": 0, "U": 16, "U i=REAL_TOPIC\x01T\x02": 16, "U i=DELAY\x0118\x02REAL_TOPIC\x01T\x02": 16,
 	} {
-		id, _ := g.want(0, "root", remoting.SendMessageV2, sendFields(fields), "x").Ext.Get("msgId")
-		_, offset, _ := message.ParseOffsetID(string(id))
-		named := fmt.Sprint("topic=T originTopic=T group=G delayLevel=18 offset=", offset)
+		named := fmt.Sprint("topic=T originTopic=T group=G delayLevel=18 offset=", g.put("root", sendFields(fields), "x"))
 		g.want(want, "app", remoting.ViewMessageByID, named, "")
 		g.want(want, "app", remoting.ConsumerSendMsgBack, named, "")
 	}
@@ -275,8 +266,7 @@ func TestAccess_HTTP(t *testing.T) {
 func TestAccess_PlainACLReloads(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "acl.yml")
 	write := func(perms string) {
-		content := "accounts: [{accessKey: account, secretKey: " + password + ", topicPerms: [" + perms + "]}]"
-		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
+		fixture.Write(t, file, "accounts: [{accessKey: account, secretKey: "+password+", topicPerms: ["+perms+"]}]")
 	}
 	write("T=PUB")
 	g := startGuarded(t, node.Config{}, "aclEnable=true", "rocketmq.acl.plain.file="+file)
@@ -295,4 +285,19 @@ func TestAccess_PlainACLReloads(t *testing.T) {
 	g = startGuarded(t, node.Config{}, protection[0], protection[1], "migrateAuthFromV1Enabled=true", "rocketmq.acl.plain.file="+file)
 	g.want(16, "account", remoting.SendMessageV2, sendFields("T"), "x")
 	g.want(0, "account", remoting.SendMessageV2, sendFields("U"), "x")
+}
+
+// dialerAs signs as a user, or not at all for "".
+func dialerAs(user string) client.Dialer {
+	if user == "" {
+		return client.Dialer{}
+	}
+	return client.Dialer{AccessKey: user, Key: signature.NewKey(password)}
+}
+
+// adminAs returns an operator's client that ends with the test.
+func adminAs(t *testing.T, user string, nameServers ...string) *admin.Client {
+	c := admin.New(admin.Options{NameServers: nameServers, Timeout: await.Patience, Dialer: dialerAs(user)})
+	t.Cleanup(func() { c.Close() })
+	return c
 }

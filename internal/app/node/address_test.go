@@ -20,9 +20,8 @@ func TestAdvertise(t *testing.T) {
 	}
 	got := a.to(netip.MustParseAddr("172.17.0.2"), netip.MustParseAddr("192.0.2.7"))
 	assert.Equal(t, got, "broker:10911", "a client that reached 172.17.0.2 is told")
-	if a, err := parseAdvertise(""); err != nil || a.to(netip.IPv6Loopback(), netip.IPv6Loopback()) != "" {
-		t.Errorf("nothing: %+v, %v", a, err)
-	}
+	a = require.Value(parseAdvertise(""))(t)
+	assert.Equal(t, a.to(netip.IPv6Loopback(), netip.IPv6Loopback()), "", "nothing")
 	for _, bad := range []string{"host", "host:0", "host:70000", ":10911", "net=host:1", "10.0.0.0/99=host:1", "10.0.0.1=host"} {
 		assert.ErrorContains(t, rig.Err(parseAdvertise(bad)), "advertise=", bad)
 	}

@@ -72,9 +72,7 @@ func TestAdmission_KnowsEveryCodeAndTopic(t *testing.T) {
 	known := slices.Concat(storingCodes, continuingCodes, messagelessCodes)
 	for _, route := range g.Control().Broker().Router().Routes() {
 		writes := route.Does.Refusal() != remoting.Success && route.Does != remoting.Administers && route.Does != remoting.ChangesShared
-		if writes && !slices.Contains(known, route.Code) {
-			t.Errorf("add %s (%d) to one of the lists of codes in this file", route.Name, route.Code)
-		}
+		assert.False(t, writes && !slices.Contains(known, route.Code), "add %s (%d) to one of the lists of codes in this file", route.Name, route.Code)
 	}
 	constant := regexp.MustCompile(`(?m)^(?:const |\t)(?:[Tt]opic[A-Z]|Rocks|Checkpoint)\w* += "(.+?)"`)
 	for _, pattern := range []string{"../../../message/*.go", "../../model/topicname/topicname.go"} {

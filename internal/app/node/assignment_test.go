@@ -15,20 +15,16 @@ func TestAssignment_OfTwoBrokers(t *testing.T) {
 	defer first.Close(t.Context())
 	second := start(t, t.TempDir(), "brokerName=broker-b", "namesrvAddr="+first.NameServerAddr())
 	defer second.Close(t.Context())
-	for _, addr := range []string{first.BrokerAddr(), second.BrokerAddr()} {
-		call(t, addr, remoting.UpdateAndCreateTopic, map[string]string{
-			"topic": "shared", "defaultTopic": "TBW102", "readQueueNums": "1", "writeQueueNums": "1", "perm": "6", "topicFilterType": "SINGLE_TAG",
-			"topicSysFlag": "0", "order": "false",
-		}, "")
+	for _, g := range []guarded{first, second} {
+		g.putTopic("shared", 1, "perm=6")
 	}
 	const body = `{"clientId":"c","consumerGroup":"g","messageModel":"BROADCASTING","strategyName":"AVG","topic":"shared"}`
-	for _, addr := range []string{first.BrokerAddr(), second.BrokerAddr()} {
+	for _, g := range []guarded{first, second} {
 		var answer string
-		await.Until(t, "both brokers are known at "+addr, func() bool {
-			answer = string(call(t, addr, remoting.QueryAssignment, nil, body).Body)
+		await.Until(t, "both brokers are known at "+g.BrokerAddr(), func() bool {
+			answer = string(g.want(0, "", remoting.QueryAssignment, "", body).Body)
 			return strings.Contains(answer, `"broker-a"`) && strings.Contains(answer, `"broker-b"`)
 		})
-		n := strings.Count(answer, `"messageQueue":`)
-		assert.True(t, n == 2 && strings.Contains(answer, `"broker-b"`), "%s", answer)
+		assert.Equal(t, strings.Count(answer, `"messageQueue":`), 2, answer)
 	}
 }

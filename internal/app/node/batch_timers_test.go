@@ -40,8 +40,7 @@ func TestAutoBatch_KeepsTheOrderOfItsQueueAndPaysOnce(t *testing.T) {
 		"5;TIMER_DELAY_MS=0", "spread;TIMER_DELAY_MS=0;WMQ_SPREAD=1h", "6;__STARTDELIVERTIME=0", "7", "series;WMQ_REPEAT=@daily")
 	assert.Equal(t, fieldOf(reply, "queueOffset"), "1", "Java adds each message's position to this offset")
 	assert.Equal(t, fieldOf(reply, "recallHandle"), "")
-	stored := lists.Map(require.Value(g.Control().Messages("T"))(t), func(m control.Message) string { return string(m.Body) })
-	assert.Equal(t, strings.Join(stored, ""), "01234567")
+	assert.Equal(t, strings.Join(g.bodiesOf("T"), ""), "01234567")
 	pending := lists.Map(require.Value(g.Control().Pending(t.Context()))(t), func(p control.Pending) string { return string(p.Body) })
 	assert.EqualSlices(t, slices.Sorted(slices.Values(pending)), []string{"series", "spread"})
 

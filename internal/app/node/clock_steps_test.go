@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -11,13 +10,11 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
-	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/control"
-	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -46,16 +43,9 @@ func (c *wallClient) wantWithin(what string, got, since int64) {
 
 func (c *wallClient) call(code int32, body string, fields ...string) *remoting.Command {
 	c.t.Helper()
-	header := make(map[string]string)
-	for i := 0; i < len(fields); i += 2 {
-		header[fields[i]] = fields[i+1]
-	}
-	return call(c.t, c.BrokerAddr(), code, header, body)
-}
-
-func field(reply *remoting.Command, name string) string {
-	text, _ := reply.Ext.Get(name)
-	return string(text)
+	conn := dial(c.t, c.BrokerAddr())
+	defer conn.Close()
+	return require.Value(conn.Call(await.Deadline(c.t), code, headers.Fields(fields...), []byte(body)))(c.t)
 }
 
 func number(text string) int64 {
@@ -97,7 +87,7 @@ func (c *wallClient) searches() {
 	c.wantWithin("the store timestamp", c.stored("Plain", key).StoreMs, since)
 	from, to := fmt.Sprint(since), fmt.Sprint(c.wall.millis())
 	found := c.call(remoting.SearchOffsetByTimestamp, "", "topic", "Plain", "queueId", "0", "timestamp", from)
-	got, want := number(field(found, "offset")), number(field(sent, "queueOffset"))
+	got, want := number(fieldOf(found, "offset")), number(fieldOf(sent, "queueOffset"))
 	require.AtMost(c.t, got, want, "a search by time skips an offset")
 	c.call(remoting.QueryMessage, "", "topic", "Plain", "key", key, "maxNum", "1", "beginTimestamp", from, "endTimestamp", to)
 }
@@ -114,12 +104,12 @@ func (c *wallClient) pops(order bool) {
 			"initMode", "0", "order", fmt.Sprint(order))
 	}
 	first := pop(60_000)
-	c.wantWithin("the pop time", number(field(first, "popTime")), since)
-	handle := fmt.Sprintf("0 %s 60000 %s 0 broker-a 0 0", field(first, "popTime"), field(first, "reviveQid"))
+	c.wantWithin("the pop time", number(fieldOf(first, "popTime")), since)
+	handle := fmt.Sprintf("0 %s 60000 %s 0 broker-a 0 0", fieldOf(first, "popTime"), fieldOf(first, "reviveQid"))
 	changed := c.call(remoting.ChangeMessageInvisibleTime, "", "consumerGroup", topic, "topic", topic, "queueId", "0",
 		"extraInfo", handle, "offset", "0", "invisibleTime", fmt.Sprint(invisibleMs))
 	c.wantWithin("the end of the invisible time",
-		number(field(changed, "popTime"))+number(field(changed, "invisibleTime"))-invisibleMs, since)
+		number(fieldOf(changed, "popTime"))+number(fieldOf(changed, "invisibleTime"))-invisibleMs, since)
 	pop(invisibleMs)
 	pop(60_000)
 	require.AtLeast(c.t, time.Since(began), 2*(invisibleMs-1)*time.Millisecond, "two invisible times")
@@ -147,7 +137,7 @@ type farDelay struct {
 func (c *wallClient) sendFar(property string) farDelay {
 	far := farDelay{before: time.Now()}
 	key, reply := c.send("Far", property)
-	far.key, far.recallHandle, far.after = key, field(reply, "recallHandle"), time.Now()
+	far.key, far.recallHandle, far.after = key, fieldOf(reply, "recallHandle"), time.Now()
 	return far
 }
 
@@ -216,10 +206,8 @@ func TestWallClockSteps_ClientsSeeWallTime(t *testing.T) {
 				c.cancels(timer, random.IntN(2) == 0)
 				level, timer = c.sendFar("DELAY=1"), c.sendFar("TIMER_DELAY_SEC=3600")
 			}
-			messages, _ := c.Control().Messages("Far")
-			assert.Equal(t, len(messages), 0, "messages came early")
-			messages, _ = c.Control().Messages("Due")
-			assert.Equal(t, len(messages), 12, "this many of 12 short delays were delivered")
+			assert.Len(t, c.bodiesOf("Far"), 0, "messages came early")
+			assert.Len(t, c.bodiesOf("Due"), 12, "this many of 12 short delays were delivered")
 		})
 	}
 }
@@ -247,8 +235,7 @@ func TestWallClockSteps_SlaveTakesOver(t *testing.T) {
 			slave.searches()
 			slave.pops(false)
 			slave.delays()
-			messages, _ := slave.Control().Messages("Due")
-			assert.Equal(t, len(messages), 6, "this many of 6 short delays were delivered")
+			assert.Len(t, slave.bodiesOf("Due"), 6, "this many of 6 short delays were delivered")
 		})
 	}
 }
@@ -279,54 +266,22 @@ func TestWallClockSteps_ChangeNoDelay(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			var stepped atomic.Int64
-			dir := t.TempDir()
-			run := func() *node.Instance {
-				return startStepped(t, dir, func() time.Time { return time.Now().Add(time.Duration(stepped.Load())) })
-			}
-			i := run()
+			wall := new(steppedWall)
+			m := startMemberWith(t, wall.now, "messageDelayLevel=2s 4s")
 			began := time.Now()
-			sendDelayed(t, i.BrokerAddr(), "1")
-			sendDelayed(t, i.BrokerAddr(), "2")
+			m.sendWith("T", "short", "DELAY=1")
+			m.sendWith("T", "long", "DELAY=2")
 
-			stepped.Store(int64(step))
-			awaitDelivered(t, i.BrokerAddr(), 1)
+			// The limit of each wait is far from any delay and nearer than any step.
+			wall.ahead.Store(int64(step))
+			m.awaitBodies("short")
 			assert.AtLeast(t, time.Since(began), 2*time.Second, "a delay of 2 s ended after")
-			require.NoError(t, i.Close(context.Background()))
-			stepped.Store(2 * int64(step))
-			i = run()
-			awaitDelivered(t, i.BrokerAddr(), 2)
+			m.stop()
+
+			wall.ahead.Store(2 * int64(step))
+			m.start()
+			m.awaitBodies("short", "long")
 			assert.AtLeast(t, time.Since(began), 4*time.Second, "a delay of 4 s ended after")
-			require.NoError(t, i.Close(context.Background()))
 		})
 	}
-}
-
-func startStepped(t *testing.T, dir string, wall func() time.Time) *node.Instance {
-	t.Helper()
-	cfg := config.Default()
-	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
-	cfg.MessageDelayLevel = "2s 4s"
-	start := node.Config{Config: cfg, Log: testlog.Quiet()}
-	start.SetWall(wall)
-	return require.Value(node.Start(t.Context(), start))(t)
-}
-
-func sendDelayed(t *testing.T, addr, level string) {
-	t.Helper()
-	reply := call(t, addr, remoting.SendMessageV2, map[string]string{
-		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": "DELAY\x01" + level + "\x02", "j": "0", "k": "false", "m": "false",
-	}, "level "+level)
-	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
-}
-
-// awaitDelivered waits until queue 0 of topic T ends at end. The limit is far from any delay and
-// nearer than any step.
-func awaitDelivered(t *testing.T, addr string, end int) {
-	t.Helper()
-	await.Until(t, fmt.Sprintf("%d messages are delivered", end), func() bool {
-		reply := call(t, addr, remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-		got, _ := reply.Ext.Get("offset")
-		return string(got) == string(rune('0'+end))
-	})
 }

@@ -19,9 +19,10 @@ import (
 )
 
 // page returns the answer to a GET.
-func (o operated) page(path string) string {
-	status, page := ask(o.HTTPAddr(), path)
-	require.Equal(o, status, http.StatusOK, page)
+func (g guarded) page(path string) string {
+	g.t.Helper()
+	status, page := ask(g.HTTPAddr(), path)
+	require.Equal(g.t, status, http.StatusOK, page)
 	return page
 }
 
@@ -31,15 +32,11 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	calllimit.Raise(await.Request) // a search that runs out of time shows fewer rows
 	defer calllimit.Raise(0)
 	o := operate(t)
-	encoder := require.Value(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(o)
+	encoder := require.Value(zstd.NewWriter(nil, zstd.WithWindowSize(1<<17)))(t)
 	body := encoder.EncodeAll(append(bytes.Repeat([]byte("order "), bodyBytes/6), "last"...), nil)
 	for range messages {
 		for _, properties := range []string{"KEYS\x01k\x02", "TIMER_DELAY_SEC\x013600\x02"} {
-			fields := map[string]string{
-				"a": "p", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "513", "g": "1", "h": "0", "i": properties,
-			}
-			reply := call(t, o.BrokerAddr(), remoting.SendMessageV2, fields, string(body))
-			require.Equal(t, reply.Code, remoting.Success, reply.Remark)
+			o.want(0, "", remoting.SendMessageV2, "a=p b=T c=TBW102 d=1 e=0 f=513 g=1 h=0 i="+properties, string(body))
 		}
 	}
 	for _, query := range []string{"", "&key=k", "&text=last"} {
@@ -53,17 +50,15 @@ func TestLists_DecompressWithinABound(t *testing.T) {
 	assert.Equal(t, strings.Count(o.page("/console/delays?topic=T&span=1d"), `"excerpt">order order`), control.MaxPageBytes/bodyBytes+1)
 
 	const fitting = 32 << 20 / bodyBytes
-	found := require.Value(o.admin.WithKey(t.Context(), "T", "k"))(o)
-	stored := require.Value(o.Control().Messages("T"))(o)
-	pending := require.Value(o.Control().Pending(t.Context()))(o)
+	found := require.Value(o.admin.WithKey(t.Context(), "T", "k"))(t)
+	stored := require.Value(o.Control().Messages("T"))(t)
+	pending := require.Value(o.Control().Pending(t.Context()))(t)
 	for i, want := range map[int]string{fitting - 1: "", fitting: "ZSTD"} {
-		if a, b, c := found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed; a != want || b != want || c != want {
-			t.Errorf("message %d: got %q, %q and %q, want %q", i, a, b, c, want)
-		}
+		assert.EqualSlices(t, []string{found[i].Compressed, stored[10+i].Compressed, pending[i].Compressed}, []string{want, want, want}, i)
 	}
 	_, err := o.admin.Last(t.Context(), &admin.Tail{Topic: "T", Last: 2 * fitting}, func(m *admin.Message) error {
 		assert.True(t, bytes.HasSuffix(m.Body, []byte("order last")), "the tail shows %d bytes of %s", len(m.Body), m.Compressed)
 		return nil
 	})
-	require.NoError(o, err)
+	require.NoError(t, err)
 }

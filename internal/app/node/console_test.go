@@ -100,10 +100,8 @@ func TestConsole_Users(t *testing.T) {
 	for path, status := range map[string]int{
 		"topic?topic=T": 200, "delays?topic=T": 200, "named?topic=T": 200, "transactions": 200, "message?id=" + id: 403,
 	} {
-		if strings.Contains(g.visit(visit{"GET " + path, viewer, "", status}), secret) ||
-			!strings.Contains(g.visit(visit{"GET " + path, reader, "", 200}), secret) {
-			t.Errorf("%s does not follow Sub on the topic", path)
-		}
+		assert.False(t, strings.Contains(g.visit(visit{"GET " + path, viewer, "", status}), secret), "%s without Sub on the topic", path)
+		assert.Contains(t, g.visit(visit{"GET " + path, reader, "", 200}), secret, path)
 	}
 	for _, v := range []visit{
 		{"GET topics", "", "", 401}, {"GET topics", "root:wrong", "", 401}, {"GET topics", "app:" + password, "", 403},
@@ -257,8 +255,7 @@ func (g guarded) pagedThrough(first, field, pattern string) (counts []int, disti
 
 func TestConsole_LongListsHavePages(t *testing.T) {
 	g := startGuarded(t, node.Config{})
-	g.want(remoting.Success, "", remoting.UpdateAndCreateTopic,
-		"topic=T defaultTopic=TBW102 readQueueNums=120 writeQueueNums=120 perm=6 topicFilterType=SINGLE_TAG topicSysFlag=0 order=false", "")
+	g.putTopic("T", 120, "perm=6")
 	sent := g.produce(control.Produce{Topic: "T", Body: []byte("x")})
 	g.addReaders(0, 120)
 	for _, c := range []struct{ page, field, row string }{
@@ -267,9 +264,8 @@ func TestConsole_LongListsHavePages(t *testing.T) {
 		{"message?id=" + sent.MsgID, "after", `>reader\d+<`},
 		{"reset?group=reader000&topic=T&target=end", "after", `<td>\d+</td><td class="n">`},
 	} {
-		if counts, distinct := g.pagedThrough(c.page, c.field, c.row); fmt.Sprint(counts) != "[50 50 20]" || distinct != 120 {
-			t.Errorf("%s by %s: pages of %v rows, %d distinct", c.page, c.field, counts, distinct)
-		}
+		counts, distinct := g.pagedThrough(c.page, c.field, c.row)
+		assert.Equal(t, fmt.Sprint(counts, distinct), "[50 50 20] 120", "%s by %s: the rows of each page, and distinct ones", c.page, c.field)
 	}
 	g.visit(visit{"GET topic?topic=T&groups=x", "", "", 400})
 }
@@ -288,10 +284,7 @@ func TestConsole_AMessageFetchesTheTableOfGroupsOnce(t *testing.T) {
 
 func TestMetrics_LeaveOutIdleTopicsOnRequest(t *testing.T) {
 	g := startGuarded(t, node.Config{}, "metricsIdleSeconds=1")
-	shown := func() bool {
-		_, scraped := ask(g.HTTPAddr(), "/metrics")
-		return strings.Contains(scraped, `topic="Quiet"`)
-	}
+	shown := func() bool { return strings.Contains(g.page("/metrics"), `topic="Quiet"`) }
 	for range 2 {
 		g.produce(control.Produce{Topic: "Quiet", Body: []byte("x")})
 		await.Until(t, "the topic is shown", shown)

@@ -65,8 +65,7 @@ func (g guarded) pulled(topic string) (bodies []string) {
 		reply := g.ask(remoting.PullMessage, "consumerGroup=G queueId=0 maxMsgNums=32 sysFlag=4 commitOffset=0 "+
 			"suspendTimeoutMillis=0 subscription=* subVersion=0 topic="+topic+" queueOffset="+at)
 		bodies = append(bodies, lists.Map(rig.Records(reply.Body), rig.Body)...)
-		next, _ := reply.Ext.Get("nextBeginOffset")
-		at = string(next)
+		at = fieldOf(reply, "nextBeginOffset")
 		return reply.Code != 0 && reply.Code != remoting.PullRetryImmediately && reply.Code != remoting.PullOffsetMoved
 	})
 	return bodies
@@ -151,8 +150,7 @@ func TestDamage_IsRepairedFromAReplica(t *testing.T) {
 
 func TestDamage_IsRepairedInAControllersGroup(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
-	third := join(t, controller.ControllerAddr(), "namesrvAddr="+master.NameServerAddr())
-	third.awaitFollowing(master)
+	master.addFollower(controller.ControllerAddr(), "namesrvAddr="+master.NameServerAddr())
 	for _, m := range []*member{slave, master} {
 		flipNear(t, m.dir, "first", 0)
 		m.scrubbed()
@@ -161,22 +159,21 @@ func TestDamage_IsRepairedInAControllersGroup(t *testing.T) {
 	master.wantPulled("T", "first")
 }
 
+func loseLog(m *member) {
+	m.stop()
+	fixture.Write(m.t, filepath.Join(m.dir, firstLogFile), string(make([]byte, 1<<20)))
+	m.start()
+}
+
 func TestDamage_ALostEndOfTheLogIsNamed(t *testing.T) {
 	m := startFirstMember(t)
 	m.send("first")
-	m.stop()
-	require.NoError(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
-	m.start()
+	loseLog(m)
 	wantDegraded(t, m.Health().Parts["damage"], "missing at the start")
 }
 
 // Under a controller every broker starts as a replica.
 func TestDamage_ALostEndIsNamedUnlessAMasterReplacesIt(t *testing.T) {
-	loseLog := func(m *member) {
-		m.stop()
-		require.NoError(t, os.WriteFile(filepath.Join(m.dir, firstLogFile), make([]byte, 1<<20), 0o600))
-		m.start()
-	}
 	_, master, slave := startElectedPair(t)
 	loseLog(slave)
 	slave.awaitBodies("first")

@@ -20,8 +20,7 @@ const dedupKey = message.PropertyDedupKey
 
 func (g *group) setAttributes(attributes string) {
 	g.t.Helper()
-	g.want(0, "root", remoting.UpdateAndCreateTopic,
-		"topic=T defaultTopic=TBW102 readQueueNums=2 writeQueueNums=2 perm=6 topicFilterType=SINGLE_TAG order=false attributes="+attributes, "")
+	g.putTopic("T", 2, "perm=6 attributes="+attributes)
 }
 
 // putOnce sends n dedup keys, each to the next of the groups, and returns the bodies and the offset IDs.
@@ -150,8 +149,7 @@ func TestDedup_EachKeyIsStoredOnceWhileTheHomesChange(t *testing.T) {
 // sendKey returns the offset ID that a send with a dedup key gets, and whether it is a duplicate.
 func (m *member) sendKey(key string) (id string, duplicate bool) {
 	m.t.Helper()
-	reply := m.callAt(m.BrokerAddr(), "root", remoting.SendMessageV2, sendFields("T")+" i="+dedupKey+"\x01"+key+"\x02", key)
-	require.Equal(m.t, reply.Code, remoting.Success, "%s: %s", key, reply.Remark)
+	reply := m.want(0, "root", remoting.SendMessageV2, sendFields("T")+" i="+dedupKey+"\x01"+key+"\x02", key)
 	return fieldOf(reply, "msgId"), fieldOf(reply, remoting.FieldDuplicates) != ""
 }
 

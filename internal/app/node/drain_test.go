@@ -23,9 +23,7 @@ import (
 // sendBack returns a stored message for group G, with a delay level or, for -1, as a dead letter.
 func (g *group) sendBack(sent *remoting.Command, level int) {
 	g.t.Helper()
-	_, offset, err := message.ParseOffsetID(fieldOf(sent, "msgId"))
-	require.NoError(g.t, err)
-	g.want(0, "root", remoting.ConsumerSendMsgBack, fmt.Sprintf("offset=%d group=G delayLevel=%d maxReconsumeTimes=16", offset, level), "")
+	g.want(0, "root", remoting.ConsumerSendMsgBack, fmt.Sprintf("offset=%d group=G delayLevel=%d maxReconsumeTimes=16", g.offsetOf(sent), level), "")
 }
 
 func (g *group) commitOffset(queueID int, offset int64) {
@@ -33,12 +31,7 @@ func (g *group) commitOffset(queueID int, offset int64) {
 	g.want(0, "root", remoting.UpdateConsumerOffset, fmt.Sprintf("consumerGroup=G topic=T queueId=%d commitOffset=%d", queueID, offset), "")
 }
 
-func (g *group) stored(topic string) (bodies []string) {
-	messages, _ := g.Control().Messages(topic)
-	bodies = lists.Map(messages, func(m control.Message) string { return string(m.Body) })
-	slices.Sort(bodies)
-	return bodies
-}
+func (g *group) stored(topic string) []string { return slices.Sorted(slices.Values(g.bodiesOf(topic))) }
 
 func (g *group) parked() (bodies []string) {
 	g.t.Helper()
@@ -156,7 +149,7 @@ func TestDrain_WaitsForConsumersAndTransactions(t *testing.T) {
 	for _, reply := range []*remoting.Command{a.prepare("refused"), a.try("Only", "refused")} {
 		assert.Equal(t, reply.Code, remoting.ServiceNotAvailable, reply.Remark)
 	}
-	a.awaitDrain("the stranded message", func(s remoting.DrainStatus) bool { return strings.Contains(s.Problem, "topic Only") })
+	a.awaitProblem("topic Only")
 	b.createTopic("Only", 6)
 	l.awaitPending([]string{"stranded"}, b)
 	if s := a.drainStatus(); s.State != remoting.DrainDraining || s.Transactions != 1 || s.Unconsumed != 1 || s.Consumers[0].Group != "G" {

@@ -20,7 +20,6 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
-	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 // groups is a name server and broker groups that register with it. All have the topic T.
@@ -78,28 +77,41 @@ func (l *groups) start(name string, set ...string) *group {
 	return &group{member: startMember(l.t, set...), lab: l, name: name}
 }
 
+// putTopic creates or changes a topic. more has at least the field perm.
+func (g guarded) putTopic(name string, queues int, more string) {
+	g.t.Helper()
+	const fields = "topic=%s defaultTopic=TBW102 readQueueNums=%d writeQueueNums=%[2]d topicFilterType=SINGLE_TAG order=false %s"
+	g.want(0, "root", remoting.UpdateAndCreateTopic, fmt.Sprintf(fields, name, queues, more), "")
+}
+
 func (g *group) createTopic(name string, perm int) {
 	g.t.Helper()
-	g.want(0, "root", remoting.UpdateAndCreateTopic,
-		fmt.Sprintf("topic=%s defaultTopic=TBW102 readQueueNums=2 writeQueueNums=2 perm=%d topicFilterType=SINGLE_TAG order=false", name, perm), "")
+	g.putTopic(name, 2, fmt.Sprint("perm=", perm))
 	if !slices.Contains(g.set, "namesrvAddr=") {
 		g.awaitListed(name, int32(perm))
 	}
+}
+
+// route asks the server's own name server.
+func (g guarded) route(topic string) *remoting.Command {
+	return g.callAt(g.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic="+topic, "")
+}
+
+func (l *groups) routeHas(topic, text string) bool {
+	return strings.Contains(string(l.nameServer.route(topic).Body), text)
 }
 
 // awaitListed waits until the name server offers the group's share of a topic with a permission.
 func (g *group) awaitListed(topic string, perm int32) {
 	g.t.Helper()
 	await.Until(g.t, g.name+" in the route", func() bool {
-		ns := g.lab.nameServer
-		reply := ns.callAt(ns.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic="+topic, "")
-		return strings.Contains(string(reply.Body), fmt.Sprintf(`"brokerName":%q,"perm":%d`, g.name, perm))
+		return g.lab.routeHas(topic, fmt.Sprintf(`"brokerName":%q,"perm":%d`, g.name, perm))
 	})
 }
 
-func (g *group) dial(user string) *client.Conn {
+func (g guarded) dial(user string) *client.Conn {
 	g.t.Helper()
-	conn := require.Value(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
+	conn := require.Value(dialerAs(user).Dial(g.t.Context(), g.BrokerAddr()))(g.t)
 	g.t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }

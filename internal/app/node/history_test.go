@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"encoding/json"
-	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -26,9 +25,7 @@ type historyAnswer struct {
 
 func (g guarded) history(query string) (h historyAnswer) {
 	g.t.Helper()
-	status, body := ask(g.HTTPAddr(), "/admin/history?"+query)
-	err := json.Unmarshal([]byte(body), &h)
-	require.True(g.t, err == nil && status == http.StatusOK, "%s: status %d, %s", query, status, body)
+	require.NoError(g.t, json.Unmarshal([]byte(g.page("/admin/history?"+query)), &h), query)
 	return h
 }
 
@@ -37,8 +34,7 @@ func (h historyAnswer) has(match func(history.Point) bool) bool {
 }
 
 func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
-	l := startGroups(t, 2)
-	a, b := l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t)
 	for i, g := range l.all {
 		for range 1 + i {
 			g.put("m")
@@ -52,9 +48,7 @@ func TestHistory_SumsTheBrokerGroupsAndSaysWhatItLacks(t *testing.T) {
 		h := a.history(query)
 		both := h.has(func(p history.Point) bool { return p.Lag == 3 && p.Pending == 3 && !p.Partial })
 		onlyB := h.has(func(p history.Point) bool { return p.Lag == 2 && p.Partial })
-		if !both || !onlyB || h.StepMs != 60_000 || len(h.Points) > 40 {
-			t.Errorf("%s: %+v", query, h)
-		}
+		assert.True(t, both && onlyB && h.StepMs == 60_000 && len(h.Points) <= 40, "%s: %+v", query, h)
 	}
 	h := l.nameServer.history("range=week&broker=broker-b")
 	assert.True(t, h.StepMs == 3_600_000 && h.has(func(p history.Point) bool { return p.Lag == 2 }), "one group: %+v", h)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"net/http"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,7 +13,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -26,21 +24,17 @@ type hotLoad struct {
 	sent   int // requests
 }
 
-func (l *hotLoad) add(code int32, fields map[string]string, body []byte) {
-	l.frames = remoting.AppendRequest(l.frames, code, int32(l.sent), 0, headers.Map(fields), body)
+func (l *hotLoad) add(code int32, fields string, body []byte) {
+	l.frames = remoting.AppendRequest(l.frames, code, int32(l.sent), 0, extOf(fields), body)
 	l.sent++
 }
 
 func (l *hotLoad) send(props string, body []byte) {
-	l.add(remoting.SendMessageV2, map[string]string{
-		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "i": props, "j": "0", "k": "false", "m": "false",
-	}, body)
+	l.add(remoting.SendMessageV2, "a=P b=T c=TBW102 d=4 e=0 f=0 g=1 h=0 j=0 k=false m=false i="+props, body)
 }
 
 func (l *hotLoad) batch(items []byte) {
-	l.add(remoting.SendBatchMessage, map[string]string{
-		"a": "P", "b": "T", "c": "TBW102", "d": "4", "e": "0", "f": "0", "g": "1", "h": "0", "m": "true",
-	}, items)
+	l.add(remoting.SendBatchMessage, "a=P b=T c=TBW102 d=4 e=0 f=0 g=1 h=0 m=true", items)
 }
 
 func appendBatchItem(items, body, props []byte) []byte {
@@ -71,12 +65,10 @@ func (l *hotLoad) run(t *testing.T, addr string) []*remoting.Command {
 }
 
 // metrics reads what the console shows, by name and labels.
-func metrics(t *testing.T, addr string) map[string]float64 {
-	t.Helper()
-	status, text := ask(addr, "/metrics")
-	require.Equal(t, status, http.StatusOK, text)
+func (g guarded) metrics() map[string]float64 {
+	g.t.Helper()
 	all := map[string]float64{}
-	for line := range strings.SplitSeq(text, "\n") {
+	for line := range strings.SplitSeq(g.page("/metrics"), "\n") {
 		// What all of a broker's metrics have is left out.
 		line = strings.NewReplacer(`{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"}`, "").Replace(line)
 		if name, value, ok := strings.Cut(line, " "); ok && name != "#" {
@@ -107,27 +99,16 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 		}
 		load.batch(item)
 	}
-	before := metrics(t, i.HTTPAddr())
-	replies := load.run(t, i.BrokerAddr())
-	for _, reply := range replies {
-		if reply.Code != remoting.Success {
-			t.Fatalf("a send was refused: code %d %s", reply.Code, reply.Remark)
-		}
+	before := i.metrics()
+	for _, reply := range load.run(t, i.BrokerAddr()) {
+		require.Equal(t, reply.Code, remoting.Success, "a send: %s", reply.Remark)
 	}
 
-	var pulls hotLoad
 	const inQueue = n * (2 + inBatch)
 	got, gotBytes := 0, 0
 	for offset := 0; offset < inQueue; {
-		pulls = hotLoad{}
-		pulls.add(remoting.PullMessage, map[string]string{
-			"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": strconv.Itoa(offset), "maxMsgNums": "32", "sysFlag": "4",
-			"commitOffset": "0", "suspendTimeoutMillis": "0", "subVersion": "0", "subscription": "*", "expressionType": "TAG",
-		}, nil)
-		reply := pulls.run(t, i.BrokerAddr())[0]
-		if reply.Code != remoting.Success {
-			t.Fatalf("pull at %d: code %d %s", offset, reply.Code, reply.Remark)
-		}
+		reply := i.want(0, "", remoting.PullMessage, fmt.Sprint("consumerGroup=g topic=T queueId=0 maxMsgNums=32 sysFlag=4 commitOffset=0 ",
+			"suspendTimeoutMillis=0 subVersion=0 subscription=* expressionType=TAG queueOffset=", offset), "")
 		for body := reply.Body; len(body) > 0; offset++ {
 			v := require.Value(message.ParseVerify(body))(t)
 			source, ok := message.PropertyGet(v.Properties, message.PropertySource)
@@ -140,13 +121,12 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 	const frames = `wheelmq_frames_total{port="broker",server="broker"}`
 	var after map[string]float64
 	await.Until(t, "all frames are counted", func() bool {
-		after = metrics(t, i.HTTPAddr())
+		after = i.metrics()
 		return after[frames]-before[frames] >= 5*n+(inQueue+31)/32
 	})
 	for queueID, topicName := range map[string]string{"17": message.TopicSchedule, "0": message.TopicTimer} {
-		end := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": topicName, "queueId": queueID}, "")
-		text, _ := end.Ext.Get("offset")
-		assert.True(t, string(text) == strconv.Itoa(n), "%s messages are in %s, want %d", text, topicName, n)
+		end := i.want(0, "", remoting.GetMaxOffset, "topic="+topicName+" queueId="+queueID, "")
+		assert.Equal(t, fieldOf(end, "offset"), strconv.Itoa(n), "messages in %s", topicName)
 	}
 	assert.Equal(t, got, inQueue, "readable")
 	for name, want := range map[string]int{
@@ -159,8 +139,7 @@ func TestHotPath_SkipsNothing(t *testing.T) {
 	} {
 		_, ok := after[name]
 		assert.True(t, ok, "no metric %s", name)
-		diff := after[name] - before[name]
-		assert.Equal(t, diff, float64(want), "%s grew by %v, want %d", name, diff, want)
+		assert.Equal(t, after[name]-before[name], float64(want), "the growth of %s", name)
 	}
 	require.NoError(t, i.Close(context.Background()))
 }
@@ -174,17 +153,15 @@ func TestHotPath_BatchWakesByAnyTag(t *testing.T) {
 	}
 	var load hotLoad
 	load.batch(tagged(nil, 1, "A"))
-	load.add(remoting.PullMessage, map[string]string{
-		"consumerGroup": "g", "topic": "T", "queueId": "0", "queueOffset": "1", "maxMsgNums": "32", "sysFlag": "6",
-		"commitOffset": "0", "suspendTimeoutMillis": "3600000", "subVersion": "0", "subscription": "B",
-	}, nil)
+	load.add(remoting.PullMessage, "consumerGroup=g topic=T queueId=0 queueOffset=1 maxMsgNums=32 sysFlag=6 commitOffset=0 "+
+		"suspendTimeoutMillis=3600000 subVersion=0 subscription=B", nil)
 	load.batch(tagged(tagged(tagged(nil, 1, "A"), 2000, "B"), 1, "A"))
 	pulled := load.run(t, i.BrokerAddr())[1].Body
 	if v, err := message.ParseVerify(pulled); err != nil || v.QueueOffset != 2 || int(v.Size) != len(pulled) {
 		t.Errorf("pulled %d bytes from offset %d, error %v", len(pulled), v.QueueOffset, err)
 	}
 	sizes := map[string]float64{}
-	for name, n := range metrics(t, i.HTTPAddr()) {
+	for name, n := range i.metrics() {
 		if _, bound, ok := strings.Cut(name, `topic="T",le="`); ok && strings.HasPrefix(name, "rocketmq_message_size") {
 			sizes[strings.TrimSuffix(bound, `"}`)] = n
 		}

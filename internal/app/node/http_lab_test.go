@@ -93,9 +93,7 @@ func (c caller) want(status int, line, body string) httpAnswer {
 	a, err := c.try(ctx, line, body)
 	require.NoError(c.t, err, line)
 	require.Equal(c.t, a.status, status, "%s: %s", line, a.Detail)
-	if contentType := a.header.Get("Content-Type"); status >= 400 && contentType != "application/problem+json" {
-		c.t.Errorf("%s: the error has the content type %s", line, contentType)
-	}
+	assert.True(c.t, status < 400 || a.header.Get("Content-Type") == "application/problem+json", "%s: the error has %v", line, a.header)
 	return a
 }
 
@@ -109,6 +107,17 @@ func (c caller) refused(status int, line, body, says string) httpAnswer {
 func (c caller) send(query, body string) httpAnswer {
 	c.t.Helper()
 	return c.want(http.StatusCreated, "POST T/messages?"+query, body)
+}
+
+// awaitStored repeats a send until the message is stored.
+func (c caller) awaitStored(line, body string) (sent httpAnswer) {
+	c.t.Helper()
+	await.Until(c.t, line, func() bool {
+		var err error
+		sent, err = c.try(c.t.Context(), line, body)
+		return err == nil && sent.status == http.StatusCreated
+	})
+	return sent
 }
 
 // receive waits for one message of T for the group G.
@@ -141,16 +150,12 @@ func (c caller) poll(ctx context.Context) <-chan httpAnswer {
 
 // startBesideA returns broker-a, which alone has the topic A, and broker-b. On both, shop may send to A and consume it as G.
 func startBesideA(t *testing.T) (a, b *group) {
-	l := startGroups(t, 2, protection...)
-	a, b = l.all[0], l.all[1]
+	l, a, b := startTwoGroups(t, protection...)
 	a.createTopic("A", 6)
 	for _, g := range l.all {
 		g.addUser("shop", "Topic:A=All", "Group:G=Sub")
 	}
-	await.Until(t, "the route of A at broker-b", func() bool {
-		sent, _ := b.caller("root").try(t.Context(), "POST A/messages?delay=1h&name=n", "secret")
-		return sent.status == http.StatusCreated
-	})
+	b.caller("root").awaitStored("POST A/messages?delay=1h&name=n", "secret") // waits for the route of A at broker-b
 	return a, b
 }
 
@@ -206,10 +211,7 @@ func TestHTTP_ASendWithAKeyNeedsTheConsentOfItsHome(t *testing.T) {
 		g.addUser("shop", "Topic:T=All")
 	}
 	shop := l.all[0].caller("shop")
-	await.Until(t, "the homes of keys", func() bool {
-		sent, _ := shop.try(t.Context(), "POST T/messages?dedupKey=first", "x")
-		return sent.status == http.StatusCreated
-	})
+	shop.awaitStored("POST T/messages?dedupKey=first", "x") // waits for the homes of keys
 	l.all[1].updateUser("shop", `{"userStatus":"disable"}`)
 	for i := range 8 {
 		shop.refused(403, fmt.Sprint("POST T/messages?dedupKey=k", i), "x", "broker-b refuses the user")

@@ -369,19 +369,13 @@ func TestHTTP_CoversAllGroups(t *testing.T) {
 		waiting := b.poll(t.Context())
 		sent := a.send("delay=300ms", "wakes it")
 		got := (<-waiting).Messages
-		if len(got) != 1 || got[0].MsgID != sent.MsgID || got[0].ReconsumeTimes != 0 {
-			t.Fatalf("got %+v, want %s", got, sent.MsgID)
-		}
+		require.True(t, len(got) == 1 && got[0].MsgID == sent.MsgID && got[0].ReconsumeTimes == 0, "got %+v, want %s", got, sent.MsgID)
 		a.ack(got[0])
 	}
 
 	for i := range 4 {
 		id, name := a.send("delay=1h&key=shared", "by ID").MsgID, fmt.Sprint("cart%2F", i)
-		var named httpAnswer
-		await.Until(t, "the homes of keys", func() bool {
-			named, _ = a.try(t.Context(), "POST T/messages?delay=1h&name="+name, "by name")
-			return named.status == http.StatusCreated
-		})
+		named := a.awaitStored("POST T/messages?delay=1h&name="+name, "by name") // waits for the homes of keys
 		b.want(404, "DELETE T/messages/shared", "")
 		for path, msgID := range map[string]string{"T/messages/" + id: id, "T/messages/" + name: named.MsgID} {
 			moved := b.want(200, "POST "+path+"/move?delay=2h", "")
@@ -452,11 +446,7 @@ func TestHTTP_OnASlave(t *testing.T) {
 	master := startFirstMember(t)
 	c := master.startSlave(1).caller("")
 	master.caller("").send("delay=1h", "creates the topic")
-	var sent httpAnswer
-	await.Until(t, "a send through the slave", func() bool {
-		sent, _ = c.try(t.Context(), "POST T/messages?delay=1h", "x")
-		return sent.status == http.StatusCreated
-	})
+	sent := c.awaitStored("POST T/messages?delay=1h", "x")
 	c.want(200, "POST T/messages/"+sent.MsgID+"/move?at=now", "")
 	m := c.receive()
 	assert.True(t, m.MsgID == sent.MsgID, "got %+v, want %s", m, sent.MsgID)

@@ -19,11 +19,7 @@ import (
 func (g *group) leave(name string) {
 	g.t.Helper()
 	g.stop()
-	await.Until(g.t, "the route without "+name, func() bool {
-		ns := g.lab.nameServer
-		reply := ns.callAt(ns.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic=T", "")
-		return !strings.Contains(string(reply.Body), name)
-	})
+	await.Until(g.t, "the route without "+name, func() bool { return !g.lab.routeHas("T", name) })
 }
 
 func TestHTTP_HoldsTheOrderOfATopicThatItHasNotUsed(t *testing.T) {
@@ -43,10 +39,7 @@ func TestHTTP_HoldsTheOrderOfATopicThatItHasNotUsed(t *testing.T) {
 
 func TestHTTP_HoldsNoOrderForAForgottenGroup(t *testing.T) {
 	l := startGroups(t, 2)
-	ns, key := l.nameServer, "g"
-	for shard.Of(key, 4) < 2 {
-		key += "g"
-	}
+	ns, key := l.nameServer, keyAt(3)
 	callers := []caller{l.all[0].caller(""), ns.caller("")}
 	for _, c := range callers {
 		c.send("messageGroup="+key, "goes to broker-b")
@@ -55,26 +48,17 @@ func TestHTTP_HoldsNoOrderForAForgottenGroup(t *testing.T) {
 	reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b")
 	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 	for _, c := range callers {
-		await.Until(t, "a send to broker-a", func() bool {
-			answer, err := c.try(t.Context(), "POST T/messages?messageGroup="+key, "x")
-			return err == nil && answer.status == 201
-		})
+		c.awaitStored("POST T/messages?messageGroup="+key, "x")
 	}
-	if _, page := ask(ns.HTTPAddr(), "/metrics"); !regexp.MustCompile(`\nwheelmq_grpc_order_moves_total [1-9]`).MatchString(page) {
-		t.Error("a name server that takes messages does not count the move")
-	}
+	counted := regexp.MustCompile(`\nwheelmq_grpc_order_moves_total [1-9]`).MatchString(ns.page("/metrics"))
+	assert.True(t, counted, "a name server that takes messages does not count the move")
 }
 
 // setQueues changes the queues of T, and waits until the name server knows that.
 func (g *group) setQueues(n int) {
 	g.t.Helper()
-	g.want(0, "root", remoting.UpdateAndCreateTopic,
-		fmt.Sprintf("topic=T defaultTopic=TBW102 readQueueNums=%d writeQueueNums=%[1]d perm=6 topicFilterType=SINGLE_TAG order=false", n), "")
-	await.Until(g.t, "the new queues in the route", func() bool {
-		ns := g.lab.nameServer
-		reply := ns.callAt(ns.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic=T", "")
-		return strings.Contains(string(reply.Body), fmt.Sprintf(`"writeQueueNums":%d`, n))
-	})
+	g.putTopic("T", n, "perm=6")
+	await.Until(g.t, "the new queues in the route", func() bool { return g.lab.routeHas("T", fmt.Sprintf(`"writeQueueNums":%d`, n)) })
 }
 
 func TestHTTP_CountsAMoveInTheRouteOfOneGroup(t *testing.T) {
@@ -84,8 +68,7 @@ func TestHTTP_CountsAMoveInTheRouteOfOneGroup(t *testing.T) {
 	l.all[0].setQueues(7)
 	await.Until(t, "a counted move", func() bool {
 		c.send("messageGroup=g", "after")
-		_, page := ask(l.nameServer.HTTPAddr(), "/metrics")
-		return strings.Contains(page, "\nwheelmq_grpc_order_moves_total 1\n")
+		return strings.Contains(l.nameServer.page("/metrics"), "\nwheelmq_grpc_order_moves_total 1\n")
 	})
 }
 
@@ -118,7 +101,7 @@ func keyAt(queue int32) string {
 }
 
 // queueEnd returns the number of messages in a queue of T.
-func (g *group) queueEnd(queue int32) string {
+func (g guarded) queueEnd(queue int32) string {
 	g.t.Helper()
 	return fieldOf(g.want(0, "root", remoting.GetMaxOffset, fmt.Sprint("topic=T queueId=", queue), ""), "offset")
 }
@@ -202,8 +185,5 @@ func TestHTTP_ForgetsAGroupThroughARestartedNameServer(t *testing.T) {
 	ns := l.nameServer
 	reply := ns.callAt(ns.NameServerAddr(), "root", remoting.ForgetAbsentGroup, "", "broker-b")
 	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
-	await.Until(t, "a send to broker-a", func() bool {
-		answer, err := c.try(t.Context(), request, "x")
-		return err == nil && answer.status == 201
-	})
+	c.awaitStored(request, "x")
 }

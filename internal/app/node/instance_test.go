@@ -9,7 +9,6 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/fstest"
@@ -25,13 +24,11 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/message"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -43,14 +40,21 @@ func TestMain(m *testing.M) {
 		goleak.IgnoreAnyFunction("github.com/panjf2000/ants/v2.(*poolCommon).ticktock"))
 }
 
-func start(t *testing.T, dir string, set ...string) *node.Instance {
-	t.Helper()
+// onFreePorts returns the defaults, with a store in dir.
+func onFreePorts(dir string) *config.Config {
 	cfg := config.Default()
 	cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", dir
+	return cfg
+}
+
+// start starts a server without a test's configuration. The caller stops it.
+func start(t *testing.T, dir string, set ...string) guarded {
+	t.Helper()
+	cfg := onFreePorts(dir)
 	for _, assignment := range set {
 		require.Value(cfg.Set(assignment))(t)
 	}
-	return require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()}))(t)
+	return guarded{Instance: require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: testlog.Quiet()}))(t), t: t}
 }
 
 // dial returns a connection that ends with the test.
@@ -60,30 +64,21 @@ func dial(t testing.TB, addr string) *client.Conn {
 	return conn
 }
 
-func call(t *testing.T, addr string, code int32, fields map[string]string, body string) *remoting.Command {
-	t.Helper()
-	ctx := await.Deadline(t)
-	c := require.Value(client.Dial(ctx, addr))(t)
-	defer c.Close()
-	return require.Value(c.Call(ctx, code, headers.Map(fields), []byte(body)))(t)
-}
-
 func TestInstance_ServesAndKeepsWhatItAcknowledged(t *testing.T) {
 	dir := t.TempDir()
 	i := start(t, dir)
-	sendTo(t, i, "hello")
-	route := call(t, i.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "T"}, "")
-	assert.Contains(t, string(route.Body), i.BrokerAddr())
+	i.send("hello")
+	assert.Contains(t, string(i.route("T").Body), i.BrokerAddr())
 	assert.Equal(t, i.Health().State, health.Up, "health %+v")
 	require.NoError(t, i.Close(context.Background()))
 
 	i = start(t, dir)
-	assert.Equal(t, stored(t, i), 1, "after a restart the queue ends at")
+	assert.Equal(t, i.queueEnd(0), "1", "after a restart the queue ends at")
 	require.NoError(t, i.Close(context.Background()))
 }
 
 func TestInstances_LiveBesideEachOther(t *testing.T) {
-	list := lists.Of(5, func(int) *node.Instance { return start(t, t.TempDir()) })
+	list := lists.Of(5, func(int) guarded { return start(t, t.TempDir()) })
 	for _, i := range list {
 		assert.NoError(t, i.Close(context.Background()))
 	}
@@ -96,8 +91,7 @@ func TestConsole_SaysThatTheSchedulerIsOff(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(body), &report))
 	wantDegraded(t, report.Parts["schedule"], "scheduleMessageEnable")
 	const off = `rocketmq_schedule_service_status{cluster="DefaultCluster",node_id="broker-a",node_type="broker",otel_scope_name="broker-meter"} 0`
-	_, body = ask(i.HTTPAddr(), "/metrics")
-	assert.Contains(t, body, off, "the metrics do not show that the scheduler is off")
+	assert.Contains(t, i.page("/metrics"), off, "the metrics do not show that the scheduler is off")
 }
 
 func TestStart_SaysWhatIsWrong(t *testing.T) {
@@ -115,14 +109,10 @@ func TestStart_SaysWhatIsWrong(t *testing.T) {
 		},
 		"storePathCommitLog": func(c *config.Config) { c.StorePathCommitLog = filepath.Join(dir, "commitlog") },
 	} {
-		cfg := config.Default()
-		cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, 0, "127.0.0.1", t.TempDir()
+		cfg := onFreePorts(t.TempDir())
 		change(cfg)
-		if other, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log}); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("error %v does not name %q", err, want)
-			if err == nil {
-				_ = other.Close(context.Background())
-			}
+		if other, err := node.Start(t.Context(), node.Config{Config: cfg, Log: log}); !assert.ErrorContains(t, err, want) && err == nil {
+			_ = other.Close(context.Background())
 		}
 	}
 }
@@ -202,8 +192,7 @@ func ask(addr, path string) (status int, body string) {
 func TestStart_TellsThatItStarts(t *testing.T) {
 	port := require.Value(freeport.Take(1))(t)
 	addr := freeport.Address(port)
-	cfg := config.Default()
-	cfg.ListenPort, cfg.NamesrvListenPort, cfg.BindAddress, cfg.StorePathRootDir = 0, 0, "127.0.0.1", t.TempDir()
+	cfg := onFreePorts(t.TempDir())
 	cfg.HTTPPort = port
 	log, hook := logrus.New(), &probing{addr: addr}
 	log.SetOutput(io.Discard)

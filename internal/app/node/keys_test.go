@@ -171,10 +171,8 @@ func (g *group) commit(prepared *remoting.Command) { g.wantCommit(remoting.Succe
 
 func (g *group) wantCommit(code int32, prepared *remoting.Command) {
 	g.t.Helper()
-	_, offset, err := message.ParseOffsetID(fieldOf(prepared, "msgId"))
-	require.NoError(g.t, err)
 	g.want(code, "root", remoting.EndTransaction, fmt.Sprintf("producerGroup=P tranStateTableOffset=%s commitLogOffset=%d commitOrRollback=8 msgId=%s",
-		fieldOf(prepared, "queueOffset"), offset, fieldOf(prepared, "transactionId")), "")
+		fieldOf(prepared, "queueOffset"), g.offsetOf(prepared), fieldOf(prepared, "transactionId")), "")
 }
 
 func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
@@ -196,10 +194,9 @@ func TestKeys_OfTransactionsGoHomeAfterTheCommit(t *testing.T) {
 
 func TestKeys_WithUsersAndTLS(t *testing.T) {
 	cert := testcert.NewCA(t).Issue(t, "127.0.0.1")
-	l := startGroups(t, 2, append([]string{
+	l, a, b := startTwoGroups(t, append([]string{
 		"tls.server.certPath=" + cert.CertPath, "tls.server.keyPath=" + cert.KeyPath, "tls.enable=true",
 	}, protection...)...)
-	a, b := l.all[0], l.all[1]
 	a.addUser("producer", "Topic:T=Pub")
 	a.addUser("operator", "Cluster:DefaultCluster=Update")
 	putKeys(10, "v1", b)

@@ -10,7 +10,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 const (
@@ -21,9 +20,8 @@ const (
 
 func (g guarded) createParentAndGroup() {
 	g.t.Helper()
-	g.want(0, "root", remoting.UpdateAndCreateTopic,
-		"topic=P defaultTopic=TBW102 readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false attributes=+message.type=LITE", "")
-	g.want(0, "root", remoting.UpdateAndCreateSubscriptionGroup, "", `{"groupName":"G","attributes":{"+lite.bind.topic":"P"}}`)
+	g.putTopic("P", 1, "perm=6 attributes=+message.type=LITE")
+	g.putGroup(`"attributes":{"+lite.bind.topic":"P"}`)
 }
 
 // awaitRPC repeats a call of one client until it is answered OK.
@@ -109,8 +107,7 @@ func TestRemotingPort_PassesLiteRequests(t *testing.T) {
 	proxy := g.startProxy(setting)
 	g.awaitRoute(addr, addr, 1)
 	proxy.awaitRPC("", "SendMessage", liteSend("chat"))
-	conn := require.Value(client.Dial(t.Context(), addr))(t)
-	defer conn.Close()
+	conn := dial(t, addr)
 	const set = `{"subscriptionSet":[{"action":"PARTIAL_ADD","clientId":"r","group":"G","topic":"P","liteTopicSet":["chat"]}]}`
 	require.Value(conn.Call(t.Context(), remoting.LiteSubscriptionCtl, nil, []byte(set)))(t)
 	g.wantAt(addr, 0, "", remoting.PopLiteMessage, "clientId=r consumerGroup=G topic=P maxMsgNum=1 invisibleTime=60000 pollTime=20000")

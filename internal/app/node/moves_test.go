@@ -178,7 +178,5 @@ func TestDrain_SendsNoDeadLetterBack(t *testing.T) {
 	a.awaitDrained()
 	a.kill()
 	here, there := a.Control().Broker().Jobs().DeadLetterGroups(), b.Control().Broker().Jobs().DeadLetterGroups()
-	if len(here) != 0 || len(there) != 1 || there[0].Messages != 1 || there[0].Resent != 0 {
-		t.Errorf("the source has %+v, the target %+v", here, there)
-	}
+	assert.True(t, len(here) == 0 && len(there) == 1 && there[0].Messages == 1 && there[0].Resent == 0, "the source has %+v, the target %+v", here, there)
 }

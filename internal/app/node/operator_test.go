@@ -1,20 +1,15 @@
 package node_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io"
 	"regexp"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/sirupsen/logrus"
-
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
@@ -27,23 +22,17 @@ import (
 
 // operated is a server with a topic T of one queue and ten messages, and an operator's client.
 type operated struct {
-	*testing.T
-	*node.Instance
+	guarded
 	admin *admin.Client
 }
 
 func operate(t *testing.T) operated {
 	t.Helper()
-	o := operated{T: t, Instance: start(t, t.TempDir())}
-	o.admin = admin.New(admin.Options{NameServers: []string{o.NameServerAddr()}, Timeout: await.Patience})
-	t.Cleanup(func() {
-		o.admin.Close()
-		require.NoError(o, o.Close(context.Background()))
-	})
-	require.NoError(o, o.Control().CreateTopic(t.Context(), "T", 1))
-	for range 10 {
-		require.Value(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(o)
-	}
+	o := operated{guarded: start(t, t.TempDir())}
+	t.Cleanup(func() { require.NoError(t, o.Close(context.Background())) })
+	o.admin = adminAs(t, "", o.NameServerAddr())
+	require.NoError(t, o.Control().CreateTopic(t.Context(), "T", 1))
+	o.fill(10)
 	return o
 }
 
@@ -51,26 +40,23 @@ func operate(t *testing.T) operated {
 func (o operated) join(group, model string) { o.subscribe(group, model, "T") }
 
 func (o operated) subscribe(group, model, topic string) {
-	conn := dial(o, o.BrokerAddr())
-	_, err := conn.Call(o.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
+	conn := dial(o.t, o.BrokerAddr())
+	_, err := conn.Call(o.t.Context(), remoting.HeartBeat, nil, fmt.Appendf(nil, `{"clientID":"c","consumerDataSet":[{"groupName":%q,
 		"consumeType":"CONSUME_PASSIVELY","messageModel":%q,"subscriptionDataSet":[{"topic":%q,"subString":"*"}]}]}`, group, model, topic))
-	require.NoError(o, err)
+	require.NoError(o.t, err)
 }
 
 func (o operated) pop(group string, messages, invisibleMs int) {
-	reply := call(o.T, o.BrokerAddr(), remoting.PopMessage, map[string]string{
-		"consumerGroup": group, "topic": "T", "queueId": "-1", "maxMsgNums": fmt.Sprint(messages), "invisibleTime": fmt.Sprint(invisibleMs),
-		"pollTime": "0", "bornTime": fmt.Sprint(time.Now().UnixMilli()), "initMode": "0",
-	}, "")
-	require.Equal(o, reply.Code, remoting.Success, reply.Remark)
+	const fields = "consumerGroup=%s topic=T queueId=-1 maxMsgNums=%d invisibleTime=%d pollTime=0 bornTime=%d initMode=0"
+	o.want(0, "", remoting.PopMessage, fmt.Sprintf(fields, group, messages, invisibleMs, time.Now().UnixMilli()), "")
 }
 
 // lags returns a group's lag according to the command line, the test API, the metrics and the console.
 func (o operated) lags(group string) string {
-	asked := require.Value(o.admin.Lag(o.Context(), group))(o)
-	tested := require.Value(o.Control().Lag(group, ""))(o)
+	asked := require.Value(o.admin.Lag(o.t.Context(), group))(o.t)
+	tested := require.Value(o.Control().Lag(group, ""))(o.t)
 	scraped := 0.0
-	for name, value := range metrics(o.T, o.HTTPAddr()) {
+	for name, value := range o.metrics() {
 		if strings.HasPrefix(name, "rocketmq_consumer_lag_messages{") && strings.Contains(name, `consumer_group="`+group+`"`) {
 			scraped += value
 		}
@@ -81,7 +67,7 @@ func (o operated) lags(group string) string {
 func (o operated) lagOnPage(path, group string) string {
 	page := o.page("/console/" + path)
 	cell := regexp.MustCompile(`>` + group + `</a></td>\s*<td class="n">\d+</td>\s*<td class="n">(\d+)<`).FindStringSubmatch(page)
-	require.True(o, cell != nil, "no row of %s in %s", group, page)
+	require.True(o.t, cell != nil, "no row of %s in %s", group, page)
 	return cell[1]
 }
 
@@ -98,7 +84,7 @@ func TestLag_IsOneNumber(t *testing.T) {
 	await.Until(t, "the retries", func() bool {
 		return o.Control().Broker().Stored("%RETRY%retrying_T") == 4 && o.lags("retrying") == all
 	})
-	require.NoError(o, o.Control().CreateTopic(t.Context(), "U", 1))
+	require.NoError(t, o.Control().CreateTopic(t.Context(), "U", 1))
 	o.join("divided", "CLUSTERING")
 	o.subscribe("divided", "CLUSTERING", "U")
 	for _, group := range []string{"retrying", "divided"} {
@@ -116,7 +102,7 @@ func TestPlanReset_CountsNoDeletedMessage(t *testing.T) {
 	o := operate(t)
 	o.join("G", "CLUSTERING")
 	require.Value(o.Control().Broker().Purge("T", 1<<62, false))(t)
-	require.Value(o.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")}))(t)
+	o.fill(1)
 	assert.Equal(t, require.Value(o.admin.PlanReset(t.Context(), "G", "T", admin.ToEnd))(t).Skipped, 1)
 }
 
@@ -125,30 +111,23 @@ func TestShrink_IsLogged(t *testing.T) {
 	g := startGuarded(t, node.Config{})
 	require.NoError(t, g.Control().CreateTopic(t.Context(), "T", 2))
 	g.want(0, "", remoting.SendMessageV2, "a=P b=T c=TBW102 d=1 e=1 f=0 g=1 h=0", "x")
-	g.want(0, "", remoting.UpdateAndCreateTopic,
-		"topic=T defaultTopic=T readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
+	g.putTopic("T", 1, "perm=6")
 	assert.Equal(t, g.logged("hidden:1"), 1, "got this many lines")
 }
 
 func TestReads_CreateNothing(t *testing.T) {
 	t.Parallel()
 	o := operate(t)
-	routeOf := func() []byte {
-		return call(t, o.NameServerAddr(), remoting.GetRouteInfoByTopic, map[string]string{"topic": "%RETRY%typo"}, "").Body
-	}
-	foretold := routeOf()
-	fields := map[string]string{"group": "typo", "consumerGroup": "typo", "topic": "T", "queueId": "0", "maxMsgNums": "1"}
+	foretold := o.route("%RETRY%typo").Body
 	for _, code := range []int32{remoting.GetSubscriptionGroupConfig, remoting.PeekMessage, remoting.PollingInfo, remoting.GetConsumeStats} {
-		reply := call(t, o.BrokerAddr(), code, fields, "")
-		assert.Equal(t, reply.Code, remoting.Success, "request %d: %s", code, reply.Remark)
+		o.want(0, "", code, "group=typo consumerGroup=typo topic=T queueId=0 maxMsgNums=1", "")
 	}
 	b := o.Control().Broker()
 	assert.Equal(t, b.TopicConfig("%RETRY%typo"), nil)
 	assert.False(t, b.KnowsGroup("typo"), "topics %v, groups %v", o.Control().Topics(), o.Control().Groups())
 	o.join("typo", "CLUSTERING")
-	if got := routeOf(); b.TopicConfig("%RETRY%typo") == nil || len(got) == 0 || !bytes.Equal(got, foretold) {
-		t.Errorf("the route was %s before the heartbeat and is %s", foretold, got)
-	}
+	assert.True(t, b.TopicConfig("%RETRY%typo") != nil && len(foretold) > 0, "the retry topic or its route is missing")
+	assert.Equal(t, string(o.route("%RETRY%typo").Body), string(foretold), "the route after the heartbeat")
 }
 
 func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
@@ -164,26 +143,24 @@ func TestChanges_KeepWhatTheyAreNotGiven(t *testing.T) {
 			return changed.Hidden, err
 		},
 	} {
-		require.NoError(o, o.Control().CreateTopic(t.Context(), name, 16))
-		sender := require.Value(o.admin.Sender(t.Context(), name))(o)
+		require.NoError(t, o.Control().CreateTopic(t.Context(), name, 16))
+		sender := require.Value(o.admin.Sender(t.Context(), name))(t)
 		for queueID := range int32(16) {
-			require.Value(sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID}))(o)
+			require.Value(sender.Send(t.Context(), &admin.ToSend{Body: []byte("x"), QueueID: queueID}))(t)
 		}
-		call(t, o.BrokerAddr(), remoting.UpdateAndCreateTopic, map[string]string{
-			"topic": name, "defaultTopic": "TBW102", "readQueueNums": "16", "writeQueueNums": "12", "perm": "4", "order": "true",
-			"topicFilterType": "SINGLE_TAG",
-		}, "")
+		o.want(0, "", remoting.UpdateAndCreateTopic,
+			"defaultTopic=TBW102 readQueueNums=16 writeQueueNums=12 perm=4 order=true topicFilterType=SINGLE_TAG topic="+name, "")
 		for _, step := range []struct {
 			queues     int32
 			kind, want string
 		}{{0, "DELAY", "0 16 12 4 true DELAY"}, {10, "", "6 10 10 4 true DELAY"}, {8, "", "2 8 8 4 true DELAY"}} {
-			hidden := require.Value(put(step.queues, step.kind))(o)
+			hidden := require.Value(put(step.queues, step.kind))(t)
 			c := b.TopicConfig(name)
 			got := fmt.Sprint(hidden, c.ReadQueueNums, c.WriteQueueNums, c.Perm, c.Order, " ", c.Attributes["message.type"])
 			assert.Equal(t, got, step.want, "%s with %d queues", name, step.queues)
 		}
 	}
-	require.NoError(o, o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))
+	require.NoError(t, o.admin.PutGroup(t.Context(), "G", func(g *remoting.SubscriptionGroupConfig) { g.ConsumeEnable, g.RetryMaxTimes = false, 3 }))
 	retries, err := o.Control().PutGroup(t.Context(), "G", nil, new(true))
 	if g := b.GroupConfig("G"); err != nil || retries != 3 || g.ConsumeEnable || !g.ConsumeMessageOrderly {
 		t.Errorf("got %+v, %v", g, err)
@@ -206,15 +183,8 @@ var slowOperation = operations.Define("test-slow", func(ctx context.Context, _ o
 
 func TestOperation_OutlastsItsRequestsAndEndsWithItsSender(t *testing.T) {
 	t.Parallel()
-	cfg, log := config.Default(), logrus.New()
-	cfg.BindAddress = "127.0.0.1"
-	cfg.ListenPort, cfg.NamesrvListenPort = 0, 0
-	cfg.HTTPPort = 0
-	log.SetOutput(io.Discard)
-	i := require.Value(node.Start(t.Context(), node.Config{Config: cfg, Log: log, Test: &node.TestConfig{Memory: true}}))(t)
-	defer i.Close(context.Background())
-	client := admin.New(admin.Options{NameServers: []string{i.NameServerAddr()}, Timeout: await.Patience})
-	defer client.Close()
+	i := inMemory(t)
+	client := adminAs(t, "", i.NameServerAddr())
 	groups := func(ctx context.Context) ([]admin.BrokerGroup, error) { return client.BrokerGroups(ctx, nil) }
 	view := require.Value((&operations.Cluster{Client: client, Groups: groups}).View(t.Context(), ""))(t)
 	requests := func() int {

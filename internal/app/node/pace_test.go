@@ -2,10 +2,8 @@ package node_test
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"net/http"
 	"regexp"
 	"strconv"
 	"strings"
@@ -22,9 +20,9 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
-	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 const long = 60_000
@@ -151,9 +149,9 @@ func TestLimit_CountsRetriesAndStartsInvisibleTimesAtTheHandOut(t *testing.T) {
 		await.Until(t, "the pop to wait", func() bool { return g.groupMetric("waiting_polls") == 1 })
 		handOut := began + int64(second)*1000 - 80
 		g.advance(time.Duration(handOut-g.Control().Broker().NowMillis()) * time.Millisecond)
-		if reply := <-answer; countRecords(reply.Body) != 1 || fieldOf(reply, "popTime") != fmt.Sprint(handOut) {
-			t.Fatalf("second %d: %d messages at %s, want 1 at %d", second, countRecords(reply.Body), fieldOf(reply, "popTime"), handOut)
-		}
+		reply := <-answer
+		require.Len(t, rig.Records(reply.Body), 1, "second %d", second)
+		require.Equal(t, fieldOf(reply, "popTime"), fmt.Sprint(handOut), "second %d", second)
 	}
 }
 
@@ -181,9 +179,7 @@ func TestPausedMember_LosesItsQueues(t *testing.T) {
 
 	// The paused member's pops come first, and must pass their wake-ups on.
 	a.pop(long, neverAgain).pop(long, neverAgain)
-	await.Until(t, "the held pops", func() bool {
-		return fieldOf(b.ask(remoting.PollingInfo, "consumerGroup=G topic=T queueId=-1", ""), "pollingNum") == "2"
-	})
+	g.awaitHeldPops(2)
 	b.pop(10*long, neverAgain)
 	for n := 1; n <= 3; n++ {
 		g.fill(1)
@@ -208,10 +204,7 @@ func TestLimitAndPause_OfALiteGroup(t *testing.T) {
 	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "P", 1, "LITE"))
 	g.setGroup("lite.bind.topic=P", "lite.sub.wildcard=true")
 	for i := range 40 {
-		_, err := g.Control().Produce(t.Context(), control.Produce{
-			Topic: "P", Body: []byte("x"), Properties: map[string]string{"__LITE_TOPIC": fmt.Sprint("chat", i)},
-		})
-		require.NoError(t, err)
+		g.produce(control.Produce{Topic: "P", Body: []byte("x"), Properties: map[string]string{"__LITE_TOPIC": fmt.Sprint("chat", i)}})
 	}
 	g.setGroup("max.receive.tps=10", "paused.member.a=true")
 	a, b := g.newPoller("a"), g.newPoller("b")
@@ -373,9 +366,7 @@ func (g guarded) advance(d time.Duration) {
 // groupMetric returns wheelmq_group_NAME of G, or 0.
 func (g guarded) groupMetric(name string) int {
 	g.t.Helper()
-	status, text := ask(g.HTTPAddr(), "/metrics")
-	require.Equal(g.t, status, http.StatusOK, text)
-	found := regexp.MustCompile(`wheelmq_group_` + name + `\{.*consumer_group="G".*\} (\d+)`).FindStringSubmatch(text)
+	found := regexp.MustCompile(`wheelmq_group_` + name + `\{.*consumer_group="G".*\} (\d+)`).FindStringSubmatch(g.page("/metrics"))
 	if found == nil {
 		return 0
 	}
@@ -399,9 +390,7 @@ type poller struct {
 
 func (g guarded) newPoller(id string) *poller {
 	g.t.Helper()
-	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}.Dial(g.t.Context(), g.BrokerAddr()))(g.t)
-	g.t.Cleanup(func() { _ = conn.Close() })
-	return &poller{t: g.t, id: id, conn: conn}
+	return &poller{t: g.t, id: id, conn: g.dial("root")}
 }
 
 // ask returns nil once the test or the connection has ended.
@@ -430,17 +419,10 @@ func (p *poller) repeat(poll func() *remoting.Command) *poller {
 				return
 			}
 			p.answers.Add(1)
-			p.got.Add(countRecords(reply.Body))
+			p.got.Add(int64(len(rig.Records(reply.Body))))
 		}
 	})
 	return p
-}
-
-func countRecords(body []byte) (n int64) {
-	for ; len(body) > 0; n++ {
-		body = body[binary.BigEndian.Uint32(body):]
-	}
-	return n
 }
 
 // pull commits what it has received with its next pull. suspendMs 0 leaves the flag out.

@@ -2,12 +2,10 @@ package node_test
 
 import (
 	"context"
-	"errors"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -25,16 +23,7 @@ func TestRecall_IsAllowedUnlessSomebodySaysNo(t *testing.T) {
 		"brokerPermission=4 allowRecallWhenBrokerNotWriteable=false": remoting.ServiceNotAvailable,
 	} {
 		i := start(t, t.TempDir(), strings.Fields(set)...)
-		var refused *remoting.Error
-		err := recall(t, i.BrokerAddr())
-		assert.True(t, errors.As(err, &refused) && refused.Code == want, "%q: %v, want code %d", set, err, want)
+		assert.Equal(t, i.ask(remoting.RecallMessage, "topic=NOPE recallHandle=x").Code, want, "%q", set)
 		assert.NoError(t, i.Close(context.Background()))
 	}
-}
-
-func recall(t *testing.T, addr string) error {
-	t.Helper()
-	c := dial(t, addr)
-	_, err := c.Call(t.Context(), remoting.RecallMessage, headers.Fields("topic", "NOPE", "recallHandle", "x"), nil)
-	return err
 }

@@ -78,8 +78,8 @@ func TestRemotingPort_PassesRequestsToTheirBrokers(t *testing.T) {
 	require.NoError(t, conn.Notify(t.Context(), remoting.UpdateConsumerOffset, extOf(place+" commitOffset=1"), nil))
 	conn.Close()
 	await.Until(t, "the last commit, and the client's end", func() bool {
-		offset, _ := b.callAt(b.BrokerAddr(), "", remoting.QueryConsumerOffset, place, "").Ext.Get("offset")
-		return string(offset) == "1" && b.callAt(b.BrokerAddr(), "", remoting.GetConsumerConnectionList, "consumerGroup=G", "").Code != 0
+		committed := fieldOf(b.ask(remoting.QueryConsumerOffset, place), "offset") == "1"
+		return committed && b.ask(remoting.GetConsumerConnectionList, "consumerGroup=G").Code != 0
 	})
 }
 

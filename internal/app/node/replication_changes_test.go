@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -25,8 +24,7 @@ func startSyncPair(t *testing.T, set ...string) (master, slave *member) {
 	t.Parallel()
 	set = append(slices.Clone(set), "inSyncReplicas=2")
 	master = startMember(t, append(slices.Clone(set), "brokerRole=SYNC_MASTER")...)
-	slave = master.startSlave(1, set...)
-	slave.awaitFollowing(master)
+	slave = master.startFollower(1, set...)
 	return master, slave
 }
 
@@ -69,8 +67,7 @@ func TestChanges_TheClusterNamesADifference(t *testing.T) {
 	master := startFirstMember(t)
 	slave := master.startFollower(1, "timerMaxDelaySec=5", "timerMaxNames=5", "flushIntervalCommitLog=7")
 	master.awaitRoute(master, slave)
-	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr()}, Timeout: await.Patience})
-	defer c.Close()
+	c := adminAs(t, "", master.NameServerAddr())
 	named := func() (keys []string) {
 		for _, p := range require.Value(c.Topology(t.Context(), nil))(t).Problems {
 			if _, rest, ok := strings.Cut(p.What, "would change "); ok {
@@ -164,8 +161,7 @@ const waitsForSlaves = "wait until the slaves have the last"
 func (m *member) pull(offset int, code int32, next int) {
 	m.t.Helper()
 	reply := m.want(code, "", remoting.PullMessage, fmt.Sprint(pullAt, offset), "")
-	got, _ := reply.Ext.Get("nextBeginOffset")
-	require.True(m.t, string(got) == fmt.Sprint(next), "a pull at %d goes on at %s, want %d", offset, got, next)
+	require.Equal(m.t, fieldOf(reply, "nextBeginOffset"), fmt.Sprint(next), "a pull at %d goes on at", offset)
 }
 
 func (m *member) awaitSuccess(code int32, fields, body string) {
@@ -201,8 +197,7 @@ func TestMaster_HidesWhatItsSlaveLacks(t *testing.T) {
 	pairs := map[string]func(*testing.T) (master, slave *member){
 		"minInSyncReplicas": startPairWithTwoCopies,
 		"inSyncReplicas": func(t *testing.T) (master, slave *member) {
-			t.Parallel()
-			master = startMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2")
+			master = startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2")
 			slave = master.startSlave(1)
 			master.send("first")
 			return master, slave

@@ -42,14 +42,25 @@ func join(t *testing.T, controller string, set ...string) *member {
 	return startMember(t, append(joining(controller), set...)...)
 }
 
+func joinAsMaster(t *testing.T, controller string, set ...string) *member {
+	m := join(t, controller, set...)
+	m.awaitWritable()
+	return m
+}
+
+// addFollower lets another member join, and waits until that one has m's log.
+func (m *member) addFollower(controller string, set ...string) *member {
+	slave := join(m.t, controller, set...)
+	slave.awaitFollowing(m)
+	return slave
+}
+
 func startElectedPair(t *testing.T, masterSet ...string) (controller guarded, master, slave *member) {
 	t.Parallel()
 	controller = startController(t, freeport.Addr(t))
-	master = join(t, controller.ControllerAddr(), masterSet...)
-	master.awaitWritable()
+	master = joinAsMaster(t, controller.ControllerAddr(), masterSet...)
 	master.send("first")
-	slave = join(t, controller.ControllerAddr())
-	slave.awaitFollowing(master)
+	slave = master.addFollower(controller.ControllerAddr())
 	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
 	// A joining slave counts as a copy before the controller has made it a successor.
 	await.Until(t, "the in-sync set", func() bool { return master.logged("the in-sync set changed") > 0 })
@@ -80,8 +91,7 @@ func TestElected_ChangesTheMasterWithoutLoss(t *testing.T) {
 
 func TestElected_ThreeBrokersKeepTwoCopies(t *testing.T) {
 	controller, a, b := startElectedPair(t)
-	c := join(t, controller.ControllerAddr())
-	c.awaitFollowing(a)
+	c := a.addFollower(controller.ControllerAddr())
 	b.stop()
 	a.send("second")
 	c.stop()
@@ -111,10 +121,8 @@ func TestElected_LeaseEndsBeforeTheNextMasterBegins(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
-	a := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease)
-	a.awaitWritable()
-	b := join(t, controller)
-	b.awaitFollowing(a)
+	a := joinAsMaster(t, cable.addr, "allAckInSyncStateSet=false", shortLease)
+	b := a.addFollower(controller)
 	await.Until(t, "the controller knows the successor", func() bool { return a.logged("the in-sync set changed") > 0 })
 	cable.silent.Store(true)
 	b.awaitWritable()
@@ -174,10 +182,8 @@ func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
 	t.Parallel()
 	server := startController(t, freeport.Addr(t))
 	controller := server.ControllerAddr()
-	master := join(t, controller)
-	master.awaitWritable()
-	slave := join(t, controller, "brokerHeartbeatInterval=2000")
-	slave.awaitFollowing(master)
+	master := joinAsMaster(t, controller)
+	slave := master.addFollower(controller, "brokerHeartbeatInterval=2000")
 	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
 	await.Until(t, "the slave's first heartbeat", func() bool {
 		state := master.callAt(controller, "", remoting.ControllerGetSyncStateData, "", `["broker-a"]`)
@@ -205,8 +211,7 @@ func TestSlave_RegistersItsBoundAddress(t *testing.T) {
 
 func TestAdmin_FollowsANewMaster(t *testing.T) {
 	master, slave := startPair(t)
-	c := admin.New(admin.Options{NameServers: []string{master.NameServerAddr(), slave.NameServerAddr()}, Timeout: await.Patience})
-	defer c.Close()
+	c := adminAs(t, "", master.NameServerAddr(), slave.NameServerAddr())
 	ctx, cancel := context.WithTimeout(t.Context(), await.Patience)
 	defer cancel()
 	tail := &admin.Tail{Topic: "T", QueueID: -1, Last: 1}

@@ -25,7 +25,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -33,8 +32,7 @@ func TestElected_MasterYieldsToACopyThatTookItsId(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
-	original := join(t, cable.addr, shortLease)
-	original.awaitWritable()
+	original := joinAsMaster(t, cable.addr, shortLease)
 	cable.silent.Store(true)
 	twin := joinAsFirst(t, controller)
 	twin.awaitWritable()
@@ -69,11 +67,9 @@ func TestElected_CutBrokerCopiesTheTablesBeforeItCounts(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
-	former := join(t, cable.addr, "allAckInSyncStateSet=false")
-	former.awaitWritable()
+	former := joinAsMaster(t, cable.addr, "allAckInSyncStateSet=false")
 	former.send("first")
-	next := join(t, controller)
-	next.awaitFollowing(former)
+	next := former.addFollower(controller)
 	cable.silent.Store(true)
 	next.callAt(controller, "", remoting.ControllerElectMaster,
 		"clusterName=DefaultCluster brokerName=broker-a brokerId=2 designateElect=true", "")
@@ -81,12 +77,7 @@ func TestElected_CutBrokerCopiesTheTablesBeforeItCounts(t *testing.T) {
 	former.send("cut")
 	cable.silent.Store(false)
 	former.awaitFollowing(next)
-	for _, line := range next.lines.AllEntries() {
-		if line.Data["learner"] == true {
-			return
-		}
-	}
-	t.Error("the former master has counted from its first connection on")
+	assert.AtLeast(t, next.logged("learner:true"), 1, "the former master has counted from its first connection on")
 }
 
 func TestElected_ASlowSlaveCountsOnlyWithTheOffsets(t *testing.T) {
@@ -100,13 +91,11 @@ func TestElected_ASlowSlaveCountsOnlyWithTheOffsets(t *testing.T) {
 	require.Value(master.Control().AddFault(fault.Rule{Code: remoting.GetReplicaState, Delay: 3 * time.Second}))(t)
 	slave.start()
 	master.await("two copies", func(s replica.Status) bool { return s.Copies == 2 })
-	offset, _ := slave.callAt(slave.BrokerAddr(), "", remoting.QueryConsumerOffset, place, "").Ext.Get("offset")
-	assert.Equal(t, string(offset), "2")
+	assert.Equal(t, fieldOf(slave.ask(remoting.QueryConsumerOffset, place), "offset"), "2")
 }
 
 func TestSyncMaster_RecallWithoutItsSlaveFails(t *testing.T) {
-	t.Parallel()
-	master := startMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
+	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=50")
 	_, err := master.Control().Produce(t.Context(), control.Produce{Topic: "T", Body: []byte("x")})
 	assert.ErrorIs(t, err, control.ErrRefused, "a send over HTTP")
 	handle := message.AppendRecallHandle(nil, "T", "broker-a", time.Now().Add(time.Hour).UnixMilli(), []byte("K"))
@@ -125,8 +114,7 @@ func TestSendBack_GoClientGetsNoRefusal(t *testing.T) {
 	master, slave := startPair(t)
 	unanswered := func(m *member) {
 		t.Helper()
-		conn := require.Value(client.Dial(t.Context(), m.BrokerAddr()))(t)
-		defer conn.Close()
+		conn := dial(t, m.BrokerAddr())
 		conn.Represent(remoting.LanguageGo, func(*remoting.Command) {})
 		ctx, cancel := context.WithTimeout(t.Context(), 1500*time.Millisecond) // longer than a slave holds it
 		defer cancel()
@@ -181,19 +169,13 @@ func TestControl_ReadsWhileTheBrokerReopens(t *testing.T) {
 	}
 }
 
-func (m *member) routeAnswer() *remoting.Command {
-	return m.callAt(m.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic=T", "")
-}
-
 func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 	t.Parallel()
 	cable := newCable(t, startController(t, freeport.Addr(t)).ControllerAddr())
-	m := join(t, cable.addr, "allAckInSyncStateSet=false", shortLease, "grpcPort=-1")
-	m.awaitWritable()
+	m := joinAsMaster(t, cable.addr, "allAckInSyncStateSet=false", shortLease, "grpcPort=-1")
 	m.send("first")
 	ctx := await.Deadline(t)
-	routes := require.Value(client.Dial(ctx, m.NameServerAddr()))(t)
-	defer routes.Close()
+	routes := dial(t, m.NameServerAddr())
 	require.Value(routes.Call(ctx, remoting.GetRouteInfoByTopic, extOf("topic=T"), nil))(t)
 	grpcConn := require.Value(net.Dial("tcp", m.GRPCAddr()))(t)
 	defer grpcConn.Close()
@@ -205,14 +187,14 @@ func TestCutOff_ServerLetsItsClientsGo(t *testing.T) {
 	await.Until(t, "the name server to disconnect", func() bool { return routes.Err() != nil })
 	await.Until(t, "the proxy to disconnect", func() bool { return m.logged("disconnecting its gRPC clients") > 0 })
 	_, _ = io.Copy(io.Discard, grpcConn) // until the connection ends
-	if got := m.routeAnswer(); got.Code != remoting.SystemError || !strings.Contains(got.Remark, "ask another name server") {
-		t.Errorf("the route is answered with %d %q", got.Code, got.Remark)
-	}
+	refusal := m.route("T")
+	assert.Equal(t, refusal.Code, remoting.SystemError)
+	assert.Contains(t, refusal.Remark, "ask another name server")
 	status, body := ask(m.HTTPAddr(), "/ready")
 	assert.True(t, status == http.StatusServiceUnavailable && strings.Contains(body, "reaches neither"), "/ready: %d %s", status, body)
 
 	cable.silent.Store(false)
-	await.Until(t, "the route", func() bool { return m.routeAnswer().Code == remoting.Success })
+	await.Until(t, "the route", func() bool { return m.route("T").Code == remoting.Success })
 	await.Until(t, "health", func() bool { return m.Health().Parts["network"].State == health.Up })
 }
 
@@ -228,10 +210,8 @@ func TestCutOff_GroupWithoutControllersKeepsItsClients(t *testing.T) {
 }
 
 func TestReady_InSync_WaitsForASlave(t *testing.T) {
-	t.Parallel()
-	master := startMember(t)
-	slave := master.startSlave(1)
-	slave.awaitFollowing(master)
+	master := startFirstMember(t)
+	slave := master.startFollower(1)
 	status := func(m *member, path string) int { code, _ := ask(m.HTTPAddr(), path); return code }
 	await.Until(t, "a ready slave", func() bool { return status(slave, "/ready?inSync=true") == http.StatusOK })
 	await.Until(t, "a ready master", func() bool { return status(master, "/ready?inSync=true") == http.StatusOK })
@@ -252,8 +232,7 @@ func TestLinger_MasterHandsOverBeforeItsStop(t *testing.T) {
 func TestLinger_MasterRepeatsAFailedHandOver(t *testing.T) {
 	t.Parallel()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
-	master := join(t, controller, "stopLingerSeconds=600")
-	master.awaitWritable()
+	master := joinAsMaster(t, controller, "stopLingerSeconds=600")
 	cable := newCable(t, controller)
 	cable.silent.Store(true)
 	slave := join(t, cable.addr)
@@ -277,8 +256,7 @@ func TestLinger_OneConnectionSendsThroughAHandOver(t *testing.T) {
 	master.awaitWritable()
 	slave := join(t, controller, "minInSyncReplicas=2") // it must wait for the former master
 	slave.awaitFollowing(master)
-	conn := require.Value(client.Dial(t.Context(), master.BrokerAddr()))(t)
-	defer conn.Close()
+	conn := dial(t, master.BrokerAddr())
 	send := func() bool {
 		reply := require.Value(conn.Exchange(await.Deadline(t), remoting.SendMessageV2, extOf(sendFields("T")), []byte("x")))(t)
 		assert.False(t, strings.Contains(reply.Remark, "reopening"), reply.Remark)

@@ -141,15 +141,18 @@ func (m *member) promote(force bool) error {
 	return err
 }
 
-func (m *member) send(body string) {
-	m.t.Helper()
-	m.want(0, "root", remoting.SendMessageV2, sendFields("T"), body)
+func (g guarded) send(body string) {
+	g.t.Helper()
+	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), body)
 }
 
-func (m *member) bodies() (list []string) {
-	messages, _ := m.Control().Messages("T")
-	return lists.Map(messages, func(message control.Message) string { return string(message.Body) })
+// bodiesOf returns nothing for a topic that is missing.
+func (g guarded) bodiesOf(topic string) []string {
+	messages, _ := g.Control().Messages(topic)
+	return lists.Map(messages, func(m control.Message) string { return string(m.Body) })
 }
+
+func (m *member) bodies() []string { return m.bodiesOf("T") }
 
 func (m *member) awaitBodies(want ...string) {
 	m.t.Helper()

@@ -6,16 +6,14 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
-	"slices"
-	"strings"
 	"testing"
 
-	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -25,8 +23,7 @@ import (
 
 func TestElected_LastSlaveStaysElectable(t *testing.T) {
 	controller, a, b := startElectedPair(t)
-	c := join(t, controller.ControllerAddr())
-	c.awaitFollowing(a)
+	c := a.addFollower(controller.ControllerAddr())
 	b.stop()
 	a.send("second")
 	c.stop()
@@ -84,8 +81,7 @@ var storesWithData = map[string]func(*testing.T) *member{
 		return m
 	},
 	"a backup of a group": func(t *testing.T) *member {
-		m := join(t, startController(t, freeport.Addr(t)).ControllerAddr())
-		m.awaitWritable()
+		m := joinAsMaster(t, startController(t, freeport.Addr(t)).ControllerAddr())
 		m.stop()
 		m.start() // in a later epoch than the first of the next group
 		m.awaitWritable()
@@ -110,19 +106,15 @@ func TestElected_EmptyBrokerNeverWins(t *testing.T) {
 			empty.awaitProblem("1 of 2 have joined")
 			old.start(joining(controller)...)
 			empty.awaitBodies("old")
-			if slices.ContainsFunc(empty.lines.AllEntries(), func(e *logrus.Entry) bool { return e.Message == "this broker is the master" }) {
-				t.Error("the empty broker was the master")
-			}
+			assert.Equal(t, empty.logged("this broker is the master"), 0, "the empty broker was the master")
 		})
 		run("an empty master gives way", func(t *testing.T, controller string, old *member) {
-			empty := join(t, controller)
-			empty.awaitWritable()
+			empty := joinAsMaster(t, controller)
 			old.start(joining(controller)...)
 			empty.awaitBodies("old")
 		})
 		run("both have messages", func(t *testing.T, controller string, old *member) {
-			other := join(t, controller)
-			other.awaitWritable()
+			other := joinAsMaster(t, controller)
 			other.send("new")
 			old.start(joining(controller)...)
 			old.awaitProblem("promote --force")
@@ -164,10 +156,8 @@ func TestElected_MasterThatLostItsLogDoesNotEmptyItsSlave(t *testing.T) {
 }
 
 func TestElected_TopicsDecideBetweenEmptyLogs(t *testing.T) {
-	t.Parallel()
-	old := startMember(t)
-	old.want(0, "", remoting.UpdateAndCreateTopic,
-		"topic=T defaultTopic=TBW102 readQueueNums=1 writeQueueNums=1 perm=6 topicFilterType=SINGLE_TAG order=false", "")
+	old := startFirstMember(t)
+	old.putTopic("T", 1, "perm=6")
 	old.stop()
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	old.start(append(joining(controller), "totalReplicas=3")...)
@@ -195,16 +185,11 @@ func TestElected_JobDoesNotHoldUpAMasterWithoutSlaves(t *testing.T) {
 	for range 100 {
 		master.sendFar("m")
 	}
-	_, err := master.Control().StartJob(t.Context(), control.Change{Action: bulk.Cancel, All: true, Rate: 5}, "test")
-	require.NoError(t, err)
+	require.Value(master.Control().StartJob(t.Context(), control.Change{Action: bulk.Cancel, All: true, Rate: 5}, "test"))(t)
 	slave.Crash()
 	master.await("records that wait for the slave", func(s replica.Status) bool { return s.MaxOffset > s.ConfirmOffset })
 	master.stop()
-	for _, line := range master.lines.AllEntries() {
-		if err, _ := line.Data["error"].(error); err != nil && strings.Contains(err.Error(), "not synced within") {
-			t.Errorf("the stop has waited for the slave: %v", err)
-		}
-	}
+	assert.Equal(t, master.logged("not synced within"), 0, "the stop has waited for the slave")
 }
 
 // breakPort makes the broker's listener fail, and takes its address until release.

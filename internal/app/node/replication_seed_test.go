@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/storeimport"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -34,10 +35,7 @@ func (m *member) store() *store.Store { return m.Control().Broker().Store() }
 // sendFar sends a message that is due in a day.
 func (m *member) sendFar(body string) {
 	m.t.Helper()
-	_, err := m.Control().Produce(m.t.Context(), control.Produce{
-		Topic: "T", Body: []byte(body), Properties: map[string]string{"TIMER_DELAY_SEC": "86400"},
-	})
-	require.NoError(m.t, err)
+	m.produce(control.Produce{Topic: "T", Body: []byte(body), Properties: map[string]string{"TIMER_DELAY_SEC": "86400"}})
 }
 
 // forget restarts the member without the log that it has now.
@@ -60,10 +58,9 @@ func (m *member) awaitSeeded(master *member, pending int) []control.Pending {
 	m.t.Helper()
 	m.await("the seed", func(replica.Status) bool { return m.logged("installed the copy") > 0 })
 	m.awaitFollowing(master)
-	list, err := m.Control().Pending(m.t.Context())
-	if seeds := m.logged("installed the copy"); len(list) != pending || err != nil || seeds != 1 {
-		m.t.Fatalf("%d messages are pending after %d seeds (%v), want %d after one", len(list), seeds, err, pending)
-	}
+	list := require.Value(m.Control().Pending(m.t.Context()))(m.t)
+	require.Len(m.t, list, pending, "pending")
+	require.Equal(m.t, m.logged("installed the copy"), 1, "seeds")
 	return list
 }
 
@@ -155,9 +152,8 @@ func TestPromote_ContinuesAJob(t *testing.T) {
 	require.Value(slave.Control().StopJob(t.Context(), job.ID, "test"))(t)
 	require.Value(slave.Control().ResumeJob(t.Context(), job.ID, 1e6, "test"))(t)
 	reaches(0, bulk.Done)
-	if list, err := slave.Control().Pending(t.Context()); job.Changed != messages || len(list) != messages {
-		t.Errorf("%d changes, %d pending (%v), want %d", job.Changed, len(list), err, messages)
-	}
+	assert.Equal(t, job.Changed, messages)
+	assert.Len(t, require.Value(slave.Control().Pending(t.Context()))(t), messages, "pending")
 }
 
 // A seed makes a slave look complete at once. If the in-sync set has kept it, it can be elected before it follows again.
@@ -193,8 +189,7 @@ func TestSeed_CoversTheRecordsThatANewMasterHides(t *testing.T) {
 	a.Crash()
 	b.awaitProblem(waitsForSlaves)
 	require.NoError(t, os.Remove(filepath.Join(a.dir, store.CommitLogDir, fmt.Sprintf("%020d", 0))))
-	require.NoError(t, os.MkdirAll(filepath.Join(a.dir, "timer"), 0o700))
-	require.NoError(t, os.WriteFile(filepath.Join(a.dir, "timer/rewound"), nil, 0o600))
+	fixture.Write(t, filepath.Join(a.dir, "timer/rewound"), "")
 	a.start()
 	b.awaitWritable()
 	require.NotEqual(t, a.logged("installed the copy"), 0, "the slave is in sync without its timers")

@@ -27,11 +27,9 @@ import (
 )
 
 func startPair(t *testing.T, set ...string) (master, slave *member) {
-	t.Parallel()
-	master = startMember(t, set...)
+	master = startFirstMember(t, set...)
 	master.send("first")
-	slave = master.startSlave(1, set...)
-	slave.awaitFollowing(master)
+	slave = master.startFollower(1, set...)
 	return master, slave
 }
 
@@ -114,8 +112,7 @@ func TestSlave_Answers(t *testing.T) {
 	slave.wantBody(remoting.GetBrokerHAStatus, `"master":false`, master.haAddr)
 	master.wantBody(remoting.GetBrokerHAStatus, `"inSyncSlaveNums":1`)
 	info := master.want(0, "", remoting.ExchangeBrokerHAInfo, "", "")
-	addr, _ := info.Ext.Get("masterHaAddress")
-	assert.Equal(t, string(addr), master.haAddr, "masterHaAddress")
+	assert.Equal(t, fieldOf(info, "masterHaAddress"), master.haAddr)
 	for _, m := range []*member{master, slave} {
 		m.await("health", func(replica.Status) bool { return m.Health().State == health.Up })
 		_, scraped := ask(m.HTTPAddr(), "/metrics")
@@ -132,10 +129,8 @@ func TestSlave_ServesReads(t *testing.T) {
 	pull := func(m *member, offset int, code int32, next, suggested string) {
 		t.Helper()
 		reply := m.want(code, "", remoting.PullMessage, fmt.Sprint(pullAt, offset), "")
-		gotNext, _ := reply.Ext.Get("nextBeginOffset")
-		if got, _ := reply.Ext.Get("suggestWhichBrokerId"); string(got) != suggested || string(gotNext) != next {
-			t.Errorf("next offset %s at broker %s, want %s at %s", gotNext, got, next, suggested)
-		}
+		assert.Equal(t, fieldOf(reply, "nextBeginOffset"), next)
+		assert.Equal(t, fieldOf(reply, "suggestWhichBrokerId"), suggested)
 	}
 	pull(master, 0, remoting.Success, "1", "1")
 	pull(slave, 0, remoting.Success, "1", "0")
@@ -144,10 +139,7 @@ func TestSlave_ServesReads(t *testing.T) {
 	const place = "consumerGroup=G topic=T queueId=0 "
 	slave.want(0, "", remoting.UpdateConsumerOffset, place+"commitOffset=1", "")
 	master.start()
-	await.Until(t, "the offset at the master", func() bool {
-		offset, _ := master.callAt(master.BrokerAddr(), "", remoting.QueryConsumerOffset, place, "").Ext.Get("offset")
-		return string(offset) == "1"
-	})
+	await.Until(t, "the offset at the master", func() bool { return fieldOf(master.ask(remoting.QueryConsumerOffset, place), "offset") == "1" })
 }
 
 func TestSyncMaster_WaitsForItsSlave(t *testing.T) {
@@ -249,8 +241,7 @@ func TestDemote_OverHTTP(t *testing.T) {
 	}
 	a.awaitFollowing(b)
 	a.want(0, "", remoting.PullMessage, pullAt+"0", "") // a consumer with the old route
-	_, body := ask(a.HTTPAddr(), "/admin/replication")
-	assert.Contains(t, body, `"slave"`, "status")
+	assert.Contains(t, a.page("/admin/replication"), `"slave"`, "status")
 }
 
 func TestSlave_KeepsItsLogWhenTheMasterReturnsEmpty(t *testing.T) {
@@ -297,10 +288,12 @@ func TestProxy_AloneFollowsTheMaster(t *testing.T) {
 	b.awaitBodies("first", "x", "x")
 }
 
-func (g guarded) sendsByGRPC() bool {
+func (g guarded) sendByGRPC(user string) v2.Code {
 	const request = `messages{` + onT + `body:"x" system_properties{message_id:"1" message_type:NORMAL}}`
-	return g.rpc("SendMessage", request, append(signedBy("root"), "x-mq-client-id", "c")).Code == v2.Code_OK
+	return g.rpc("SendMessage", request, append(signedBy(user), "x-mq-client-id", "c")).Code
 }
+
+func (g guarded) sendsByGRPC() bool { return g.sendByGRPC("root") == v2.Code_OK }
 
 func TestSlave_NeedsCredentials(t *testing.T) {
 	master, slave := startPair(t, slices.Concat(protection, []string{"tls.enable=true"})...)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"os"
 	"path/filepath"
-	"strconv"
 	"sync"
 	"testing"
 
@@ -16,23 +15,9 @@ import (
 )
 
 // inMemory starts an instance whose store is in memory.
-func inMemory(t *testing.T, set ...string) *node.Instance {
+func inMemory(t *testing.T, set ...string) guarded {
 	t.Helper()
-	return startGuarded(t, node.Config{Test: &node.TestConfig{Memory: true}}, set...).Instance
-}
-
-func sendTo(t *testing.T, i *node.Instance, body string) {
-	t.Helper()
-	reply := call(t, i.BrokerAddr(), remoting.SendMessageV2, map[string]string{
-		"a": "P", "b": "T", "c": "TBW102", "d": "1", "e": "0", "f": "0", "g": "1800000000000", "h": "0", "i": "", "j": "0", "k": "false",
-	}, body)
-	require.Equal(t, reply.Code, remoting.Success, reply.Remark)
-}
-
-func stored(t *testing.T, i *node.Instance) int {
-	t.Helper()
-	reply := call(t, i.BrokerAddr(), remoting.GetMaxOffset, map[string]string{"topic": "T", "queueId": "0"}, "")
-	return require.Value(strconv.Atoi(fieldOf(reply, "offset")))(t)
+	return startGuarded(t, node.Config{Test: &node.TestConfig{Memory: true}}, set...)
 }
 
 func TestInMemory_RestartsInSequence(t *testing.T) {
@@ -45,49 +30,47 @@ func TestInMemory_RestartsInSequence(t *testing.T) {
 		require.Equal(t, i.BrokerAddr(), broker, what)
 		require.Equal(t, i.NameServerAddr(), namesrv, what)
 	}
-	sendTo(t, i, "1")
+	i.send("1")
 	keepsPorts("restart", i.Restart(ctx))
-	assert.Equal(t, stored(t, i), 1, "messages after a restart")
-	sendTo(t, i, "2")
+	assert.Equal(t, i.queueEnd(0), "1", "messages after a restart")
+	i.send("2")
 	keepsPorts("kill", i.Kill(ctx))
-	assert.Equal(t, stored(t, i), 2, "each message was durable when it was acknowledged")
+	assert.Equal(t, i.queueEnd(0), "2", "each message was durable when it was acknowledged")
 	keepsPorts("snapshot", i.Snapshot(ctx, "two"))
-	sendTo(t, i, "3")
+	i.send("3")
 	for range 2 {
 		keepsPorts("restore", i.Restore(ctx, "two"))
-		assert.Equal(t, stored(t, i), 2, "messages after restoring two")
-		sendTo(t, i, "another third")
+		assert.Equal(t, i.queueEnd(0), "2", "messages after restoring two")
+		i.send("another third")
 	}
 	keepsPorts("reset", i.Reset(ctx))
-	sendTo(t, i, "1")
-	assert.Equal(t, stored(t, i), 1, "messages after a reset and a send")
+	i.send("1")
+	assert.Equal(t, i.queueEnd(0), "1", "messages after a reset and a send")
 	assert.Error(t, i.Restore(ctx, "none"), "what was never kept was restored")
 }
 
 func TestInMemory_KillLosesWhatWasNotDurable(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t, "flushIntervalCommitLog=3600000", "flushCommitLogThoroughInterval=3600000")
-	sendTo(t, i, "1")
+	i.send("1")
 	require.NoError(t, i.Snapshot(ctx, "made durable"))
-	sendTo(t, i, "2")
+	i.send("2")
 	require.NoError(t, i.Kill(ctx))
-	assert.Equal(t, stored(t, i), 1, "only one message was durable")
+	assert.Equal(t, i.queueEnd(0), "1", "only one message was durable")
 }
 
 // TestOnDisk_KillIsNoCleanEnd looks at what a clean end would have saved.
 func TestOnDisk_KillIsNoCleanEnd(t *testing.T) {
 	ctx := context.Background()
 	dir := t.TempDir()
-	i := startGuarded(t, node.Config{Test: &node.TestConfig{}}, "storePathRootDir="+dir).Instance
-	sendTo(t, i, "1")
-	commit := map[string]string{"consumerGroup": "G", "topic": "T", "queueId": "0", "commitOffset": "1"}
+	i := startGuarded(t, node.Config{Test: &node.TestConfig{}}, "storePathRootDir="+dir)
+	i.send("1")
 	require.NoError(t, i.Kill(ctx))
-	assert.Equal(t, stored(t, i), 1, "the machine kept the message")
+	assert.Equal(t, i.queueEnd(0), "1", "the machine kept the message")
 	require.NoError(t, i.Control().CreateGroup(ctx, "G", 1))
 	// An offset is saved half a second later by itself, which a slow machine may need for the kill.
 	for range 5 {
-		reply := call(t, i.BrokerAddr(), remoting.UpdateConsumerOffset, commit, "")
-		require.Equal(t, reply.Code, remoting.Success, reply.Remark)
+		i.want(0, "", remoting.UpdateConsumerOffset, "consumerGroup=G topic=T queueId=0 commitOffset=1", "")
 		require.NoError(t, i.Kill(ctx))
 		if _, err := os.Stat(filepath.Join(dir, "config", "consumerOffset.json")); err != nil {
 			return
@@ -100,7 +83,7 @@ func TestOnDisk_KillIsNoCleanEnd(t *testing.T) {
 func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 	ctx := context.Background()
 	i := inMemory(t)
-	sendTo(t, i, "kept")
+	i.send("kept")
 	require.NoError(t, i.Snapshot(ctx, "kept"))
 	for name, repair := range map[string]func(context.Context) error{
 		"kept": func(ctx context.Context) error {
@@ -109,7 +92,7 @@ func TestInMemory_ResetAndRestoreOfABrokenServer(t *testing.T) {
 		},
 		"": i.Reset,
 	} {
-		sendTo(t, i, "dropped")
+		i.send("dropped")
 		require.Value(i.Control().AddFault(fault.Rule{FsyncFails: true}))(t)
 		require.Error(t, i.Restart(ctx), "a server started on a disk that fails")
 		require.NoError(t, repair(ctx), "%q", name)
@@ -130,5 +113,5 @@ func TestInMemory_ConcurrentRestarts(t *testing.T) {
 		}
 	}
 	all.Wait()
-	sendTo(t, i, "x")
+	i.send("x")
 }

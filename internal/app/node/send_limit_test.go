@@ -34,10 +34,7 @@ func (g guarded) limitTopic(perSecond string) {
 }
 
 // batchOf returns the body of a batch of n messages.
-func batchOf(n int) string {
-	const one = "\x00\x00\x00\x17" + "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00" + "\x00\x00\x00\x01x" + "\x00\x00"
-	return strings.Repeat(one, n)
-}
+func batchOf(n int) string { return strings.Repeat(autoBatch("x"), n) }
 
 func (g guarded) wantStored(n int64) {
 	g.t.Helper()
@@ -57,15 +54,10 @@ func TestSendLimit_SlowsAndThenRefuses(t *testing.T) {
 
 	require.Value(g.Control().Advance(t.Context(), 1500*time.Millisecond))(t)
 	g.want(0, "", remoting.SendBatchMessage, sendFields("T"), batchOf(1000))
-	_, scraped := ask(g.HTTPAddr(), "/metrics")
-	metrics := strings.Split(scraped, "\n")
-	for _, want := range []string{`wheelmq_max_send_tps 100`, `wheelmq_sends_slowed_total 2`, `wheelmq_sends_over_limit_total 1`} {
-		name, value, _ := strings.Cut(want, " ")
-		if !slices.ContainsFunc(metrics, func(line string) bool {
-			return strings.HasPrefix(line, name+"{") && strings.Contains(line, `name="T"`) && strings.HasSuffix(line, "} "+value)
-		}) {
-			t.Errorf("the metrics lack %s", want)
-		}
+	scraped := g.page("/metrics")
+	for name, value := range map[string]string{"max_send_tps": "100", "sends_slowed_total": "2", "sends_over_limit_total": "1"} {
+		line := regexp.MustCompile(`(?m)^wheelmq_` + name + `{.*name="T".*} ` + value + `$`)
+		assert.True(t, line.MatchString(scraped), "the metrics lack %s", line)
 	}
 	g.limitTopic("")
 	g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
@@ -88,12 +80,8 @@ func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
 	g.addUser("app", "Topic:*=Pub")
 	g.addUser("free", "Topic:*=Pub")
 	alone := g.startProxy(protection...)
-	send := func(through guarded, user string) v2.Code {
-		const request = "messages{" + onT + `system_properties{message_id:"1" message_type:NORMAL} body:"x"}`
-		return through.rpc("SendMessage", request, append(signedBy(user), "x-mq-client-id", "c")).Code
-	}
 	require.NoError(t, g.Control().CreateTypedTopic(t.Context(), "T", 1, "NORMAL"))
-	await.Until(t, "sends through both ports", func() bool { return send(g, "free") == v2.Code_OK && send(alone, "free") == v2.Code_OK })
+	await.Until(t, "sends through both ports", func() bool { return g.sendByGRPC("free") == v2.Code_OK && alone.sendByGRPC("free") == v2.Code_OK })
 
 	// Only a proxy may name another user.
 	g.want(0, "free", remoting.SendBatchMessage, sendFields("T")+" onBehalfOf=app", batchOf(500))
@@ -104,7 +92,7 @@ func TestSendLimit_OfAUserHoldsAtEveryPort(t *testing.T) {
 		g.want(remoting.FlowControl, "app", remoting.SendMessageV2, sendFields("T")+" onBehalfOf=free", "x")
 	})
 	for _, port := range []guarded{g, alone} {
-		refusals.Go(func() { assert.Equal(t, send(port, "app"), v2.Code_TOO_MANY_REQUESTS, "gRPC answers") })
+		refusals.Go(func() { assert.Equal(t, port.sendByGRPC("app"), v2.Code_TOO_MANY_REQUESTS, "gRPC answers") })
 	}
 	refusals.Wait()
 	g.wantStored(before)
@@ -165,8 +153,7 @@ func TestSendLimit_MeasuresDebtsByTheRateOfAllGroups(t *testing.T) {
 		for range 10 { // one batch for each scrape stays below the limit on a slow machine
 			a.want(0, "root", remoting.SendBatchMessage, sendFields("T"), batchOf(10))
 		}
-		_, scraped := ask(a.HTTPAddr(), "/metrics")
-		return !regexp.MustCompile(`wheelmq_sends_slowed_total{.*} 0\n`).MatchString(scraped)
+		return !regexp.MustCompile(`wheelmq_sends_slowed_total{.*} 0\n`).MatchString(a.page("/metrics"))
 	})
 	a.want(0, "root", remoting.SendBatchMessage, sendFields("T"), batchOf(120))
 	a.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")

@@ -16,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/testcert"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
-	"github.com/wheelmq/wheelmq/remoting/signature"
 	"github.com/wheelmq/wheelmq/transport"
 )
 
@@ -42,8 +41,7 @@ func TestEveryPortServesIPv4AndIPv6(t *testing.T) {
 				if want := withHost(host, g.BrokerAddr()); err != nil || len(brokers) != 1 || brokers[0].Addr != want {
 					t.Fatalf("bound to %s, the routes at %s have %v, %v; want %s", bind, withHost(host, addr), brokers, err, want)
 				}
-				reply := g.callAt(brokers[0].Addr, "", remoting.SendMessageV2, sendFields("orders"), "x")
-				assert.Equal(t, reply.Code, 0, "%s: %s", brokers[0].Addr, reply.Remark)
+				g.wantAt(brokers[0].Addr, 0, "", remoting.SendMessageV2, sendFields("orders"))
 			}
 		}
 	}
@@ -110,34 +108,34 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 	const namespace, delay = `namespace "prod", which does not isolate`, "set startDeliverTimeEnable=true"
 	const slip = `which has no effect: the broker reads only "WMQ_TTL"`
 	const empty = "has an empty WMQ_"
-	delayed := sendFields("T i=__STARTDELIVERTIME\x011\x02")
 	client := []string{"x-mq-client-id", "c", "x-mq-namespace", "prod"}
+	sending := func(topicsAndFields ...string) func(guarded) {
+		return func(g guarded) {
+			for _, fields := range topicsAndFields {
+				g.want(0, "", remoting.SendMessageV2, sendFields(fields), "x")
+			}
+		}
+	}
+	overGRPC := func(property string) func(guarded) {
+		const send = `messages{topic{name:"T"} user_properties{%s} system_properties{message_id:"01" message_type:NORMAL} body:"x"}`
+		return func(g guarded) { g.rpc("SendMessage", fmt.Sprintf(send, property), client[:2]) }
+	}
+	delayed := sending("T i=__STARTDELIVERTIME\x011\x02")
 	for name, c := range map[string]struct {
 		act  func(guarded)
 		want string
 	}{
-		"plain":              {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("prod%T"), "x") }, ""},
-		"namespaceV2":        {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T ns=prod nsd=true"), "x") }, namespace},
-		"gRPC":               {func(g guarded) { g.rpc("QueryRoute", `topic{resource_namespace:"prod" name:"T"}`, client) }, namespace},
-		"__STARTDELIVERTIME": {func(g guarded) { g.want(0, "", remoting.SendMessageV2, delayed, "x") }, delay},
-		"WMQ_TTL":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_TTL\x011h\x02"), "x") }, ""},
-		"wmq-ttl":            {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=wmq-ttl\x011h\x02"), "x") }, slip},
-		"an empty key":       {func(g guarded) { g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_DEDUP_KEY\x01\x02"), "x") }, empty},
-		"an empty key over gRPC": {func(g guarded) {
-			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TIMER_KEY" value:""}
-				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
-		}, empty},
-		"names that only begin alike": {func(g guarded) {
-			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_SPREADSHEET\x015\x02WMQ_TTL_SECONDS\x015\x02WMQ_DEDUP_ID\x015\x02"), "x")
-		}, slip},
-		"a second slip": {func(g guarded) {
-			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_CRON\x01@daily\x02"), "x")
-			g.want(0, "", remoting.SendMessageV2, sendFields("T i=WMQ_EXPIRE\x011h\x02"), "x")
-		}, slip},
-		"WMQ_TLL over gRPC": {func(g guarded) {
-			g.rpc("SendMessage", `messages{topic{name:"T"} user_properties{key:"WMQ_TLL" value:"1h"}
-				system_properties{message_id:"01" message_type:NORMAL} body:"x"}`, client[:2])
-		}, slip},
+		"plain":                       {sending("prod%T"), ""},
+		"namespaceV2":                 {sending("T ns=prod nsd=true"), namespace},
+		"gRPC":                        {func(g guarded) { g.rpc("QueryRoute", `topic{resource_namespace:"prod" name:"T"}`, client) }, namespace},
+		"__STARTDELIVERTIME":          {delayed, delay},
+		"WMQ_TTL":                     {sending("T i=WMQ_TTL\x011h\x02"), ""},
+		"wmq-ttl":                     {sending("T i=wmq-ttl\x011h\x02"), slip},
+		"an empty key":                {sending("T i=WMQ_DEDUP_KEY\x01\x02"), empty},
+		"an empty key over gRPC":      {overGRPC(`key:"WMQ_TIMER_KEY" value:""`), empty},
+		"names that only begin alike": {sending("T i=WMQ_SPREADSHEET\x015\x02WMQ_TTL_SECONDS\x015\x02WMQ_DEDUP_ID\x015\x02"), slip},
+		"a second slip":               {sending("T i=WMQ_CRON\x01@daily\x02", "T i=WMQ_EXPIRE\x011h\x02"), slip},
+		"WMQ_TLL over gRPC":           {overGRPC(`key:"WMQ_TLL" value:"1h"`), slip},
 		"a proxy alone": {func(g guarded) {
 			g.want(0, "", remoting.SendMessageV2, sendFields("T"), "x")
 			g.startProxy().rpc("Telemetry", `settings{client_type:PRODUCER publishing{topics{name:"T"}}}`, client)
@@ -157,7 +155,7 @@ func TestWhatHasNoEffectIsLoggedOnceAndShownByDoctor(t *testing.T) {
 				}
 			}
 			g.want(0, "", remoting.UpdateBrokerConfig, "", "startDeliverTimeEnable=true")
-			g.want(0, "", remoting.SendMessageV2, delayed, "x")
+			delayed(g)
 			assert.False(t, strings.Contains(examine(), delay), "doctor still asks for the key")
 		})
 	}
@@ -168,10 +166,7 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	t.Parallel()
 	g := startGuarded(t, node.Config{}, protection...)
 	g.addUser("dashboard")
-	dialer := client.Dialer{AccessKey: "root", Key: signature.NewKey(password)}
-	root := admin.New(admin.Options{NameServers: []string{g.NameServerAddr()}, Timeout: await.Patience, Dialer: dialer})
-	defer root.Close()
-	users := require.Value(root.Users(t.Context(), "", nil))(t)
+	users := require.Value(adminAs(t, "root", g.NameServerAddr()).Users(t.Context(), "", nil))(t)
 	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
 	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
 	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +
