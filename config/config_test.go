@@ -29,13 +29,6 @@ func TestLoad(t *testing.T) {
 	assert.Equal(t, c.Source("httpPort"), "default", "httpPort was set by")
 }
 
-func TestLoad_ByteOrderMark(t *testing.T) {
-	t.Parallel()
-	c := config.Default()
-	warnings, err := c.Load(write(t, "\ufeffbrokerName=b\r\n"))
-	assert.True(t, err == nil && len(warnings) == 0 && c.BrokerName == "b", "loaded %q, warnings %q, %v", c.BrokerName, warnings, err)
-}
-
 func TestLoad_NamesFileAndKey(t *testing.T) {
 	t.Parallel()
 	path := write(t, "listenPort=many\n")

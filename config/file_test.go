@@ -37,7 +37,7 @@ func TestLoad_ReadsLikeTheCleanFile(t *testing.T) {
 			"brokerName = 中b  # 名字", "brokerName 中b\t#x\\", "brokerName=中b\u3000＃名字", "brokerName＝中b",
 			"\u00a0brokerName\u00a0=\u3000中b\u200b\u00a0", "\u3000# x\n\ufeffbrokerName：中b\n\x1a",
 			"# \xc3\xfb\xd7\x5c\nbrokerName=中b", "brokerName=中\\\n  b # x", "brokerName=中b\nbrokerName=中b",
-			inUTF16(binary.LittleEndian, "\ufeffbrokerName=中b\r\n"), inUTF16(binary.BigEndian, "\ufeffbrokerName=中b\r\n"),
+			"\ufeffbrokerName=中b\r\n", inUTF16(binary.LittleEndian, "\ufeffbrokerName=中b\r\n"), inUTF16(binary.BigEndian, "\ufeffbrokerName=中b\r\n"),
 		},
 		"diskMaxUsedSpaceRatio=80":    {"diskMaxUsedSpaceRatio=80%", "diskMaxUsedSpaceRatio=80 ％", "diskMaxUsedSpaceRatio=0.8"},
 		"diskMaxUsedSpaceRatio=100":   {"diskMaxUsedSpaceRatio=100%"},
@@ -112,9 +112,7 @@ brokerRole=SYNC_MASTER`)
 		"using 04", "line 9 sets traceOn again", "/metrics on httpPort", "no tiered storage", "unknown key",
 		"sendMessageThreadPoolNums=64, waitTimeMillsInSendQueue=900 have no effect",
 	}
-	if err != nil || len(got) != len(want) || c.DeleteWhen != "04" {
-		t.Fatalf("deleteWhen %s, error %v, warnings %q", c.DeleteWhen, err, got)
-	}
+	require.True(t, err == nil && len(got) == len(want) && c.DeleteWhen == "04", "deleteWhen %s, error %v, warnings %q", c.DeleteWhen, err, got)
 	for i := range want {
 		assert.Contains(t, got[i], want[i], "warning %d", i)
 	}
@@ -122,9 +120,8 @@ brokerRole=SYNC_MASTER`)
 
 func TestLoad_WarnsOfAnEmptyFile(t *testing.T) {
 	t.Parallel()
-	if _, warnings, err := load(t, "\r\n"); err != nil || len(warnings) != 1 {
-		t.Errorf("warnings %q, error %v", warnings, err)
-	}
+	_, warnings, err := load(t, "\r\n")
+	assert.True(t, err == nil && len(warnings) == 1, "warnings %q, error %v", warnings, err)
 }
 
 func TestSecrets_AreNeverShown(t *testing.T) {

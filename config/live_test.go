@@ -23,9 +23,7 @@ func TestLive_ChangesAllOrNothing(t *testing.T) {
 	})
 	before := l.Get()
 	changes, err := l.Change([]config.Pair{{Key: "messageDelayLevel", Value: "2s"}, {Key: "fileReservedTime", Value: "48"}, {Key: "listenPort", Value: "10911"}})
-	if err != nil || len(changes) != 2 || changes[0].Key != "fileReservedTime" || changes[1].After != "2s" {
-		t.Fatalf("changes %v, %v", changes, err)
-	}
+	require.True(t, err == nil && len(changes) == 2 && changes[0].Key == "fileReservedTime" && changes[1].After == "2s", "changes %v, %v", changes, err)
 	if before.FileReservedTime != 72 || l.Get().FileReservedTime != 48 || l.Get().Source("fileReservedTime") != config.SourceWire {
 		t.Error("what Get has returned changes, or what it returns does not")
 	}

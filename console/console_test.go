@@ -81,12 +81,6 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestOtherPaths_AreNotFound(t *testing.T) {
-	t.Parallel()
-	status, _ := start(t).get(t, "/")
-	assert.Equal(t, status, http.StatusNotFound, "status")
-}
-
 // TestHandlers_EndWithTheConsole holds a request that waits for nothing but its context.
 func TestHandlers_EndWithTheConsole(t *testing.T) {
 	t.Parallel()
@@ -153,7 +147,7 @@ func TestProbes(t *testing.T) {
 	f := start(t)
 	f.health.RegisterServing("store", func() health.Result { return health.Result{State: health.Up} })
 	f.health.Register("schedule", func() health.Result { return health.Result{State: health.Down, Reason: "it hangs", Restart: true} })
-	for path, want := range map[string]int{"/health": 503, "/actuator/health": 503, "/ready": 200, "/live": 503} {
+	for path, want := range map[string]int{"/health": 503, "/actuator/health": 503, "/ready": 200, "/live": 503, "/": 404} {
 		status, body := f.get(t, path)
 		assert.Equal(t, status, want, "%s: %s", path, body)
 	}
@@ -176,9 +170,7 @@ func TestActuator(t *testing.T) {
 	require.NoError(t, json.Unmarshal([]byte(body), &got), body)
 	require.Equal(t, status, http.StatusOK, body)
 	index := got.Components["index"]
-	if got.Status != "UP" || index.Status != "UP" || index.Details.Reason != "it is built" || index.Details.State != "degraded" {
-		t.Errorf("%+v", got)
-	}
+	assert.True(t, got.Status == "UP" && index.Status == "UP" && index.Details.Reason == "it is built" && index.Details.State == "degraded", "%+v", got)
 	store := got.Components["store"]
 	assert.True(t, store.Status == "UP" && store.Details.Reason == "", "store %+v", store)
 }

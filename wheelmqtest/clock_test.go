@@ -16,9 +16,7 @@ func TestAdvance_MovesTheDedupWindow(t *testing.T) {
 
 	mq.Advance(10*time.Minute - time.Millisecond)
 	again, err := mq.Control().Produce(t.Context(), paid)
-	if err != nil || !again.Duplicate || again.MsgID != first {
-		t.Errorf("in the window's last millisecond: %+v, %v; the first is %s", again, err, first)
-	}
+	assert.True(t, err == nil && again.Duplicate && again.MsgID == first, "in the window's last millisecond: %+v, %v; the first is %s", again, err, first)
 
 	mq.Advance(time.Millisecond)
 	second := mq.Produce(paid)

@@ -22,9 +22,7 @@ func TestHistory_WhatWaitsUntilItsCopyIsThere(t *testing.T) {
 	t.Parallel()
 	delayed := record(message.TopicSchedule, 0, message.PropertyRealTopic, "orders")
 	h := historyOf([]admin.Message{delayed})
-	if h.waiting == nil || h.visible != nil || h.topic != "orders" {
-		t.Errorf("before: %+v", h)
-	}
+	assert.True(t, h.waiting != nil && h.visible == nil && h.topic == "orders", "before: %+v", h)
 	h = historyOf([]admin.Message{delayed, record("orders", 0)})
 	assert.Equal(t, h.waiting, nil, h)
 	assert.NotEqual(t, h.visible, nil, h)
@@ -36,9 +34,7 @@ func TestHistory_Retries(t *testing.T) {
 		return record(message.TopicSchedule, n, message.PropertyRealTopic, message.PrefixRetry+"g")
 	}
 	h := historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixRetry+"g", 1), retry(2)})
-	if h.failedGroup() != "g" || h.retries["g"] == nil || h.waiting.ReconsumeTimes != 2 || h.topic != "orders" {
-		t.Errorf("got %+v", h)
-	}
+	assert.True(t, h.failedGroup() == "g" && h.retries["g"] != nil && h.waiting.ReconsumeTimes == 2 && h.topic == "orders", "got %+v", h)
 	h = historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixDLQ+"g", 16)})
 	assert.True(t, h.dead["g"] != nil, "got %+v", h)
 	other := record(message.TopicSchedule, 1, message.PropertyRealTopic, message.PrefixRetry+"other")

@@ -83,9 +83,7 @@ func TestAddresses(t *testing.T) {
 	} {
 		list, ok := parseAddresses(tt[0])
 		outside, _ := netip.ParseAddr(tt[2])
-		if !ok || !list.contains(netip.MustParseAddr(tt[1])) || list.contains(outside) {
-			t.Errorf("%s: got %v", tt[0], list)
-		}
+		assert.True(t, ok && list.contains(netip.MustParseAddr(tt[1])) && !list.contains(outside), "%s: got %v", tt[0], list)
 	}
 	for _, text := range []string{"127.*.0.1", "127.0.9-1.*", "127.0.0", "localhost", "*.*", "127.0.0.1*", "127.0.0.1}"} {
 		list, ok := parseAddresses(text)

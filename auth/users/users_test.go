@@ -90,20 +90,15 @@ func TestReplicaExpires(t *testing.T) {
 func TestImport_ThatCannotBeSaved_IsInForceAndSavedLater(t *testing.T) {
 	disk := region.OS{Root: t.TempDir()}
 	dir := filepath.Join(disk.Root, usersDir)
-	open := func() *Directory {
-		return require.Value(Open(disk, func(*auth.Accounts) {}))(t)
-	}
-	d := open()
+	d := open(t, disk)
 	require.Value(d.AddMissing([]User{{Name: "kept", Password: "p"}, {Name: "deleted", Password: "p"}}))(t)
-	if err := errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600)); err != nil { // fails every write
-		t.Fatal(err)
-	}
+	require.NoError(t, errors.Join(os.RemoveAll(dir), os.WriteFile(dir, nil, 0o600))) // fails every write
 	assert.Error(t, d.Import("deleted", nil), "the failed write was not reported")
 	assert.Error(t, d.Flush(), "the failed write was not reported")
 	_, exists := d.Get("deleted")
 	assert.False(t, exists, "the deleted user is still in force")
 	require.NoError(t, errors.Join(os.Remove(dir), d.Flush()))
-	list := open().List()
+	list := open(t, disk).List()
 	assert.True(t, len(list) == 1 && list[0].Name == "kept", "the disk holds %+v", list)
 }
 

@@ -20,9 +20,7 @@ func TestBarsCoverTheRangeAndFitTheFrame(t *testing.T) {
 		to := from + rapid.Int64Range(1, 1<<42).Draw(t, "span")
 		axis := Cover(from, to, zone)
 		steps := int((axis.ToMs - axis.FromMs) / axis.StepMs)
-		if axis.FromMs > from || axis.ToMs < to || steps > maxBars+1 {
-			t.Fatalf("%+v has %d steps", axis, steps)
-		}
+		require.True(t, axis.FromMs <= from && axis.ToMs >= to && steps <= maxBars+1, "%+v has %d steps", axis, steps)
 		counts := rapid.SliceOfN(rapid.Int64Range(0, 1e8), steps, steps)
 		c := New(axis, []Series{{Counts: counts.Draw(t, "a")}, {Counts: counts.Draw(t, "b")}}, zone)
 		for _, bar := range c.Bars {

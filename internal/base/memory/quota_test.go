@@ -33,9 +33,7 @@ func TestTurn_PassesOnWhenItsRequestStalls(t *testing.T) {
 	defer cancel()
 	require.True(t, b.Turn(brief, second, 12*mib) == nil && !turn.Dropped(), "a request that is arriving lost its turn")
 	first.changed = turn.changed
-	if b.Turn(t.Context(), second, 12*mib) == nil || !turn.Dropped() || first.Dropped() {
-		t.Error("the stalled request did not lose just its turn")
-	}
+	assert.True(t, b.Turn(t.Context(), second, 12*mib) != nil && turn.Dropped() && !first.Dropped(), "the stalled request did not lose just its turn")
 }
 
 // Three requests of a connection have their turns, and the first bytes of many others have arrived.

@@ -22,9 +22,7 @@ func viewOf(t testing.TB) *message.View {
 func TestParse(t *testing.T) {
 	v := viewOf(t)
 	list, err := change.Parse(v)
-	if err != nil || len(list) != 2 || !change.Removed(list[0].Row) || string(list[1].Row) != "7" {
-		t.Errorf("got %s: %v", list, err)
-	}
+	assert.True(t, err == nil && len(list) == 2 && change.Removed(list[0].Row) && string(list[1].Row) == "7", "got %s: %v", list, err)
 	forged, _ := change.Parse(&message.View{Properties: v.Properties, Body: v.Body})
 	assert.Len(t, forged, 0, "from another born host")
 	_, err = change.Parse(&message.View{BornHost: v.BornHost, Properties: v.Properties})
