@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -146,12 +145,10 @@ func (l *actionTrial) ask(s *server, line string) (verdict, answer string) {
 		code, printed := execute(strings.Fields(line + at)...)
 		return cmp.Or(map[int]string{0: "done", exitDown: "partly"}[code], "failed"), strings.ReplaceAll(printed, `"`, "")
 	}
-	target, body := "http://root:hush@"+s.ready.HTTP+words[1], strings.NewReader(strings.Join(words[2:], " "))
-	reply := require.Value(http.DefaultClient.Do(require.Value(http.NewRequestWithContext(l.Context(), words[0], target, body))(l)))(l)
-	defer reply.Body.Close()
-	answer = strings.ReplaceAll(string(require.Value(io.ReadAll(reply.Body))(l)), `"`, "")
+	status, answer := fetch(l.T, words[0], "http://root:hush@"+s.ready.HTTP+words[1], strings.Join(words[2:], " "))
+	answer = strings.ReplaceAll(answer, `"`, "")
 	switch {
-	case reply.StatusCode >= http.StatusBadRequest:
+	case status >= http.StatusBadRequest:
 		return "failed", answer
 	case strings.Contains(answer, "leftOut:"), strings.Contains(answer, "The change did not reach"):
 		return "partly", answer

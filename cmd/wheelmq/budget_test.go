@@ -103,13 +103,12 @@ func TestCommands_StreamACompressedBody(t *testing.T) {
 
 func TestTail_MergesMoreThanItHolds(t *testing.T) {
 	l, _ := newLabOfOne(t)
-	l.expect(0, "", "topics create -q 12 wide")
-	l.await("topics wide", "broker-a")
+	l.topicOn("broker-a", "wide", "-q 12")
 	want := lists.Of(14, func(i int) string {
 		return printed[admin.Sent](l, fmt.Sprintf("send wide %s --timeout 1m --queue %d", strings.Repeat("x", 3<<20), i*5%12)).MsgID
 	})
 	var got []string
-	for line := range strings.Lines(succeeds(t, strings.Fields("tail wide --last 13 --timeout 1m"+l.at)...)) {
+	for line := range strings.Lines(output(t, "tail wide --last 13 --timeout 1m"+l.at)) {
 		got = append(got, strings.SplitN(line, " ", 4)[2])
 	}
 	assert.EqualSlices(t, got, want[1:])
@@ -148,8 +147,8 @@ func TestStoredValues_HaveLimits(t *testing.T) {
 }
 
 func TestLists_OfTheTestAPIAreWhole(t *testing.T) {
-	l := newGroupsLab(t)
-	s := keepServing(t, "--memory", "--test-api")
+	s, _ := serveInParallel(t, "--memory", "--test-api")
+	l := &groupsLab{T: t}
 	for range 3 {
 		l.sendCompressed(s, "orders", 4<<20, "TIMER_DELAY_SEC\x013600\x02")
 	}

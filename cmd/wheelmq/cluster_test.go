@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -97,8 +96,7 @@ func (c *trio) expect(code int, text string, args ...string) []byte {
 
 // roles waits for a healthy group of three.
 func (c *trio) roles() (master, slave *admin.Replica) {
-	var t admin.Topology
-	require.NoError(c, json.Unmarshal(c.expect(0, `"copies": 3`, "cluster", "--json"), &t))
+	t := decoded[admin.Topology](c.T, string(c.expect(0, `"copies": 3`, "cluster", "--json")))
 	require.Len(c, t.Controllers, 3)
 	list := t.Groups[0].Replicas
 	i := slices.IndexFunc(list, func(r *admin.Replica) bool { return r.Writable })

@@ -2,20 +2,17 @@ package main
 
 import (
 	"bytes"
-	"encoding/json"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestConfigPrint_ValuesAndTheirSources(t *testing.T) {
 	t.Parallel()
 	file := writeConf(t, "brokerName=b\nlistenPort=1\nreviveInterval=1\n")
 	out, errs := exits(t, 0, "config", "print", "-c", file, "--listen-port", "2", "--set", "httpPort=3", "--json", "--changed")
-	var list []config.Entry
-	require.NoError(t, json.Unmarshal([]byte(out), &list))
+	list := decoded[[]config.Entry](t, out)
 	want := map[string][2]string{"brokerName": {"b", file}, "listenPort": {"2", "--listen-port"}, "httpPort": {"3", "--set"}}
 	for _, e := range list {
 		assert.Equal(t, [2]string{e.Value, e.Source}, want[e.Key], e.Key)
@@ -32,18 +29,14 @@ func TestConfigPrint_ForPeople(t *testing.T) {
 func TestConfigPrint_WhatIsWrong(t *testing.T) {
 	t.Parallel()
 	for want, args := range map[string][]string{
-		`"brokerNane" is not known`:    {"brokerNane"},
-		`maxMessageSize="a"`:           {"--set", "maxMessageSize=a"},
-		"no such file":                 {"-c", "/no/such/file"},
-		"were all set":                 {"--running", "--set", "brokerName=b"},
-		"name a command, for example ": nil,
+		`"brokerNane" is not known`: {"brokerNane"},
+		`maxMessageSize="a"`:        {"--set", "maxMessageSize=a"},
+		"no such file":              {"-c", "/no/such/file"},
+		"were all set":              {"--running", "--set", "brokerName=b"},
 	} {
-		words := append([]string{"config", "print"}, args...)
-		if args == nil {
-			words = words[:1]
-		}
 		var out, errs bytes.Buffer
-		assert.NotEqual(t, run(words, &out, &errs), 0, words)
-		assert.Contains(t, errs.String(), want, words)
+		assert.NotEqual(t, run(append([]string{"config", "print"}, args...), &out, &errs), 0, args)
+		assert.Contains(t, errs.String(), want, args)
 	}
+	refuses(t, 1, "name a command, for example ", "config")
 }

@@ -29,8 +29,7 @@ func TestLeftOut_ARepeatedCreationCompletesTheGroupThatMissedIt(t *testing.T) {
 	b := l.join("broker-b")
 	l.topic("orders")
 	l.expect(0, "", "send orders x --count 8")
-	b.stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(b)
 
 	const (
 		newTopic = "POST /console/new-topic?topic=refunds&queues=2&perm=rw&type=FIFO"
@@ -82,15 +81,13 @@ func TestConsole_SpeaksChineseOfRefusalsAndOutages(t *testing.T) {
 	}
 	inChinese("POST /console/new-topic?topic=large&queues=100000", http.StatusConflict)
 	inChinese("GET /console/download?format=csv&of=topic&topic=orders&sql=a%3D", http.StatusBadRequest)
-	b.stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(b)
 	inChinese("GET /console/topics?q=", http.StatusOK)
 }
 
 func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 	l, a := newLabOfOne(t)
-	l.expect(0, "", "topics create -q 1 orders")
-	l.await("topics orders", "broker-a")
+	l.topicOn("broker-a", "orders", "-q 1")
 	send := func(body, keys string) {
 		succeeds(t, append(strings.Fields("send orders "+body+l.at), "-p", "KEYS="+keys)...)
 	}
@@ -108,8 +105,7 @@ func TestConsole_TakesOnlyTheBlankForASeparatorOfKeys(t *testing.T) {
 
 func TestDeletingATopicSaysWhatBecomesOfItsPendingMessages(t *testing.T) {
 	l, a := newLabOfOne(t)
-	l.expect(0, "", "topics create -q 1 orders")
-	l.await("topics orders", "broker-a")
+	l.topicOn("broker-a", "orders", "-q 1")
 	l.expect(0, "", "send orders later --in 1h")
 	l.visit(a, "GET /console/delete-topic?topic=orders", http.StatusOK, pendingAfterDeletion)
 	l.expect(1, pendingAfterDeletion, "topics delete orders")
@@ -264,9 +260,7 @@ func TestConsole_DownloadsFromAllGroups(t *testing.T) {
 
 	table, marked := strings.CutPrefix(l.visit(b, "GET /console/download?format=csv&of=topic&topic=orders&lang=zh", http.StatusOK), "\ufeff")
 	rows, err := csv.NewReader(strings.NewReader(table)).ReadAll()
-	if err != nil || !marked || len(rows) != len(bodies)+2 || rows[0][0] != "主题" {
-		t.Fatalf("%d rows, mark %v: %v", len(rows), marked, err)
-	}
+	require.True(t, err == nil && marked && len(rows) == len(bodies)+2 && rows[0][0] == "主题", "%d rows, mark %v: %v", len(rows), marked, err)
 	assert.Contains(t, table, ",'202612270000000001,'@open,", "a spreadsheet would alter %q", rows[len(rows)-1])
 	assert.Contains(t, table, ",'=1+1,", "a spreadsheet would alter %q", rows[len(rows)-1])
 

@@ -13,21 +13,15 @@ import (
 func TestEveryCommandSaysHowItCoversTheCluster(t *testing.T) {
 	t.Parallel()
 	paths := make(map[string]bool)
-	var check func(parent *cobra.Command)
-	check = func(parent *cobra.Command) {
-		for _, cmd := range parent.Commands() {
-			path := strings.TrimPrefix(cmd.CommandPath(), "wheelmq ")
+	for _, top := range command().Commands() {
+		eachCommand(top, func(cmd *cobra.Command) {
+			path, covers := strings.TrimPrefix(cmd.CommandPath(), "wheelmq "), coverageOf(cmd)
 			paths[path] = true
-			switch covers := coverageOf(cmd); {
-			case covers == 0:
-				t.Errorf("%s needs a row in coverage.go", path)
-			case covers >= operations.AnyGroup && !cmd.HasSubCommands() && cmd.Flag("namesrv") == nil:
-				t.Errorf("%s covers several groups, but takes no name server", path)
-			}
-			check(cmd)
-		}
+			assert.NotEqual(t, covers, 0, "%s needs a row in coverage.go", path)
+			needsNameServer := covers >= operations.AnyGroup && !cmd.HasSubCommands()
+			assert.False(t, needsNameServer && cmd.Flag("namesrv") == nil, "%s covers several groups, but takes no name server", path)
+		})
 	}
-	check(command())
 	for path := range coverages {
 		assert.True(t, paths[path], "coverage.go has a row for %s, which is no command", path)
 	}

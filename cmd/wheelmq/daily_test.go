@@ -1,18 +1,14 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -20,9 +16,8 @@ import (
 // expect runs a command line and checks its exit code and that its output, with single spaces, contains want.
 func expect(t *testing.T, code int, want, line string) {
 	t.Helper()
-	var out bytes.Buffer
-	got := run(strings.Fields(line), &out, &out)
-	text := strings.Join(strings.Fields(out.String()), " ")
+	got, out := execute(strings.Fields(line)...)
+	text := strings.Join(strings.Fields(out), " ")
 	assert.True(t, got == code && strings.Contains(text, want), "%s: exit code %d, %s; want %d, %s", line, got, text, code, want)
 }
 
@@ -70,11 +65,9 @@ func TestDailyWork(t *testing.T) {
 	expect(t, exitNotFound, `wheelmq: group "billing": not found`, "groups billing"+at)
 	expect(t, 0, "read by: -", "topics orders"+at)
 
-	reply := require.Value(http.Get("http://" + s.ready.HTTP + "/metrics"))(t)
-	defer reply.Body.Close()
-	page, err := io.ReadAll(reply.Body)
+	page := s.get(t, "/metrics")
 	for _, name := range []string{"process_cpu_seconds_total", "process_open_fds", "wheelmq_build_info{"} {
-		assert.True(t, bytes.Contains(page, []byte(name)), "/metrics lacks %s (error %v)", name, err)
+		assert.Contains(t, page, name)
 	}
 }
 
@@ -119,9 +112,7 @@ func TestSendAndSearch_DoNotMislead(t *testing.T) {
 
 func TestSend_PrintsTheBrokersDueTime(t *testing.T) {
 	s, _ := serveInParallel(t, "--memory", "--test-api", "--virtual-clock")
-	var first struct{ DueMs int64 }
-	out := s.ask("send", "orders", "x", "--in=1s", "--json")
-	require.NoError(t, json.Unmarshal([]byte(out), &first), out)
+	first := decoded[struct{ DueMs int64 }](t, s.ask("send", "orders", "x", "--in=1s", "--json"))
 	now := first.DueMs - 1000 // the clock stands still
 	for flags, delayMs := range map[string]int64{
 		"--in=90s": 90_000, "--level=3": 10_000, "--in=2s,--count=2": 2000,

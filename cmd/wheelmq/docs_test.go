@@ -168,9 +168,8 @@ func commandSection(cmd *cobra.Command, shared map[string]string) string {
 
 func TestManual_ListsNestedCommandsAndFlags(t *testing.T) {
 	t.Parallel()
-	var page strings.Builder
-	require.Equal(t, run([]string{"manual"}, &page, &page), 0, page.String())
+	manual := succeeds(t, "manual")
 	for _, want := range []string{".TH WHEELMQ 1", `.SS \&wheelmq timers cancel`, `\-\-store string\fR` + "\n\\&store directory"} {
-		assert.Contains(t, page.String(), want)
+		assert.Contains(t, manual, want)
 	}
 }

@@ -18,8 +18,7 @@ import (
 func TestDrain_EmptiesAGroup(t *testing.T) {
 	l := newGroupsLab(t)
 	b := l.join("broker-b")
-	l.expect(0, "", "topics create -q 1 orders")
-	l.await("topics orders", "broker-b")
+	l.topicOn("broker-b", "orders", "-q 1")
 	l.expect(0, "", "send orders unread")
 	l.expect(0, "", "send orders later --in 1h")
 	l.expect(0, "", "send orders daily -p WMQ_TIMER_KEY=k -p WMQ_REPEAT=@yearly")
@@ -63,8 +62,7 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
 	l := newGroupsLab(t)
 	l.join("broker-b")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-b")
+	l.topicOn("broker-b", "orders")
 	id := printed[admin.Sent](l, "send orders x --in 20h").MsgID
 	l.expect(0, "", "topics delete orders --yes")
 	l.join("broker-a")
@@ -75,9 +73,7 @@ func TestWhy_CallsNoMessageDueThatADrainHasParked(t *testing.T) {
 }
 
 func TestClusterForget_FreesTheKeysOfALostGroup(t *testing.T) {
-	l, _ := newLabOfOne(t)
-	b := l.join("broker-b")
-	l.topic("orders")
+	l, _, b := newOrdersLab(t)
 	sendKeys := func() (failure string) {
 		for i := range 8 {
 			if code, output := execute(strings.Fields(fmt.Sprint("send orders m --in 1h -p WMQ_TIMER_KEY=k", i, l.at))...); code != 0 {
@@ -124,8 +120,7 @@ func TestControllerForget_WarnsOfAGroupThatWasNotDrained(t *testing.T) {
 
 func TestClusterForget_SaysWhichNameServersItMissed(t *testing.T) {
 	l, _ := newLabOfOne(t)
-	l.join("broker-b").stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(l.join("broker-b"))
 	living := " -n " + l.nameServer.ready.NameServer + ";"
 	stopped := freeport.Addr(t)
 	expect(t, 0, "no name server listens at "+stopped, "cluster forget broker-b --timeout "+await.Patience.String()+living+stopped)

@@ -27,9 +27,7 @@ func TestDuplicates_AreSeenInEveryGroup(t *testing.T) {
 		again := printed[admin.Sent](l, "send orders again --level 18 -p WMQ_DEDUP_KEY="+key)
 		want := first
 		want.Duplicate = true
-		if first.Duplicate || first.DueMs == 0 || again != want {
-			t.Fatalf("first %+v, then %+v", first, again)
-		}
+		require.True(t, !first.Duplicate && first.DueMs != 0 && again == want, "first %+v, then %+v", first, again)
 		firstAt[first.Broker] = first
 	}
 	require.AtLeast(t, len(firstAt), 2, "the answers name only %v", firstAt)

@@ -11,17 +11,11 @@ import (
 
 func TestExpiry_ShowsInWhyLagAndTheConsole(t *testing.T) {
 	l, a := newLabOfOne(t)
-	l.expect(0, "", "topics create codes -q 1")
-	l.await("topics codes", "broker-a")
+	l.topicOn("broker-a", "codes", "-q 1")
 	l.expect(0, "", "groups create sms")
 	l.expect(0, "", "groups create audit --set expired.to.dlq=true")
-	begin := func(group string) {
-		callBroker(t, client.Dialer{}, a, remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
-			ConsumerGroup: []byte(group), Topic: []byte("codes"),
-		}, "")
-	}
-	begin("sms")
-	begin("audit")
+	commit(t, a, "sms", "codes", 0)
+	commit(t, a, "audit", "codes", 0)
 	short := printed[admin.Sent](l, "send codes m --ttl 1ms").MsgID
 	long := printed[admin.Sent](l, "send codes m --ttl 1h").MsgID
 	l.await("lag sms", "1 in all 1 expired")

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -15,13 +14,10 @@ func TestPause_IsSetAndInSightOnAllGroups(t *testing.T) {
 	l.expect(exitNotFound, "", "groups pause billing")
 	l.expect(0, "", "groups create billing --set max.receive.tps=50")
 	for _, s := range []*server{a, b} {
-		conn := require.Value(client.Dialer{}.Dial(t.Context(), s.ready.Broker))(t)
-		defer conn.Close()
-		_, err := conn.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
-			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`))
-		require.NoError(t, err)
+		connect(t, s, `{"clientID":"Host@1","consumerDataSet":[{"groupName":"billing",`+
+			`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"orders","subString":"*"}]}]}`)
 	}
-	id := strings.Fields(succeeds(t, strings.Fields("send orders x"+l.at)...))[1]
+	id := strings.Fields(output(t, "send orders x"+l.at))[1]
 	why, doctor := "why -t orders "+id, "doctor orders --group billing"
 	l.await(why, "max.receive.tps limits the consumer group to 50 a second, and 1 wait")
 	l.expect(0, "max.receive.tps limits billing to 50 a second", doctor)

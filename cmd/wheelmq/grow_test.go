@@ -19,12 +19,26 @@ import (
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
+// dial returns a connection that ends with the test.
+func dial(t *testing.T, d client.Dialer, addr string) *client.Conn {
+	t.Helper()
+	conn := require.Value(d.Dial(t.Context(), addr))(t)
+	t.Cleanup(func() { _ = conn.Close() })
+	return conn
+}
+
 // callBroker sends one request and returns the body of its answer.
 func callBroker(t *testing.T, d client.Dialer, s *server, code int32, h remoting.Header, body string) string {
 	t.Helper()
-	conn := require.Value(d.Dial(t.Context(), s.ready.Broker))(t)
+	conn := dial(t, d, s.ready.Broker)
 	defer conn.Close()
 	return string(require.Value(conn.Call(t.Context(), code, headers.Of(h), []byte(body)))(t).Body)
+}
+
+// connect registers a client with its heartbeat. The client stays until the test ends.
+func connect(t *testing.T, s *server, heartbeat string) {
+	t.Helper()
+	require.Value(dial(t, client.Dialer{}, s.ready.Broker).Call(t.Context(), remoting.HeartBeat, nil, []byte(heartbeat)))(t)
 }
 
 func TestGrow(t *testing.T) {
@@ -143,8 +157,6 @@ func TestSeveralGroups_UsersAndTLS(t *testing.T) {
 	defer browser.CloseIdleConnections()
 	for path, status := range map[string]int{"topic?topic=orders": http.StatusOK, "change?action=cancel&all=1": http.StatusForbidden} {
 		reply, err := browser.Get("https://reader:reader-secret@" + a.ready.HTTP + "/console/" + path)
-		if err != nil || reply.Body.Close() != nil || reply.StatusCode != status {
-			t.Errorf("%s for a reader: %v, %v", path, reply, err)
-		}
+		assert.True(t, err == nil && reply.Body.Close() == nil && reply.StatusCode == status, "%s for a reader: %v, %v", path, reply, err)
 	}
 }

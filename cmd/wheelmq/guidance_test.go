@@ -41,9 +41,7 @@ func TestSeveralGroups_MistakesNameTheRightCommand(t *testing.T) {
 }
 
 func TestSeveralGroups_CommandsWorkBesideAFrozenMaster(t *testing.T) {
-	l, _ := newLabOfOne(t)
-	b := l.join("broker-b")
-	l.topic("orders")
+	l, _, b := newOrdersLab(t)
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "send orders hello --count 2")
 	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))

@@ -31,12 +31,10 @@ func TestHealthcheck(t *testing.T) {
 				_, _ = w.Write([]byte(tc.body))
 			}))
 			defer s.Close()
-			var out, err strings.Builder
-			code := run([]string{"healthcheck", "--http", strings.TrimPrefix(s.URL, "http://")}, &out, &err)
-			assert.Equal(t, code, tc.code, "%q: %q", out.String(), err.String())
-			assert.Contains(t, out.String()+err.String(), tc.want)
+			code, said := execute("healthcheck", "--http", strings.TrimPrefix(s.URL, "http://"))
+			assert.Equal(t, code, tc.code, said)
+			assert.Contains(t, said, tc.want)
 		})
 	}
-	_, said := exits(t, 1, "healthcheck", "--http", "127.0.0.1:1", "--timeout", "2s")
-	assert.Contains(t, said, "127.0.0.1:1")
+	refuses(t, 1, "127.0.0.1:1", "healthcheck", "--http", "127.0.0.1:1", "--timeout", "2s")
 }

@@ -2,7 +2,6 @@ package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -193,8 +192,7 @@ func TestExport_ListsASeriesOnceThatRunsMeanwhile(t *testing.T) {
 func TestExport_KeepsAMovedRunAndTheSpread(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
 	named := func(topic string) (timer control.NamedTimer) {
-		var page control.NamedPage
-		require.NoError(t, json.Unmarshal([]byte(output(t, "timers named list --json --topic "+topic+at)), &page))
+		page := decoded[control.NamedPage](t, output(t, "timers named list --json --topic "+topic+at))
 		require.Len(t, page.Timers, 1)
 		return page.Timers[0]
 	}
@@ -228,8 +226,7 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 	expect(t, 0, "sent: 1 message", "import -t e "+savedAs(t, slip+`,"storeMs":1}`)+at)
 	bodies, ids := "", make(map[string]bool)
 	for text := range strings.Lines(output(t, "export orders"+at)) {
-		var line messageline.Line
-		require.NoError(t, json.Unmarshal([]byte(text), &line))
+		line := decoded[messageline.Line](t, text)
 		bodies += line.Text
 		ids[line.Properties[message.PropertyUniqKey]] = true
 	}
@@ -260,9 +257,8 @@ func TestSend_NamesTheKeyOfALimit(t *testing.T) {
 func TestSend_ACancelHasNoDueTime(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
 	got := output(t, "send orders x -p WMQ_TIMER_KEY=k -p WMQ_TIMER_CANCEL=true"+at)
-	if !strings.Contains(got, "is not delivered") || strings.Contains(got, "due:") || strings.Contains(got, "handle:") {
-		t.Errorf("it prints:\n%s", got)
-	}
+	assert.Contains(t, got, "is not delivered")
+	assert.False(t, strings.Contains(got, "due:") || strings.Contains(got, "handle:"), "it prints:\n%s", got)
 }
 
 func TestTail_WaitsForANewTopic(t *testing.T) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"html"
-	"io"
 	"net/http"
 	"regexp"
 	"slices"
@@ -97,7 +96,7 @@ func (l *incidentLab) addSlave() {
 func (l *incidentLab) run(lines ...string) {
 	l.Helper()
 	for _, line := range lines {
-		succeeds(l.T, strings.Fields(line+l.at)...)
+		output(l.T, line+l.at)
 	}
 }
 
@@ -110,9 +109,7 @@ func (l *incidentLab) pass(minutes int) {
 }
 
 func (l *incidentLab) dial(user, password string) {
-	conn := require.Value(client.Dialer{AccessKey: user, Key: signature.NewKey(password)}.Dial(l.Context(), l.b.BrokerAddr()))(l)
-	l.Cleanup(func() { _ = conn.Close() })
-	l.conn = conn
+	l.conn = dial(l.T, client.Dialer{AccessKey: user, Key: signature.NewKey(password)}, l.b.BrokerAddr())
 }
 
 // call sends a request of the last client, with fields such as "topic=orders queueId=0", and returns the code of the answer.
@@ -145,10 +142,8 @@ func (l *incidentLab) commit(offset int) {
 }
 
 func (l *incidentLab) fetch(s *wheelmq.Instance, method, path, body string) string {
-	request := require.Value(http.NewRequestWithContext(l.Context(), method, "http://root:hush@"+s.HTTPAddr()+path, strings.NewReader(body)))(l)
-	reply := require.Value(http.DefaultClient.Do(request))(l)
-	defer reply.Body.Close()
-	return string(require.Value(io.ReadAll(reply.Body))(l))
+	_, answer := fetch(l.T, method, "http://root:hush@"+s.HTTPAddr()+path, body)
+	return answer
 }
 
 var overviewFinding = regexp.MustCompile(`data-kind="([a-z-]+)">\s*<span><b>(.*)</b>`)

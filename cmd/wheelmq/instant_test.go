@@ -13,9 +13,8 @@ import (
 )
 
 func TestTypedTimes(t *testing.T) {
-	t.Parallel()
 	// The server's clock stands at 2096-10-02T07:06:40Z, given in seconds.
-	s := keepServing(t, "--memory", "--test-api", "--virtual-clock=4000000000")
+	s, _ := serveInParallel(t, "--memory", "--test-api", "--virtual-clock=4000000000")
 	s.ask("send", "orders", "x", "--in", "１Ｈ", "--timeout", "1min", "-p", "WMQ_TIMER_KEY=k")
 	local := instantText(time.Date(2096, 10, 3, 0, 0, 0, 0, time.Local).UnixMilli())
 	for _, step := range []struct {
@@ -47,9 +46,9 @@ func TestTypedTimes(t *testing.T) {
 		{"2096-10-04T09:00:00+08:00", "2096-10-04T01:00:00Z", ""}, {"tomorrow+9am", "2096-10-03T09:00:00Z", "UTC"},
 		{"2096/10/04+09:00", "2096-10-04T09:00:00Z", "UTC"},
 	} {
-		if answer, zone := post("named/change?topic=orders&key=k&at="+c.at, ""); !strings.Contains(string(answer), c.want) || zone != c.zone {
-			t.Errorf("at=%s: got %s in the zone %q, want %s", c.at, answer, zone, c.want)
-		}
+		answer, zone := post("named/change?topic=orders&key=k&at="+c.at, "")
+		assert.Contains(t, string(answer), c.want, c.at)
+		assert.Equal(t, zone, c.zone, c.at)
 	}
 	for from, want := range map[string]int{"4000000000": 1, "4100000000": 0, `"+30d"`: 0, "0": 1} {
 		got := struct{ Messages int }{-1}
@@ -83,7 +82,6 @@ func TestFlagsAcceptDays(t *testing.T) {
 		"timers histogram --to +7d --step 1d" + http,
 		"timers cancel --yes --from +23h --to +25h" + http,
 	} {
-		var out strings.Builder
-		require.Equal(t, run(strings.Fields(line), &out, &out), 0, "%s: %s", line, &out)
+		output(t, line)
 	}
 }

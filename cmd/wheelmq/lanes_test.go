@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
@@ -19,10 +18,8 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	l.expect(exitNotFound, "billing", "lanes open billing gray")
 	l.expect(0, "", "groups create billing --max-retries 3")
 	begin := func(group string) {
-		for _, s := range []*server{a, b} {
-			request := &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte(group), Topic: []byte("orders")}
-			callBroker(t, client.Dialer{}, s, remoting.UpdateConsumerOffset, request, "")
-		}
+		commit(t, a, group, "orders", 0)
+		commit(t, b, group, "orders", 0)
 	}
 	begin("billing")
 	l.expect(1, "letters, digits", "lanes open billing a.b")
@@ -30,8 +27,7 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 
 	// A group is in use on the last broker only, and the first one stays as it is too.
 	l.expect(0, "", "groups create billing_eu")
-	inUse := &remoting.UpdateConsumerOffsetRequest{ConsumerGroup: []byte("billing_eu"), Topic: []byte("orders")}
-	callBroker(t, client.Dialer{}, b, remoting.UpdateConsumerOffset, inUse, "")
+	commit(t, b, "billing_eu", "orders", 0)
 	l.expect(1, "--yes", "lanes open billing eu")
 	l.visit(a, "POST /console/lane-open?group=billing&base=billing&lane=eu", http.StatusBadRequest, "is in use")
 	l.expect(exitNotFound, "eu", "lanes close billing eu")

@@ -64,9 +64,7 @@ type popped struct {
 
 func (l *liteLab) member(broker int, group string, names ...string) *liteMember {
 	l.Helper()
-	conn := require.Value(client.Dial(l.Context(), l.brokers[broker].ready.Broker))(l)
-	l.Cleanup(func() { _ = conn.Close() })
-	m := &liteMember{l.T, conn, group}
+	m := &liteMember{l.T, dial(l.T, client.Dialer{}, l.brokers[broker].ready.Broker), group}
 	m.subscribe(names...)
 	return m
 }
@@ -123,13 +121,8 @@ func (m *liteMember) release(p popped) {
 // giveUp does what a proxy does after a message's last attempt.
 func (m *liteMember) giveUp(p popped) {
 	m.Helper()
-	var ext remoting.ExtWriter
-	ext.String("group", m.group)
-	ext.String("originTopic", "chats")
-	ext.String("originMsgId", p.MsgID)
-	ext.Int("offset", p.CommitLogOffset)
-	ext.Int("delayLevel", -1)
-	require.Value(m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, &ext, nil))(m)
+	ext := headers.Fields("group", m.group, "originTopic", "chats", "originMsgId", p.MsgID, "offset", fmt.Sprint(p.CommitLogOffset), "delayLevel", "-1")
+	require.Value(m.conn.Call(m.Context(), remoting.ConsumerSendMsgBack, ext, nil))(m)
 	m.ack(p)
 }
 
@@ -168,7 +161,7 @@ func TestLite_SendAndTail(t *testing.T) {
 	}
 	l.send("chat-2", "elsewhere")
 	bodies := func(line string) (list []string) {
-		for _, row := range strings.Split(strings.TrimSpace(succeeds(t, strings.Fields(line+l.at)...)), "\n") {
+		for _, row := range strings.Split(strings.TrimSpace(output(t, line+l.at)), "\n") {
 			list = append(list, row[strings.LastIndex(row, " ")+1:])
 		}
 		return list
@@ -240,12 +233,9 @@ func TestLite_TopicsAndLagCoverAllGroups(t *testing.T) {
 	}
 	for _, limit := range []int{1, 2, 4, 9} {
 		var paged []admin.LiteTopic
-		for after := ""; ; {
+		for after, more := "", true; more; more = after != "" {
 			page := printed[topicDetails](l.groupsLab, fmt.Sprintf("topics chats --limit %d --after=%s", limit, after)).Lite
 			paged, after = append(paged, page.Topics...), page.Next
-			if after == "" {
-				break
-			}
 		}
 		assert.EqualSlices(t, paged, all, "pages of %d", limit)
 	}
@@ -392,8 +382,7 @@ func TestLite_AResetSkipsWhatADrainWaitsFor(t *testing.T) {
 
 func TestLite_DoctorChecksTheBindingOfAGroup(t *testing.T) {
 	l := newLiteLab(t, "broker-a")
-	l.expect(0, "", "topics create news")
-	l.await("topics news", "broker-a")
+	l.topicOn("broker-a", "news")
 	for group, parent := range map[string]string{"typo": "chast", "readers": "news"} {
 		callBroker(t, client.Dialer{}, l.brokers[0], remoting.UpdateAndCreateSubscriptionGroup, nil,
 			fmt.Sprintf(`{"groupName":%q,"attributes":{"+lite.bind.topic":%q}}`, group, parent))

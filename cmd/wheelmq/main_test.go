@@ -4,9 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"io"
 	"net"
 	"net/http"
 	"os"
@@ -80,14 +78,7 @@ type server struct {
 
 func startServer(t *testing.T, args ...string) *server {
 	t.Helper()
-	return startServerWith(t, nil, args...)
-}
-
-func startServerWith(t *testing.T, stdin io.Reader, args ...string) *server {
-	t.Helper()
-	cmd := commandLine(t, args...)
-	cmd.Stdin = stdin
-	return startCommand(t, cmd)
+	return startCommand(t, commandLine(t, args...))
 }
 
 func startCommand(t *testing.T, cmd *exec.Cmd) *server {
@@ -98,8 +89,7 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *server {
 	require.NoError(t, s.cmd.Start())
 	s.lines = bufio.NewScanner(stderr)
 	for s.lines.Scan() {
-		var e entry
-		require.NoError(t, json.Unmarshal(s.lines.Bytes(), &e), s.lines.Text())
+		e := decoded[entry](t, s.lines.Text())
 		s.log = append(s.log, e)
 		if strings.Contains(e.Msg, "boot success") {
 			s.ready = e
@@ -116,21 +106,30 @@ func (s *server) stop(t *testing.T) string {
 	return s.stopWith(t, syscall.SIGTERM)
 }
 
-func (s *server) stopWith(t *testing.T, sig os.Signal) (rest string) {
+func (s *server) stopWith(t *testing.T, sig os.Signal) string {
 	t.Helper()
 	require.NoError(t, s.cmd.Process.Signal(sig))
+	return s.awaitExit(t)
+}
+
+func (s *server) awaitExit(t *testing.T) (rest string) {
+	t.Helper()
 	for s.lines.Scan() {
 		rest += s.lines.Text() + "\n"
 	}
-	assert.NoError(t, s.cmd.Wait(), "the exit after %v was not clean", sig)
+	assert.NoError(t, s.cmd.Wait(), "the exit was not clean")
 	return rest
 }
 
 // post wants the HTTP port to accept a request.
 func (s *server) post(t *testing.T, path, body string) {
-	reply := require.Value(http.Post("http://"+s.ready.HTTP+path, "application/json", strings.NewReader(body)))(t)
-	require.NoError(t, reply.Body.Close())
-	require.AtMost(t, reply.StatusCode, http.StatusCreated, path)
+	status, answer := fetch(t, "POST", "http://"+s.ready.HTTP+path, body, "Content-Type", "application/json")
+	require.AtMost(t, status, http.StatusCreated, "%s: %s", path, answer)
+}
+
+// get wants a page of the HTTP port.
+func (s *server) get(t *testing.T, path string) string {
+	return (&groupsLab{T: t}).visit(s, "GET "+path, http.StatusOK)
 }
 
 // exits runs a command and wants an exit code.
@@ -141,11 +140,11 @@ func exits(t *testing.T, code int, words ...string) (stdout, stderr string) {
 	return out.String(), said.String()
 }
 
-// keepServing starts a server on free ports, and wants a clean stop when the test ends.
-func keepServing(t *testing.T, args ...string) *server {
-	s, _ := serveForCommands(t, args...)
-	t.Cleanup(func() { s.stop(t) })
-	return s
+// refuses wants a command to end with an exit code, and with a text on stderr.
+func refuses(t *testing.T, code int, want string, words ...string) {
+	t.Helper()
+	_, said := exits(t, code, words...)
+	assert.Contains(t, said, want, words)
 }
 
 // serveInParallel begins a parallel test with a server that must stop cleanly at its end.
@@ -158,8 +157,7 @@ func serveInParallel(t *testing.T, args ...string) (s *server, at string) {
 
 func freePort(t *testing.T) string {
 	t.Helper()
-	port := require.Value(freeport.Take(1))(t)
-	return strconv.Itoa(port)
+	return strconv.Itoa(require.Value(freeport.Take(1))(t))
 }
 
 func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
@@ -167,13 +165,11 @@ func TestServe_IsReadyAndStopsCleanly(t *testing.T) {
 	dir, port := t.TempDir(), freePort(t)
 	s := startServer(t, free("--namesrv-port", port, "--store", dir, "--set", "brokerName=b", "--set", "reviveInterval=1")...)
 	assert.Equal(t, s.ready.Msg, "boot success, set namesrvAddr to 127.0.0.1:"+port, "ready line")
-	if first := s.log[0]; !strings.Contains(first.Set, "brokerName=b (--set)") || !strings.Contains(first.Set, "storePathRootDir="+dir+" (--store)") {
-		t.Errorf("the first line does not show the settings: %+v", first)
-	}
-	if second := s.log[1]; second.Level != "warning" || !strings.Contains(second.Msg, "reviveInterval=1 has no effect") {
-		t.Errorf("no warning of a key without effect, but %+v", second)
-	}
-	(&groupsLab{T: t}).visit(s, "GET /health", http.StatusOK)
+	assert.Contains(t, s.log[0].Set, "brokerName=b (--set)")
+	assert.Contains(t, s.log[0].Set, "storePathRootDir="+dir+" (--store)")
+	assert.Equal(t, s.log[1].Level, "warning")
+	assert.Contains(t, s.log[1].Msg, "reviveInterval=1 has no effect")
+	s.get(t, "/health")
 	if rest := s.stop(t); !strings.Contains(rest, "stopping") || !strings.Contains(rest, `"stopped"`) || strings.Contains(rest, `"error"`) {
 		t.Errorf("logged after SIGTERM:\n%s", rest)
 	}
@@ -214,12 +210,10 @@ func TestBrokerAndNamesrv_Alone(t *testing.T) {
 	ns := startServer(t, "namesrv", "--bind", "127.0.0.1", "--namesrv-port", port, "--http-port", "0", "--store", t.TempDir())
 	assert.Equal(t, ns.ready.Broker, "", ns.ready)
 	assert.Equal(t, ns.ready.NameServer, "127.0.0.1:"+port, ns.ready)
-	_, said := exits(t, exitNotFound, "groups", "delete", "billing", "--yes", "--namesrv", "127.0.0.1:"+port, "--timeout", await.Patience.String())
-	assert.Contains(t, said, "no broker is registered")
+	refuses(t, exitNotFound, "no broker is registered",
+		"groups", "delete", "billing", "--yes", "--namesrv", "127.0.0.1:"+port, "--timeout", await.Patience.String())
 	b := startServer(t, "broker", "--bind", "127.0.0.1", "--listen-port", "0", "--http-port", "0", "--store", t.TempDir(), "--set", "namesrvAddr=127.0.0.1:"+port)
-	if b.ready.NameServer != "" || b.ready.Broker == "" || !strings.HasSuffix(b.ready.Msg, "127.0.0.1:"+port) {
-		t.Errorf("broker alone: %+v", b.ready)
-	}
+	assert.True(t, b.ready.NameServer == "" && b.ready.Broker != "" && strings.HasSuffix(b.ready.Msg, "127.0.0.1:"+port), "broker alone: %+v", b.ready)
 	b.stop(t)
 	ns.stop(t)
 	lost := startServer(t, free("--store", t.TempDir())...)
@@ -242,9 +236,7 @@ func TestQuiet_PrintsTheReadyLineOnly(t *testing.T) {
 	require.NoError(t, cmd.Process.Signal(syscall.SIGINT))
 	assert.NoError(t, cmd.Wait(), "the exit after SIGINT was not clean")
 	for line := range strings.Lines(stderr.String()) {
-		if !strings.Contains(line, "pausedMs=") { // a busy machine may stall the server
-			t.Errorf("logged %s", line)
-		}
+		assert.Contains(t, line, "pausedMs=") // a busy machine may stall the server
 	}
 }
 
@@ -328,8 +320,7 @@ func TestVersion(t *testing.T) {
 func TestNobodyAnswers_HasItsExitCode(t *testing.T) {
 	t.Parallel()
 	for _, words := range [][]string{{"parked"}, {"timers", "list"}, {"timers", "fire", "d1-0"}} {
-		_, said := exits(t, exitUnreachable, append(words, "--http", "127.0.0.1:1")...)
-		assert.Contains(t, said, "no server answers")
+		refuses(t, exitUnreachable, "no server answers", append(words, "--http", "127.0.0.1:1")...)
 	}
 }
 

@@ -31,8 +31,7 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 		return printed[control.PendingPage](l, "timers list --broker "+group).Pending[0].DueMs
 	}
 	dueA, dueB := due("broker-a"), due("broker-b")
-	b.stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(b)
 
 	const shift, reset = "timers reschedule --topic orders --by 1h", "offsets reset billing orders --to latest --yes"
 	for _, line := range []string{shift, shift + " --detach", reset} {
@@ -46,11 +45,8 @@ func TestLeftOut_AChangeIsRepeatedOnlyForTheGroupThatMissedIt(t *testing.T) {
 	l.expect(exitNotFound, "broker-x", reset+" --broker broker-x")
 	_, output := execute(strings.Fields(shift + " --dry-run" + l.at)...)
 	assert.False(t, strings.Contains(output, "only with"), "a dry run has changed nothing: %s", output)
-	reply, err := http.Post("http://"+a.ready.HTTP+"/admin/jobs", "application/json", strings.NewReader(`{"action":"fire","topic":"other"}`))
-	require.NoError(t, err)
-	defer reply.Body.Close()
-	body, _ := io.ReadAll(reply.Body)
-	assert.Contains(t, string(body), "only with ?broker=broker-b", "the route answers")
+	_, body := fetch(t, "POST", "http://"+a.ready.HTTP+"/admin/jobs", `{"action":"fire","topic":"other"}`, "Content-Type", "application/json")
+	assert.Contains(t, body, "only with ?broker=broker-b", "the route answers")
 	repeat := regexp.MustCompile(`href="\./([^"]+)">Repeat only on broker-b`)
 	var again string
 	for _, act := range []string{"reset?group=billing&topic=orders&target=end", "change?action=reschedule&topic=orders&shift=1h"} {
@@ -150,8 +146,7 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 }
 
 func TestCluster_NamesAClusterThatTakesNoSends(t *testing.T) {
-	l, _ := newLabOfOne(t)
-	l.join("broker-b")
+	l, _, _ := newLabOfTwo(t)
 	l.expect(0, "is drained", "drain broker-b")
 	l.expect(0, "", "cluster")
 	l.expect(0, "", "config set brokerPermission=4 --broker broker-a")
@@ -168,18 +163,13 @@ func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
 		return startServer(t, append([]string{"broker", "--free-ports", "--bind", "127.0.0.1", "--store", t.TempDir(),
 			"-n", a.ready.NameServer, "brokerIP1=127.0.0.1"}, settings...)...)
 	}
-	awaitOutput := func(line, want string) {
-		await.Until(t, want, func() bool {
-			_, output := execute(strings.Fields(line + at)...)
-			return strings.Contains(output, want)
-		})
-	}
+	l := &groupsLab{T: t, at: at}
 	expect(t, 0, "", "groups create billing"+at)
 	defer join("brokerName=broker-b").stop(t)
-	awaitOutput("cluster", "broker-b")
+	l.await("cluster", "broker-b")
 	expect(t, 0, "", "topics create orders -q 1"+at)
-	awaitOutput("topics orders", "broker-a")
-	awaitOutput("topics orders", "broker-b")
+	l.await("topics orders", "broker-a")
+	l.await("topics orders", "broker-b")
 	expect(t, 0, "", "send orders hello --count 10"+at)
 
 	// The group has committed on one broker, and the other does not know it.
@@ -190,7 +180,7 @@ func TestCommands_OnSeveralBrokerGroups(t *testing.T) {
 
 	defer join("brokerName=broker-c", "brokerRole=SLAVE", "brokerId=1").stop(t)
 	const named = "broker-c is left out: it has no master"
-	awaitOutput("topics", named)
+	l.await("topics", named)
 	reset := "offsets reset billing orders --to latest "
 	for line, code := range map[string]int{
 		"lag": exitDown, "topics": exitDown, reset + "--dry-run": exitDown,

@@ -18,13 +18,12 @@ func succeeds(t *testing.T, words ...string) string {
 }
 
 func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
-	s, _ := serveInParallel(t, "--memory", "--virtual-clock", "--test-api")
-	ns, onHTTP := []string{"--namesrv", s.ready.NameServer, "--timeout", await.Patience.String()}, []string{"--http", s.ready.HTTP}
-	ask := func(with []string, words ...string) string { return succeeds(t, append(words, with...)...) }
-	ask(ns, "topics", "create", "orders")
-	ask(ns, "send", "orders", "first", "--level", "1", "--queue", "7")
-	ask(ns, "send", "orders", "second", "--level", "1")
-	ask(ns, "topics", "delete", "orders", "--yes")
+	s, at := serveInParallel(t, "--memory", "--virtual-clock", "--test-api")
+	onHTTP := " --http " + s.ready.HTTP
+	output(t, "topics create orders"+at)
+	output(t, "send orders first --level 1 --queue 7"+at)
+	output(t, "send orders second --level 1"+at)
+	output(t, "topics delete orders --yes"+at)
 	var got struct {
 		Total  int64
 		Parked []struct{ ID, Topic, Reason string }
@@ -32,19 +31,19 @@ func TestParked_DrivenAgainOnceTheTopicIsBack(t *testing.T) {
 	// Virtual time: nothing is due before its topic is gone, however slow the machine is.
 	s.post(t, "/test/clock/advance?duration=1s", "")
 	await.Until(t, "both are parked", func() bool {
-		require.NoError(t, json.Unmarshal([]byte(ask(onHTTP, "parked", "--json")), &got), "parked")
+		require.NoError(t, json.Unmarshal([]byte(output(t, "parked --json"+onHTTP)), &got), "parked")
 		return got.Total >= 2
 	})
 	p := got.Parked[0]
 	assert.True(t, p.Topic == "orders" && p.Reason != "", "got %+v", p)
-	exits(t, exitRefused, append([]string{"parked", "redrive", got.Parked[0].ID}, onHTTP...)...) // without its topic
+	expect(t, exitRefused, "", "parked redrive "+got.Parked[0].ID+onHTTP) // without its topic
 	// With fewer queues than it had: the one that the message was sent to is none of them.
-	ask(ns, "topics", "create", "orders", "--queues", "2")
-	ask(onHTTP, "parked", "redrive", got.Parked[0].ID)
-	ask(onHTTP, "parked", "drop", got.Parked[1].ID)
-	list := ask(onHTTP, "parked", "list")
+	output(t, "topics create orders --queues 2"+at)
+	output(t, "parked redrive "+got.Parked[0].ID+onHTTP)
+	output(t, "parked drop "+got.Parked[1].ID+onHTTP)
+	list := output(t, "parked list"+onHTTP)
 	assert.True(t, strings.Contains(list, "in all") && !strings.Contains(list, "orders"), "parked afterwards: %s", list)
-	tail := ask(ns, "tail", "orders")
+	tail := output(t, "tail orders"+at)
 	assert.True(t, strings.HasSuffix(tail, "first\n"), "orders has %q", tail)
-	exits(t, exitNotFound, append([]string{"parked", "drop", got.Parked[1].ID}, onHTTP...)...) // a second time
+	expect(t, exitNotFound, "", "parked drop "+got.Parked[1].ID+onHTTP) // a second time
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"net/http"
 	"strconv"
 	"strings"
@@ -10,15 +9,12 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func TestTopics_NamesTheGroupsThatKeepATime(t *testing.T) {
-	l, _ := newLabOfOne(t)
-	b := l.join("broker-b")
-	l.topic("orders")
+	l, _, b := newOrdersLab(t)
 	callBroker(t, client.Dialer{}, b, remoting.UpdateAndCreateTopic, &remoting.CreateTopicRequest{
 		Topic: "orders", ReadQueueNums: 1, WriteQueueNums: 1, Perm: 6, Attributes: "+reserve.time=90d",
 	}, "")
@@ -32,9 +28,7 @@ type virtualLab struct {
 }
 
 func newVirtualLab(t *testing.T, more ...string) virtualLab {
-	t.Parallel()
-	s := startServer(t, append([]string{"serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--test-api", "--virtual-clock=4000000000"}, more...)...)
-	t.Cleanup(func() { s.stop(t) })
+	s, _ := serveInParallel(t, append([]string{"--memory", "--test-api", "--virtual-clock=4000000000"}, more...)...)
 	l := virtualLab{s, t}
 	l.says("topics create orders --queues 1", "")
 	return l
@@ -47,10 +41,7 @@ func (l virtualLab) says(line, want string) {
 }
 
 func (l virtualLab) send(body string) (id string) {
-	var sent admin.Sent
-	out := l.ask("send", "orders", body, "--json")
-	require.NoError(l.t, json.Unmarshal([]byte(out), &sent), out)
-	return sent.OffsetMsgID
+	return decoded[admin.Sent](l.t, l.ask("send", "orders", body, "--json")).OffsetMsgID
 }
 
 // beginGroup gives the group billing the offset 0.
@@ -70,8 +61,7 @@ func TestWhy_AfterAPurgeAndAResend(t *testing.T) {
 	l.says("topics purge orders", "has lost 1 message")
 	id := l.send("new")
 	l.says("why "+id, "will consume it next in its queue")
-	code, out := execute("resend", id, "--group", "billing", "--http", l.ready.HTTP)
-	require.Equal(t, code, 0, out)
+	succeeds(t, "resend", id, "--group", "billing", "--http", l.ready.HTTP)
 	await.Until(t, "why knows the copy", func() bool { return strings.Contains(l.ask("why", id), "retry topic") })
 	l.says("why "+id, "group billing was sent it again;")
 }
@@ -141,8 +131,7 @@ func TestPurge_EmptiesAllGroupsAndNamesThoseItMissed(t *testing.T) {
 
 	l.expect(0, "", "send orders hello --count 2")
 	l.expect(exitRefused, "does not move the messages that reserve.time keeps in orders", "drain broker-b --detach")
-	b.stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(b)
 	l.expect(exitDown, "repeat it only with --broker broker-b", "topics purge orders")
 	l.expect(0, "would lose 0 messages", "topics purge orders --dry-run --broker broker-a")
 }

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestEachRole_PrintsRocketMQsLineAndFollowsTheExporterType(t *testing.T) {
@@ -38,9 +37,8 @@ func TestEachRole_PrintsRocketMQsLineAndFollowsTheExporterType(t *testing.T) {
 		if c.line == "mqnamesrv" {
 			assert.Contains(t, fmt.Sprint(s.log), "PROM has no effect on a name server")
 		} else {
-			reply := require.Value(http.Get("http://127.0.0.1:" + port + "/metrics"))(t)
-			assert.Equal(t, reply.StatusCode, http.StatusOK, c.line)
-			require.NoError(t, reply.Body.Close())
+			status, _ := fetch(t, "GET", "http://127.0.0.1:"+port+"/metrics", "")
+			assert.Equal(t, status, http.StatusOK, c.line)
 		}
 		s.stop(t)
 		assert.True(t, regexp.MustCompile("^"+c.want+"$").MatchString(out.String()), "%s prints %q", c.line, &out)

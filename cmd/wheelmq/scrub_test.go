@@ -1,7 +1,7 @@
 package main
 
 import (
-	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -26,13 +26,11 @@ func TestScrub(t *testing.T) {
 	log := require.Value(os.OpenFile(filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), os.O_RDWR, 0))(t)
 	defer log.Close()
 	require.Value(log.WriteAt([]byte("9"), 88+int64(len("amount="))))(t)
-	var out, said bytes.Buffer
-	code := run(strings.Fields("backup --json "+saved+http), &out, &said)
-	if code != 0 || !strings.Contains(said.String(), "1 damaged record") || !strings.Contains(out.String(), `"damaged": 1`) {
-		t.Errorf("backup: exit code %d: %s%s", code, &out, &said)
-	}
+	out, said := exits(t, 0, strings.Fields("backup --json "+saved+http)...)
+	assert.Contains(t, said, "1 damaged record")
+	assert.Contains(t, out, `"damaged": 1`)
 	expect(t, exitDegraded, "", "scrub start --wait"+http)
-	out.Reset()
-	run(strings.Fields("scrub"+http), &out, &said)
-	assert.Contains(t, out.String(), "offset 0 in queue 0 of orders", "scrub")
+	var shown strings.Builder
+	run(strings.Fields("scrub"+http), &shown, io.Discard)
+	assert.Contains(t, shown.String(), "offset 0 in queue 0 of orders", "scrub")
 }

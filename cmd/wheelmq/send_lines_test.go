@@ -3,7 +3,6 @@ package main
 import (
 	"io"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -12,8 +11,7 @@ import (
 )
 
 func TestSend_HoldsNoLinesOfAFile(t *testing.T) {
-	f := sendFlags{lines: true, file: filepath.Join(t.TempDir(), "lines")}
-	require.NoError(t, os.WriteFile(f.file, []byte(strings.Repeat("line\n", 200_000)), 0o600))
+	f := sendFlags{lines: true, file: savedAs(t, strings.Repeat("line\n", 200_000))}
 	allocations := testing.AllocsPerRun(1, func() {
 		// The command has read the whole file when it refuses the count.
 		assert.ErrorContains(t, f.run(t.Context(), sendCommand(), nil, []string{"orders"}), "--count=0")

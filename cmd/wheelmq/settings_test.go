@@ -77,8 +77,7 @@ func TestRocketMQCommandLines(t *testing.T) {
 		b.stop(t)
 	}
 	ns.stop(t)
-	code, out := execute("namesrv", "-p", "9877")
-	assert.True(t, code == 0 && strings.Contains(out, "namesrvListenPort=9876\n"), "namesrv -p: exit code %d, %s", code, out)
+	assert.Contains(t, succeeds(t, "namesrv", "-p", "9877"), "namesrvListenPort=9876\n")
 }
 
 func TestTestServer_IgnoresNamesrvAddrOfTheShell(t *testing.T) {
@@ -103,14 +102,12 @@ func TestHostName_ReachesEveryNameServer(t *testing.T) {
 }
 
 func TestTraceTopic_HasItsConfiguredName(t *testing.T) {
-	t.Parallel()
-	s := startServer(t, onLoopback("serve", "--memory", "traceTopicEnable=true", "msgTraceTopicName=Traces")...)
+	s, _ := serveInParallel(t, "--memory", "traceTopicEnable=true", "msgTraceTopicName=Traces")
 	assert.Contains(t, call(t, s.ready.Broker, remoting.GetAllTopicConfig, ""), `"Traces"`, "topics")
 }
 
 func TestStoreKeys_ChangeAtOnce(t *testing.T) {
-	t.Parallel()
-	s := startServer(t, onLoopback("serve", "--memory")...)
+	s, _ := serveInParallel(t, "--memory")
 	s.ask("send", "orders", "x", "--keys=k", "--count=3")
 	call(t, s.ready.Broker, remoting.UpdateBrokerConfig, "maxMsgsNumBatch=2")
 	out := s.ask("msg", "k", "--key", "--topic=orders", "--json")
@@ -160,8 +157,7 @@ func TestConfigPrint_RefusesWhatServeRefuses(t *testing.T) {
 		_, served := execute("serve", assignment)
 		assert.Equal(t, served, printed)
 	}
-	code, out := execute("config", "print", "enableACL=true", "--allow-unprotected")
-	assert.True(t, code == 0 && strings.Contains(out, "UNPROTECTED"), "--allow-unprotected: exit code %d, %.200s", code, out)
+	expect(t, 0, "UNPROTECTED", "config print enableACL=true --allow-unprotected")
 }
 
 // A sample is the expected result for one public file. The zero value starts without a warning.

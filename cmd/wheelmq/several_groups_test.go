@@ -93,31 +93,56 @@ func (l *groupsLab) expect(code int, want, line string) {
 
 // topic creates a topic with one queue on each of two groups.
 func (l *groupsLab) topic(name string) {
-	l.expect(0, "", "topics create -q 1 "+name)
-	l.await("topics "+name, "broker-a")
+	l.topicOn("broker-a", name, "-q 1")
 	l.await("topics "+name, "broker-b")
 }
 
-func printed[T any](l *groupsLab, line string) (result T) {
+// topicOn creates a topic, and waits until a group has it.
+func (l *groupsLab) topicOn(group, name string, flags ...string) {
 	l.Helper()
-	require.NoError(l, json.Unmarshal([]byte(succeeds(l.T, strings.Fields(line+" --json"+l.at)...)), &result), line)
+	l.expect(0, "", "topics create "+name+" "+strings.Join(flags, " "))
+	l.await("topics "+name, group)
+}
+
+// stopB stops the only broker of broker-b, and waits until the name server knows that.
+func (l *groupsLab) stopB(b *server) {
+	b.stop(l.T)
+	l.await("cluster", "no broker of broker-b is registered")
+}
+
+func decoded[T any](t *testing.T, text string) (result T) {
+	t.Helper()
+	require.NoError(t, json.Unmarshal([]byte(text), &result), "%.2000s", text)
 	return result
+}
+
+func printed[T any](l *groupsLab, line string) T {
+	l.Helper()
+	return decoded[T](l.T, output(l.T, line+" --json"+l.at))
+}
+
+// fetch sends a request with headers given as names and values, and follows redirects.
+func fetch(t *testing.T, method, url, body string, header ...string) (status int, answer string) {
+	t.Helper()
+	request := require.Value(http.NewRequestWithContext(t.Context(), method, url, strings.NewReader(body)))(t)
+	for pair := range slices.Chunk(header, 2) {
+		request.Header.Set(pair[0], pair[1])
+	}
+	reply := require.Value(http.DefaultClient.Do(request))(t)
+	defer reply.Body.Close()
+	return reply.StatusCode, string(require.Value(io.ReadAll(reply.Body))(t))
 }
 
 // visit sends a request to a server's HTTP port, follows redirects, and checks the status and the texts of the answer.
 func (l *groupsLab) visit(s *server, request string, status int, want ...string) string {
 	l.Helper()
 	method, path, _ := strings.Cut(request, " ")
-	r := require.Value(http.NewRequestWithContext(l.Context(), method, "http://"+s.ready.HTTP+path, nil))(l)
-	reply := require.Value(http.DefaultClient.Do(r))(l)
-	defer reply.Body.Close()
-	body, err := io.ReadAll(reply.Body)
-	require.NoError(l, err, request)
-	require.Equal(l, reply.StatusCode, status, "%s: %s", request, body)
+	got, body := fetch(l.T, method, "http://"+s.ready.HTTP+path, "")
+	require.Equal(l, got, status, "%s: %s", request, body)
 	for _, text := range want {
-		assert.Contains(l, string(body), text, request)
+		assert.Contains(l, body, text, request)
 	}
-	return string(body)
+	return body
 }
 
 func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
@@ -142,9 +167,7 @@ func TestSeveralGroups_ListsAndJobsAreOne(t *testing.T) {
 			page := printed[control.PendingPage](l, fmt.Sprint("timers list --limit ", limit, " --after=", after))
 			paged, after = append(paged, page.Pending...), page.Next
 		}
-		if !slices.EqualFunc(paged, all, func(a, b control.Pending) bool { return a.ID == b.ID }) {
-			t.Errorf("pages of %d differ from the whole list: %d messages", limit, len(paged))
-		}
+		assert.True(t, slices.EqualFunc(paged, all, func(a, b control.Pending) bool { return a.ID == b.ID }), "pages of %d", limit)
 	}
 
 	onB := all[slices.IndexFunc(all, func(p control.Pending) bool { return strings.HasSuffix(p.ID, "@broker-b") })].ID
@@ -324,8 +347,7 @@ func TestSeveralGroups_WithoutABrokerAreUnavailable(t *testing.T) {
 
 func TestSeveralGroups_WithoutANameServer(t *testing.T) {
 	l, a := newLabOfOne(t)
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-a")
+	l.topicOn("broker-a", "orders")
 	l.expect(0, "", "send orders x --in 1h")
 	id := printed[control.PendingPage](l, "timers list").Pending[0].ID
 	assert.False(t, strings.Contains(id, "@"), "the ID %s names the only group", id)

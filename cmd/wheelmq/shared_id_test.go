@@ -4,8 +4,6 @@ import (
 	"html"
 	"net/http"
 	"net/url"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -15,24 +13,21 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 // newCopyLab returns a lab in which one broker has the topics orig and copy.
 func newCopyLab(t *testing.T) (*groupsLab, *server) {
 	l, a := newLabOfOne(t)
 	for _, name := range []string{"orig", "copy"} {
-		l.expect(0, "", "topics create -q 1 "+name)
-		l.await("topics "+name, "broker-a")
+		l.topicOn("broker-a", name, "-q 1")
 	}
 	return l, a
 }
 
 // copyTo imports the messages of orig into topics, with their IDs.
 func (l *groupsLab) copyTo(topics ...string) {
-	file := filepath.Join(l.TempDir(), "lines")
-	lines := regexp.MustCompile(`(?m)^\{.*\n`).FindAllString(succeeds(l.T, strings.Fields("export orig"+l.at)...), -1)
-	require.NoError(l, os.WriteFile(file, []byte(strings.Join(lines, "")), 0o600))
+	lines := regexp.MustCompile(`(?m)^\{.*\n`).FindAllString(output(l.T, "export orig"+l.at), -1)
+	file := savedAs(l.T, strings.Join(lines, ""))
 	for _, topic := range topics {
 		last := time.Now().UnixMilli()
 		await.Until(l, "the copy gets its own time of birth", func() bool { return time.Now().UnixMilli() > last })

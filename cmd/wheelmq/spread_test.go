@@ -6,10 +6,8 @@ import (
 )
 
 func TestSpread_FromCommandsAndTheConsoleOnTwoGroups(t *testing.T) {
-	l, a := newLabOfOne(t)
-	l.join("broker-b")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-b")
+	l, a, _ := newLabOfTwo(t)
+	l.topicOn("broker-b", "orders")
 	l.expect(0, "", "send orders m --in 2h --count 64")
 
 	l.expect(0, "DUE FROM BEFORE PER", "timers reschedule --topic orders --spread 10m --dry-run")

@@ -59,13 +59,9 @@ func TestStore_ExitCodes(t *testing.T) {
 			change(t, filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), "garbage")
 		}, 0, 1, "the store is damaged"},
 		"unsupported": {func(t *testing.T, dir string) { change(t, filepath.Join(dir, "dledger-n0", "x"), "x") }, 2, 2, "a DLedger log"},
-		"not a store": {func(t *testing.T, dir string) {
-			remove(t, dir, "commitlog")
-			remove(t, dir, "consumequeue")
-			remove(t, dir, "checkpoint")
-		}, 2, 2, "not a store"},
-		"missing": {func(t *testing.T, dir string) { remove(t, dir, "") }, 2, 2, "no such file"},
-		"a file":  {func(t *testing.T, dir string) { remove(t, dir, ""); change(t, dir, "x") }, 2, 2, "is a file, want the directory of a store"},
+		"not a store": {func(t *testing.T, dir string) { remove(t, dir, "commitlog", "consumequeue", "checkpoint") }, 2, 2, "not a store"},
+		"missing":     {func(t *testing.T, dir string) { remove(t, dir, "") }, 2, 2, "no such file"},
+		"a file":      {func(t *testing.T, dir string) { remove(t, dir, ""); change(t, dir, "x") }, 2, 2, "is a file, want the directory of a store"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -73,17 +69,17 @@ func TestStore_ExitCodes(t *testing.T) {
 			c.change(t, dir)
 			for command, code := range map[string]int{"inspect": c.inspect, "check": c.check} {
 				out, errs := exits(t, code, "store", command, dir)
-				if command == "check" && !strings.Contains(out+errs, c.want) {
-					t.Errorf("%s does not print %q:\n%s%s", command, c.want, out, errs)
-				}
+				assert.False(t, command == "check" && !strings.Contains(out+errs, c.want), "%s does not print %q:\n%s%s", command, c.want, out, errs)
 			}
 		})
 	}
 }
 
-func remove(t *testing.T, dir, name string) {
+func remove(t *testing.T, dir string, names ...string) {
 	t.Helper()
-	require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
+	for _, name := range names {
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, name)))
+	}
 }
 
 func TestStore_JSON(t *testing.T) {
@@ -171,9 +167,8 @@ func TestStore_Export(t *testing.T) {
 		"did not end cleanly":    {"--to", t.TempDir(), crashed(t)},
 	} {
 		var errs strings.Builder
-		if code := run(append([]string{"store", "export"}, args...), io.Discard, &errs); code == 0 || !strings.Contains(errs.String(), want) {
-			t.Errorf("%s: exit code %d, %s", want, code, &errs)
-		}
+		assert.NotEqual(t, run(append([]string{"store", "export"}, args...), io.Discard, &errs), 0, want)
+		assert.Contains(t, errs.String(), want)
 	}
 }
 
@@ -191,11 +186,10 @@ func TestStore_Import(t *testing.T) {
 	// Without the meta file it is a store of RocketMQ.
 	require.NoError(t, os.RemoveAll(filepath.Join(from, store.MetaFile)))
 	out := succeeds(t, "store", "import", "-o", "json", from, to)
-	var report struct {
+	report := decoded[struct {
 		Store    string
 		Messages int
-	}
-	require.NoError(t, json.Unmarshal([]byte(out), &report))
+	}](t, out)
 	assert.Equal(t, report.Store, to)
 	assert.NotEqual(t, report.Messages, 0)
 	succeeds(t, "store", "check", to)
@@ -206,7 +200,6 @@ func TestStore_Import(t *testing.T) {
 		"is not a store":        {t.TempDir(), to + "2"},
 		"--message-delay-level": {"--message-delay-level", "1s soon", from, to + "2"},
 	} {
-		_, said := exits(t, exitNoStore, append([]string{"store", "import"}, args...)...)
-		assert.Contains(t, said, want)
+		refuses(t, exitNoStore, want, append([]string{"store", "import"}, args...)...)
 	}
 }

@@ -1,39 +1,31 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
 
-func readNotice(t *testing.T, path string) (n readyNotice) {
-	t.Helper()
-	content := require.Value(os.ReadFile(path))(t)
-	require.NoError(t, json.Unmarshal(content, &n), "%s", content)
-	return n
-}
-
 func TestReadyFile_HoldsTheAddressesWhileTheServerRuns(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "ready.json")
-	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
+	path := fixture.File(t, "ready.json", "of an earlier process")
 	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--ready-file", path)
 	want := readyNotice{NameServer: s.ready.NameServer, Broker: s.ready.Broker, HTTP: s.ready.HTTP, PID: s.cmd.Process.Pid, Version: "dev"}
 	want.GRPC = s.ready.GRPC
-	if got := readNotice(t, path); got != want || got.NameServer == "" || got.Broker == "" || got.HTTP == "" {
-		t.Errorf("the file says %+v, want %+v", got, want)
-	}
+	assert.Equal(t, decoded[readyNotice](t, fixture.Text(t, path)), want)
+	assert.False(t, want.NameServer == "" || want.Broker == "" || want.HTTP == "", "an address is missing: %+v", want)
 	s.stop(t)
 	left, err := filepath.Glob(filepath.Dir(path) + "/*")
 	assert.True(t, err == nil && len(left) <= 0, "left behind: %v, %v", left, err)
@@ -41,24 +33,18 @@ func TestReadyFile_HoldsTheAddressesWhileTheServerRuns(t *testing.T) {
 
 func TestReadyFile_OfAServerThatDoesNotStart(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "ready.json")
-	require.NoError(t, os.WriteFile(path, []byte("of an earlier process"), 0o600))
+	path := fixture.File(t, "ready.json", "of an earlier process")
 	assert.Error(t, commandLine(t, free("--memory", "--ready-file", path, "--set", "messageDelayLevel=never")...).Run(), "it started")
 	assert.ErrorIs(t, rig.Err(os.Stat(path)), os.ErrNotExist, "the file of an earlier process")
 }
 
 func TestExitWithStdin(t *testing.T) {
 	t.Parallel()
-	in, out, err := os.Pipe()
-	require.NoError(t, err)
-	defer in.Close()
-	s := startServerWith(t, in, free("--memory", "--exit-with-stdin")...)
-	require.NoError(t, out.Close())
-	var rest string
-	for s.lines.Scan() {
-		rest += s.lines.Text() + "\n"
-	}
-	assert.NoError(t, s.cmd.Wait(), "the exit was not clean")
+	cmd := commandLine(t, free("--memory", "--exit-with-stdin")...)
+	stdin := require.Value(cmd.StdinPipe())(t)
+	s := startCommand(t, cmd)
+	require.NoError(t, stdin.Close())
+	rest := s.awaitExit(t)
 	assert.Contains(t, rest, "stopping")
 	assert.Contains(t, rest, "stdin was closed")
 }
@@ -84,10 +70,7 @@ func TestExitWithStdin_ClosesTheStoreWhenNobodyReadsTheLog(t *testing.T) {
 func TestMemory_WritesNothing(t *testing.T) {
 	t.Parallel()
 	s := startServer(t, free("--memory")...)
-	warned := false
-	for _, e := range s.log {
-		warned = warned || e.Level == "warning" && strings.Contains(e.Msg, "IN MEMORY")
-	}
+	warned := slices.ContainsFunc(s.log, func(e entry) bool { return e.Level == "warning" && strings.Contains(e.Msg, "IN MEMORY") })
 	assert.True(t, warned, "no warning among %+v", s.log)
 	s.stop(t)
 	left, err := filepath.Glob(s.cmd.Dir + "/*")
@@ -111,16 +94,12 @@ func TestSystemd_IsNotifiedOfStartAndStop(t *testing.T) {
 
 func TestAwaitConfig(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "broker.conf")
-	write := func(content string) {
-		assert.NoError(t, os.WriteFile(file, []byte(content), 0o600))
-	}
+	file := writeConf(t, "advertise=localhost:2")
 	s := superviseFlags{configWait: time.Millisecond}
-	write("advertise=localhost:2")
 	for name, want := range map[string]string{"": "without --config", file + "x": "no such file", file: "final newline"} {
 		assert.ErrorContains(t, s.awaitConfig(name), want, "%q", name)
 	}
 	s.configWait = await.Patience
-	time.AfterFunc(20*time.Millisecond, func() { write("advertise=localhost:20911\n") })
+	time.AfterFunc(20*time.Millisecond, func() { assert.NoError(t, os.WriteFile(file, []byte("advertise=localhost:20911\n"), 0o600)) })
 	assert.NoError(t, s.awaitConfig(file))
 }

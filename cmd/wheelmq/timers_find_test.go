@@ -44,7 +44,7 @@ func TestTimersFind_TakesEveryKeyAndIDInAllGroups(t *testing.T) {
 	}
 	expectFound("order-1", withKey...)
 	for _, p := range all {
-		moved := strings.TrimSpace(succeeds(t, strings.Fields("timers reschedule --in 60h "+p.ID+l.at)...))
+		moved := strings.TrimSpace(output(t, "timers reschedule --in 60h "+p.ID+l.at))
 		for _, text := range []string{p.ID, p.MsgID, p.OffsetMsgID, moved} {
 			expectFound(text, moved)
 		}
@@ -76,8 +76,7 @@ func TestTimersFind_TakesOddKeys(t *testing.T) {
 	for _, index := range []string{"messageIndexEnable=true", "messageIndexEnable=false"} {
 		l := startGroupsLab(t)
 		l.join("broker-a", index)
-		l.expect(0, "", "topics create orders")
-		l.await("topics orders", "broker-a")
+		l.topicOn("broker-a", "orders")
 		for _, keys := range []string{"order 4711", "order 4712", "invoice 4711"} {
 			succeeds(t, append([]string{"send", "orders", "x", "--in", "1h", "--keys", keys}, strings.Fields(l.at)...)...)
 		}
@@ -94,8 +93,7 @@ func TestTimersFind_TakesOddKeys(t *testing.T) {
 func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
 	l := newGroupsLab(t)
 	l.join("broker-b")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-b")
+	l.topicOn("broker-b", "orders")
 	l.expect(0, "", "send orders timer --in 70h -p KEYS=timer")
 	l.expect(0, "", "send orders level --level 18 -p KEYS=level")
 	l.expect(0, "", "send orders replaced -p WMQ_TIMER_KEY=series -p WMQ_REPEAT=@yearly")
@@ -133,8 +131,7 @@ func TestTimersFind_FollowsLaterRunsAndADrain(t *testing.T) {
 func TestTimersFind_SaysThatAMatchIsInTransit(t *testing.T) {
 	l := newGroupsLab(t)
 	b := l.join("broker-b")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-b")
+	l.topicOn("broker-b", "orders")
 	body := make([]byte, 300_000)
 	_, _ = rand.Read(body) // it never fails, and the client cannot compress the result
 	l.expect(0, "", "send orders "+hex.EncodeToString(body)+" --in 70h -p KEYS=order-1")
@@ -154,8 +151,7 @@ func TestTimersFind_SaysThatAMatchIsInTransit(t *testing.T) {
 func TestTimersFind_SaysWhenItReadsAllMessages(t *testing.T) {
 	l := newGroupsLab(t)
 	a := l.join("broker-a", "messageIndexEnable=false")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-a")
+	l.topicOn("broker-a", "orders")
 	l.expect(0, "", "send orders x --in 70h -p WMQ_TIMER_KEY=name-1")
 	l.expect(0, "read other messages too: messageIndexEnable is false", "timers find name-1")
 	l.visit(a, "GET /console/delays?key=name-1", http.StatusOK, "1 message", "messageIndexEnable is false")
@@ -165,8 +161,7 @@ func TestWhy_KnowsATimerThatHasOutlivedTheLog(t *testing.T) {
 	l, dir := newGroupsLab(t), t.TempDir()
 	l.settings = []string{"--store", dir, "maxMessageSize=32768", "mappedFileSizeCommitLog=262144"}
 	a := l.join("broker-a")
-	l.expect(0, "", "topics create orders")
-	l.await("topics orders", "broker-a")
+	l.topicOn("broker-a", "orders")
 	l.expect(0, "", "send orders far --in 70h -p KEYS=order-1")
 	p := printed[control.PendingPage](l, "timers list").Pending[0]
 	l.expect(0, "", "send orders "+strings.Repeat("y", 3000)+" --count 100")

@@ -1,19 +1,15 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
 	"fmt"
-	"hash/crc32"
-	"io/fs"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
@@ -23,26 +19,21 @@ func timers(t *testing.T, code int, words ...string) (stdout, stderr string) {
 	return exits(t, code, append([]string{"timers"}, words...)...)
 }
 
-func pendingPage(t *testing.T, words ...string) (page control.PendingPage) {
+func pendingPage(t *testing.T, words ...string) control.PendingPage {
 	out, _ := timers(t, 0, append(words, "--json")...)
-	require.NoError(t, json.Unmarshal([]byte(out), &page))
-	return page
+	return decoded[control.PendingPage](t, out)
 }
 
 func TestTimers(t *testing.T) {
-	t.Parallel()
 	const token = "let-me-in"
-	s := keepServing(t, "--memory", "--test-api", "--test-token", token)
+	s, _ := serveInParallel(t, "--memory", "--test-api", "--test-token", token)
 	for _, body := range []string{
 		`{"topic":"orders","text":"a","keys":"ka","properties":{"TIMER_DELAY_SEC":"3600"}}`,
 		`{"topic":"bills","text":"b","keys":"kb","properties":{"TIMER_DELAY_SEC":"7200"}}`,
 		`{"topic":"bills","text":"l","delayLevel":18}`,
 	} {
-		request := require.Value(http.NewRequestWithContext(t.Context(), "POST", "http://"+s.ready.HTTP+"/test/messages", strings.NewReader(body)))(t)
-		request.Header.Set("Authorization", "Bearer "+token)
-		reply := require.Value(http.DefaultClient.Do(request))(t)
-		require.NoError(t, reply.Body.Close())
-		require.Equal(t, reply.StatusCode, http.StatusCreated)
+		status, answer := fetch(t, "POST", "http://"+s.ready.HTTP+"/test/messages", body, "Authorization", "Bearer "+token)
+		require.Equal(t, status, http.StatusCreated, answer)
 	}
 	with := []string{"--http", s.ready.HTTP, "--token", token}
 	ask := func(code int, words ...string) string {
@@ -70,16 +61,14 @@ func TestTimers(t *testing.T) {
 	ask(exitNotFound, "find", "ka")
 	ask(0, "parked", "list")
 	ask(exitNotFound, "parked", "drop", "0")
-	_, said := timers(t, 1, "list", "--http", s.ready.HTTP, "--token", "wrong")
-	assert.Contains(t, said, "token", "a wrong token")
+	refuses(t, 1, "token", "timers", "list", "--http", s.ready.HTTP, "--token", "wrong")
 }
 
 func TestTimers_OfAnyServer(t *testing.T) {
 	s, _ := serveInParallel(t, "--memory", "--set", "sharePorts=false")
 	out, _ := timers(t, 0, "list", "--http", s.ready.HTTP)
 	assert.Contains(t, out, "in all", "list")
-	_, said := timers(t, exitUnreachable, "list", "--http", s.ready.Broker)
-	assert.Contains(t, said, "HTTP port", "another port")
+	refuses(t, exitUnreachable, "HTTP port", "timers", "list", "--http", s.ready.Broker)
 }
 
 // Scripts tell a delivered message from an unknown one by the exit code.
@@ -100,9 +89,7 @@ func TestTimers_WithAToken(t *testing.T) {
 		_, said := timers(t, 1, append([]string{"list", "--http", s.ready.HTTP}, words...)...)
 		assert.Contains(t, said, "token", words)
 	}
-	reply := require.Value(http.Get("http://" + s.ready.HTTP + "/test/"))(t)
-	require.NoError(t, reply.Body.Close())
-	require.Equal(t, reply.StatusCode, http.StatusNotFound)
+	(&groupsLab{T: t}).visit(s, "GET /test/", http.StatusNotFound)
 }
 
 func TestTimersCount_AnUnreadableMessageHasNoDate(t *testing.T) {
@@ -136,9 +123,7 @@ func TestSeries_ShowsItsNextRuns(t *testing.T) {
 func TestTimersNamed(t *testing.T) {
 	s, _ := serveInParallel(t, "--memory")
 	const key = "report\x1b[2J"
-	var said bytes.Buffer
-	send := []string{"send", "orders", "x", "-n", s.ready.NameServer, "-p", "WMQ_TIMER_KEY=" + key, "-p", "WMQ_REPEAT=@every 9h"}
-	require.Equal(t, run(send, &said, &said), 0, said.String())
+	succeeds(t, "send", "orders", "x", "-n", s.ready.NameServer, "-p", "WMQ_TIMER_KEY="+key, "-p", "WMQ_REPEAT=@every 9h")
 	for _, step := range []struct {
 		words, want string
 		code        int
@@ -158,7 +143,7 @@ func TestTimersNamed(t *testing.T) {
 	}
 }
 
-// smallLog keeps a digest of the store quick.
+// smallLog keeps a fingerprint of the store quick.
 const smallLog = "mappedFileSizeCommitLog=8388608"
 
 // TestTimers_Store looks into a store whose server is stopped, and changes nothing in it.
@@ -179,10 +164,9 @@ func TestTimers_Store(t *testing.T) {
 	require.Equal(t, len(page.Pending), 1)
 	timers(t, 0, "cancel", page.Pending[0].ID, "--http", s.ready.HTTP)
 	running, _ := timers(t, 0, "list", "--json", "--http", s.ready.HTTP)
-	_, said := timers(t, 1, "list", "--store", dir)
-	assert.Contains(t, said, "stop the server")
+	refuses(t, 1, "stop the server", "timers", "list", "--store", dir)
 	s.stop(t)
-	before := digest(t, dir)
+	before := fixture.Fingerprint(t, dir)
 	stopped, _ := timers(t, 0, "list", "--json", "--store", dir)
 	assert.Equal(t, stopped, running)
 	out, _ := timers(t, 0, "list", "--store", dir, "--topic", "orders", "--limit", "1")
@@ -197,16 +181,15 @@ func TestTimers_Store(t *testing.T) {
 	for what, want := range map[string]string{"json": `"timers": 3,`, "text": "3 any-time delayed messages, the first until "} {
 		assert.Contains(t, succeeds(t, "store", "inspect", "-o", what, dir), want)
 	}
-	_, said = timers(t, 1, "cancel", page.Pending[0].ID, "--store", dir)
-	assert.Contains(t, said, "read-only")
+	refuses(t, 1, "read-only", "timers", "cancel", page.Pending[0].ID, "--store", dir)
 	timers(t, 1, "list", "--store", filepath.Join(dir, "none"))
-	assert.Equal(t, digest(t, dir), before, "the store changed")
+	assert.Equal(t, fixture.Fingerprint(t, dir), before, "the store changed")
 	// A store of the real broker has the same.
 	foreign := filepath.Join(t.TempDir(), "copy")
 	succeeds(t, "store", "export", "--to", foreign, dir)
-	before = digest(t, foreign)
+	before = fixture.Fingerprint(t, foreign)
 	assert.Equal(t, waitingIn(t, foreign), waitingIn(t, dir))
-	assert.Equal(t, digest(t, foreign), before, "the copy changed")
+	assert.Equal(t, fixture.Fingerprint(t, foreign), before, "the copy changed")
 }
 
 func TestTimers_StoreMarksWhatWaitsForADeletedTopic(t *testing.T) {
@@ -221,12 +204,12 @@ func TestTimers_StoreMarksWhatWaitsForADeletedTopic(t *testing.T) {
 	expect(t, 0, "", "topics create orders"+at)
 	expect(t, 0, "", "send orders new --key new --in 1h"+at)
 	s.stop(t)
-	before := digest(t, dir)
+	before := fixture.Fingerprint(t, dir)
 	for line, want := range map[string]int{"list": 3, "find old": 3, "find new": 0} {
 		out := output(t, "timers "+line+" --store "+dir)
 		assert.True(t, strings.Count(out, "its topic was deleted") == want, "%s: want %d marks in %s", line, want, out)
 	}
-	assert.Equal(t, digest(t, dir), before, "the store changed")
+	assert.Equal(t, fixture.Fingerprint(t, dir), before, "the store changed")
 }
 
 // waitingIn are the topics, keys and instants of what waits in a stopped store.
@@ -237,21 +220,4 @@ func waitingIn(t *testing.T, dir string) (text string) {
 		text += fmt.Sprintf("%s %s %d, ", p.Topic, p.Keys, p.DueMs)
 	}
 	return text
-}
-
-// digest is one of every file's name and content below a directory.
-func digest(t *testing.T, dir string) string {
-	t.Helper()
-	h := crc32.NewIEEE()
-	err := filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		b, err := os.ReadFile(path)
-		fmt.Fprintln(h, path, len(b))
-		h.Write(b)
-		return err
-	})
-	require.NoError(t, err)
-	return fmt.Sprintf("%x", h.Sum(nil))
 }

@@ -3,7 +3,6 @@ package main
 import (
 	"bytes"
 	"fmt"
-	"io"
 	"net/http"
 	"regexp"
 	"strings"
@@ -104,8 +103,7 @@ func wantInert(t *testing.T, source, output string) {
 // joinAsTroublemaker registers a consumer and commits offsets under hostile names.
 func joinAsTroublemaker(t *testing.T, broker string) {
 	t.Helper()
-	conn := require.Value(client.Dial(t.Context(), broker))(t)
-	t.Cleanup(func() { _ = conn.Close() })
+	conn := dial(t, client.Dialer{}, broker)
 	inJSON := strings.NewReplacer("\x1b", `\u001b`, "\r", `\r`, "\n", `\n`, "\t", `\t`).Replace
 	for _, group := range []string{"readers", troublemaker} {
 		heartbeat := fmt.Sprintf(`{"clientID":"%s","consumerDataSet":[{"groupName":"%s","consumeType":"CONSUME_PASSIVELY",`+
@@ -147,12 +145,7 @@ func TestUserTextStaysText(t *testing.T) {
 		wantInert(t, args[0], succeeds(t, args...))
 	}
 
-	reply := require.Value(http.Get("http://" + s.ready.HTTP + "/metrics"))(t)
-	defer reply.Body.Close()
-	metrics, err := io.ReadAll(reply.Body)
-	require.NoError(t, err, "%.300s", metrics)
-	assert.Equal(t, reply.StatusCode, http.StatusOK, "%s: %.300s", reply.Status, metrics)
-	wantInert(t, "/metrics", string(metrics))
+	wantInert(t, "/metrics", s.get(t, "/metrics"))
 	wantInert(t, "the log", s.stop(t))
 	shows("timers", "list", "--store="+dir)
 	wantInert(t, "store inspect", succeeds(t, "store", "inspect", dir))

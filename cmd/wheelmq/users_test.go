@@ -1,10 +1,8 @@
 package main
 
 import (
-	"io"
 	"net/http"
 	"net/url"
-	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -16,12 +14,11 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
-	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
-	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
 // A usersLab is a protected cluster of two groups. All passwords that a test chooses contain "hush".
@@ -54,18 +51,13 @@ func (l *usersLab) visitAs(user, password, path, form string, status int, want .
 	if form != "" {
 		method = http.MethodPost
 	}
-	request := require.Value(http.NewRequestWithContext(l.Context(), method, target, strings.NewReader(form)))(l)
-	request.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	reply := require.Value(http.DefaultClient.Do(request))(l)
-	defer reply.Body.Close()
-	body, err := io.ReadAll(reply.Body)
-	if err != nil || reply.StatusCode != status || strings.Contains(string(body), "hush") {
-		l.Fatalf("%s %s: want status %d and no password, got %d, %v: %s", path, form, status, reply.StatusCode, err, body)
-	}
+	got, body := fetch(l.T, method, target, form, "Content-Type", "application/x-www-form-urlencoded")
+	require.Equal(l, got, status, "%s %s: %s", path, form, body)
+	require.False(l, strings.Contains(body, "hush"), "%s %s shows a password: %s", path, form, body)
 	for _, text := range want {
-		assert.Contains(l, string(body), text, "%s %s", path, form)
+		assert.Contains(l, body, text, "%s %s", path, form)
 	}
-	return string(body)
+	return body
 }
 
 func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
@@ -80,7 +72,7 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	l.expect(0, "", "acl grant shop --producer a,b,c")
 	l.expect(0, "", "acl revoke shop --producer a,b,c")
 	l.expect(0, "shop normal enabled 1 500", "users")
-	if shown := succeeds(t, strings.Fields("users --json"+l.at)...); strings.Contains(shown, "hush") || strings.Contains(shown, "differs") {
+	if shown := output(t, "users --json"+l.at); strings.Contains(shown, "hush") || strings.Contains(shown, "differs") {
 		t.Errorf("the list shows a password or a difference: %s", shown)
 	}
 
@@ -104,8 +96,7 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 	assert.True(t, forms[0].Differs == nil, "a repeated creation leaves %+v", forms)
 	l.expect(0, "half is deleted", "users delete half --yes")
 
-	l.b.stop(t)
-	l.await("cluster", "no broker of broker-b is registered")
+	l.stopB(l.b)
 	l.expect(exitDown, "it is not shown again", "users create late --generate")
 	l.expect(exitDown, "repeat it only with --broker broker-b", "users disable late")
 	l.expect(exitDown, "until then the old user applies", "users disable late")
@@ -117,10 +108,8 @@ func TestUsers_AreOneOnSeveralGroups(t *testing.T) {
 
 func TestUsers_AnyNameThatMQAdminGivesCanBeUsed(t *testing.T) {
 	l := newUsersLab(t)
-	conn := require.Value(client.Dialer{AccessKey: "root", Key: signature.NewKey("hush")}.Dial(t.Context(), l.a.ready.Broker))(t)
-	defer conn.Close()
 	for _, name := range []string{"/", ".", "..", "a/acl", " root", "店 1+%"} {
-		reply := require.Value(conn.Exchange(t.Context(), remoting.AuthCreateUser, headers.Fields("username", name), []byte(`{"password":"hush"}`)))(t)
+		reply := l.request(l.a.ready.Broker, remoting.AuthCreateUser, `{"password":"hush"}`, "username", name)
 		require.Equal(t, reply.Code, remoting.Success, reply.Remark)
 		l.visitAs("root", "hush", "/console/disable-user", "confirmed=1&user="+url.QueryEscape(name), http.StatusOK, "The user is disabled.")
 		path := "/admin/users/" + strings.ReplaceAll(url.PathEscape(name), ".", "%2E")
@@ -206,11 +195,7 @@ func TestUsers_SayWhatIsWrongWithTheInput(t *testing.T) {
 	l.expect(0, "from 10.0.0.0/8", "acl check shop Pub Topic:b --from ::ffff:10.1.2.3")
 	l.expect(0, "every user may write traces", "acl check shop Pub Topic:RMQ_SYS_TRACE_TOPIC")
 
-	file := filepath.Join(t.TempDir(), "password.txt")
-	save := func(content string) string {
-		require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
-		return "users password shop --password-file " + file
-	}
+	save := func(content string) string { return "users password shop --password-file " + savedAs(t, content) }
 	for password, content := range map[string]string{
 		"p1": "p1", "p2": "p2\n", "p3": "\ufeffp3\r\n\r\n", "p4": "p4 \r\n", "p5": "\xff\xfep\x005\x00\r\x00\n\x00",
 	} {
@@ -242,9 +227,7 @@ func TestUsers_ChangeThroughASlave(t *testing.T) {
 }
 
 func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
-	l, a := newLabOfOne(t, "--admin-token=secret")
-	l.join("broker-b")
-	l.topic("orders")
+	l, a, _ := newOrdersLab(t, "--admin-token=secret")
 	l.expect(0, "", "send orders hello --in 1h")
 
 	const refusal = "the admin token is missing or wrong"
@@ -253,10 +236,7 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 		l.expect(exitRefused, refusal, line)
 		l.expect(exitRefused, refusal, line+" --token guess")
 	}
-	conn := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
-	defer conn.Close()
-	reply, err := conn.Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`))
-	require.NoError(t, err, reply)
+	reply := require.Value(dial(t, client.Dialer{}, a.ready.Broker).Exchange(t.Context(), remoting.ReadBackup, nil, []byte(`{"input":{}}`)))(t)
 	assert.Contains(t, reply.Remark, refusal)
 
 	l.expect(0, "1 in all", "timers count --token secret")
@@ -271,20 +251,14 @@ func TestAdminToken_GuardsTheBrokersPort(t *testing.T) {
 }
 
 func TestAdminToken_IsNotDemandedOfUsers(t *testing.T) {
-	t.Parallel()
-	s := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "--admin-token=secret",
+	s, _ := serveInParallel(t, "--memory", "--admin-token=secret",
 		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"root-secret"}`)
 	expect(t, 0, "0 in all", "timers count --access-key root --secret-key root-secret -n "+s.ready.NameServer)
 }
 
 func TestProxyFileKeepsItsProtection(t *testing.T) {
-	proxyFile, brokerFile := filepath.Join(t.TempDir(), "rmq-proxy.json"), filepath.Join(t.TempDir(), "broker.conf")
-	for path, content := range map[string]string{
-		proxyFile:  `{"authenticationEnabled": true}`,
-		brokerFile: "authenticationEnabled=false",
-	} {
-		require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
-	}
+	proxyFile := fixture.File(t, "rmq-proxy.json", `{"authenticationEnabled": true}`)
+	brokerFile := writeConf(t, "authenticationEnabled=false")
 	f := flags{file: brokerFile, proxy: proxyFlags{file: proxyFile}}
 	assert.ErrorContains(t, rig.Err(f.load(new(cobra.Command), parts{}, false)), "turns off")
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -17,7 +16,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 // ask runs a client command against the server.
@@ -33,10 +31,7 @@ func missDueTime(t *testing.T, seconds int) (restarted *server, ids []string) {
 	s := startServer(t, serve...)
 	begin := time.Now()
 	for _, flag := range []string{"--level=1", "--in=" + delay.String()} {
-		var sent struct{ MsgID string }
-		out := s.ask("send", "orders", "x", flag, "--json")
-		require.NoError(t, json.Unmarshal([]byte(out), &sent), out)
-		ids = append(ids, sent.MsgID)
+		ids = append(ids, decoded[admin.Sent](t, s.ask("send", "orders", "x", flag, "--json")).MsgID)
 	}
 	s.stop(t)
 	stopped := time.Now()
@@ -97,7 +92,7 @@ func TestWhy_AsksTheBrokerWhetherATimerWaits(t *testing.T) {
 			c.want = strings.ReplaceAll(c.want, "{second}", second)
 		}
 		for _, asked := range []string{id, key} {
-			out := succeeds(t, strings.Fields("why "+asked+l.at)...)
+			out := output(t, "why "+asked+l.at)
 			assert.True(t, regexp.MustCompile(c.want).MatchString(out), "after %s, want %s in\n%s", c.second, c.want, out)
 		}
 		if e := printed[explain.Explanation](l, "why "+id); e.State == explain.Cancelled {
@@ -132,9 +127,7 @@ func TestWhy_CallsUnknownWhatNoIndexShows(t *testing.T) {
 func TestWhy_CountsTheChecksOfATransaction(t *testing.T) {
 	l := newGroupsLab(t)
 	a := l.join("broker-a", "transactionTimeOut=1", "transactionCheckInterval=3600000", "transactionOpBatchInterval=1")
-	producer := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
-	defer producer.Close()
-	require.Value(producer.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","producerDataSet":[{"groupName":"shop"}]}`)))(t)
+	connect(t, a, `{"clientID":"c","producerDataSet":[{"groupName":"shop"}]}`)
 	l.request(a.ready.Broker, remoting.SendMessageV2, "x", "a", "shop", "b", "orders", "c", "TBW102", "d", "1", "e", "0", "f", "4", "g", "1", "h", "0",
 		"i", "UNIQ_KEY\x01A\x02TRAN_MSG\x01true\x02PGROUP\x01shop\x02WMQ_TIMER_KEY\x01k\x02")
 	l.await("why k", "producer group shop has said neither commit nor rollback, asked 1 time")
@@ -185,10 +178,8 @@ func TestWhy_SeesTheOffsetOfAGroupWhoseMembersReadAnotherTopic(t *testing.T) {
 	id := printed[admin.Sent](l, "send orig x").MsgID
 	l.visit(a, "POST /console/new-group?group=mixed&topic=orig&target=start", http.StatusOK)
 	l.visit(a, "POST /api/v1/topics/orig/groups/mixed/receive?tag=other&wait=0s", http.StatusOK)
-	member := require.Value(client.Dialer{}.Dial(t.Context(), a.ready.Broker))(t)
-	defer member.Close()
-	require.Value(member.Call(t.Context(), remoting.HeartBeat, nil, []byte(`{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
-		`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"copy","subString":"*"}]}]}`)))(t)
+	connect(t, a, `{"clientID":"c","consumerDataSet":[{"groupName":"mixed",`+
+		`"messageModel":"CLUSTERING","subscriptionDataSet":[{"topic":"copy","subString":"*"}]}]}`)
 	l.expect(0, "consumed: consumer group mixed", "why "+id)
 }
 
