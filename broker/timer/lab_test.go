@@ -194,16 +194,16 @@ func key(k string) property { return property{"UNIQ_KEY", k} }
 func cancels(k string) property { return property{"TIMER_DEL_UNIQKEY", k} }
 
 func encoded(props []property) (text []byte) {
-for _, p := range props {
-text = message.PropertyAppend(text, p[0], p[1])
-}
-return text
+	for _, p := range props {
+		text = message.PropertyAppend(text, p[0], p[1])
+	}
+	return text
 }
 
 // put stores a record without waiting for it.
 func (l *lab) put(rec *message.Record, origin appender.Origin) {
-_, _, err := l.appender.Put(rec, origin, nil)
-require.NoError(l.t, err)
+	_, _, err := l.appender.Put(rec, origin, nil)
+	require.NoError(l.t, err)
 }
 
 // send stores a message and waits until it is readable.
