@@ -35,8 +35,8 @@ SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slo
 BIN := $(CURDIR)/bin/wheelmq
 RACE_BIN := $(CURDIR)/bin/wheelmq-race
 QEMU := qemu-aarch64-static
-# QEMU gives SIGBUS no address, and cannot map terabytes.
-NOT_EMULATED := TestStore_CutFile_|TestCutLogFile_|TestBrokenStore_|TestOS_NoSpace_
+# QEMU gives SIGBUS no address, cannot map terabytes, and ignores MADV_RANDOM.
+NOT_EMULATED := TestStore_CutFile_|TestCutLogFile_|TestBrokenStore_|TestOS_NoSpace_|TestQueue_AShortOne
 # The tests go back to this release, and upgrade from it.
 LAST_RELEASE := 024f170a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
