@@ -19,6 +19,7 @@ const (
 	UnknownError
 	TopicLeaving      // the topic is being deleted; a retry shortly after may succeed
 	NotEnoughReplicas // fewer than minInSyncReplicas; only clients are refused
+	PropertiesHaveNUL // recovery would take the zero for a torn write; only clients are refused
 )
 
 // PutResult is the status and position of a put.

@@ -30,15 +30,10 @@ func (s *Store) checkContent(rec *message.Record) Status {
 		return MessageIllegal
 	case len(rec.Properties) > message.MaxPropertiesLength:
 		return PropertiesSizeExceeded
-	case HasIllegalNUL(rec):
-		return MessageIllegal
+	case !rec.Internal && bytes.IndexByte(rec.Properties, 0) >= 0:
+		return PropertiesHaveNUL
 	}
 	return PutOK
-}
-
-// HasIllegalNUL reports whether a client's record has a zero in its properties, which recovery would take for a torn write.
-func HasIllegalNUL(rec *message.Record) bool {
-	return !rec.Internal && bytes.IndexByte(rec.Properties, 0) >= 0
 }
 
 // maxRecordSize returns the size limit of a record. maxMessageSize does not apply to the broker's copies, which may

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/model/property"
@@ -57,7 +56,7 @@ func (a *Appender) Put(rec *message.Record, origin Origin, done store.Completion
 		return a.putPair(rec, done)
 	}
 	res, pending := a.store.Put(rec, done)
-	return res, pending, refusalOf(rec, res)
+	return res, pending, Refusal(res)
 }
 
 var pairs = sync.Pool{New: func() any { return new(store.Group) }}
@@ -71,7 +70,7 @@ func (a *Appender) putPair(rec *message.Record, done store.Completion) (store.Pu
 	for _, r := range [...]*message.Record{rec.Before, rec} {
 		if status := a.store.Collect(g, r); status != store.PutOK {
 			res := store.PutResult{Status: status}
-			return res, false, refusalOf(r, res)
+			return res, false, Refusal(res)
 		}
 	}
 	g.StandFor(rec)
@@ -91,9 +90,6 @@ func (a *Appender) PutBatch(recs []message.Record, origin Origin, done store.Com
 		recs[i].Internal = origin != FromClient
 	}
 	res, pending := a.store.PutBatch(recs, done)
-	if res.Status == store.MessageIllegal && slices.ContainsFunc(recs, func(r message.Record) bool { return store.HasIllegalNUL(&r) }) {
-		return res, false, errNUL
-	}
 	return res, pending, Refusal(res)
 }
 
@@ -104,7 +100,7 @@ func (a *Appender) Collect(g *store.Group, rec *message.Record, origin Origin) (
 		return false, err
 	}
 	rec.Internal = origin != FromClient
-	if err := refusalOf(rec, store.PutResult{Status: a.store.Collect(g, rec)}); err != nil {
+	if err := Refusal(store.PutResult{Status: a.store.Collect(g, rec)}); err != nil {
 		return false, err
 	}
 	return g.Full(), nil
@@ -145,14 +141,6 @@ func stripOwnProperties(rec *message.Record, origin Origin) error {
 	return nil
 }
 
-// refusalOf is Refusal for a known record. RocketMQ's remark about lengths would not explain a NUL byte.
-func refusalOf(rec *message.Record, res store.PutResult) error {
-	if res.Status == store.MessageIllegal && store.HasIllegalNUL(rec) {
-		return errNUL
-	}
-	return Refusal(res)
-}
-
 // Refusal converts a put result to the error for the client; nil means stored.
 func Refusal(res store.PutResult) error {
 	switch res.Status {
@@ -160,6 +148,8 @@ func Refusal(res store.PutResult) error {
 		return nil
 	case store.MessageIllegal, store.PropertiesSizeExceeded:
 		return illegal(res.MaxBody)
+	case store.PropertiesHaveNUL:
+		return errNUL
 	case store.ServiceNotAvailable:
 		if res.Reason != "" {
 			return remoting.Errorf(remoting.ServiceNotAvailable, "service not available now. %s", res.Reason)
