@@ -115,7 +115,7 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 		e.report.ok(b.Name + " answers at " + b.Addr + ", its advertised address")
 		return true
 	}
-	why := "something else answers there " + orFull
+	why := "something else answers there"
 	switch found {
 	case tlsMismatch:
 		e.report.fail(TLSMismatch, err.Error())
@@ -125,6 +125,9 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 	case unresponsive:
 		e.report.fail(Unreachable, b.Name+" at "+b.Addr+", its advertised address, "+
 			"accepts connections but does not answer: it hangs, or something else listens there")
+		return false
+	case hangsUp:
+		e.report.fail(Unreachable, b.Name+" at "+b.Addr+", its advertised address, "+closesConnections)
 		return false
 	case connectTimeout:
 		why = fmt.Sprintf("nothing comes back from there: %v", err)

@@ -40,8 +40,8 @@ func start(t *testing.T, change func(*wheelmq.Config)) *wheelmq.Instance {
 	return mq
 }
 
-// greeter is the address of a server that says something else than a name server would.
-func greeter(t *testing.T) string {
+// greeter is the address of a server that sends a greeting and closes the connection.
+func greeter(t *testing.T, greeting string) string {
 	t.Helper()
 	l := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { l.Close() })
@@ -52,7 +52,7 @@ func greeter(t *testing.T) string {
 				return
 			}
 			// Who does not read it finds a closed connection.
-			_, _ = conn.Write([]byte("SSH-2.0-other\r\n"))
+			_, _ = conn.Write([]byte(greeting))
 			conn.Close()
 		}
 	}()
@@ -70,7 +70,8 @@ func TestExamine(t *testing.T) {
 	silent := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
 	t.Cleanup(func() { silent.Close() })
 	hung := start(t, func(c *wheelmq.Config) { c.Advertise = silent.Addr().String() })
-	stranger := greeter(t)
+	stranger, closer := greeter(t, "SSH-2.0-other\r\n"), greeter(t, "")
+	full := start(t, func(c *wheelmq.Config) { c.Advertise = closer })
 
 	_, unused, err := net.SplitHostPort(freeport.Addr(t))
 	require.NoError(t, err)
@@ -84,7 +85,9 @@ func TestExamine(t *testing.T) {
 		"the broker's port":       {mq.BrokerAddr(), "", WrongPort, "is the port of a broker"},
 		"an HTTP port":            {page.Listener.Addr().String(), "", WrongPort, "is an HTTP port"},
 		"a port that is silent":   {silent.Addr().String(), "", NameServerDown, "nothing comes back"},
-		"another protocol":        {stranger, "", WrongPort, "not in RocketMQ's protocol (or the server has no room"},
+		"another protocol":        {stranger, "", WrongPort, "not in RocketMQ's protocol"},
+		"a full name server":      {closer, "", WrongPort, "has no room for more"},
+		"a full broker":           {full.NameServerAddr(), "", Unreachable, "has no room for more"},
 		"a broker that hangs":     {hung.NameServerAddr(), "", Unreachable, "does not answer"},
 		"no name server":          {freeport.Addr(t), "", NameServerDown, "nothing listens at"},
 		"no such host":            {"nowhere.invalid:9876", "", NotResolved, "nowhere.invalid"},

@@ -120,7 +120,9 @@ func (e *examiner) isNameServer(ctx context.Context, host, port string) bool {
 	case httpServer:
 		e.report.fail(WrongPort, addr+" is an HTTP port: clients need the name server's, which is "+usualPort+" unless set otherwise")
 	case otherProtocol:
-		e.report.fail(WrongPort, addr+" answers, but not in RocketMQ's protocol "+orFull+": is it the right port?")
+		e.report.fail(WrongPort, addr+" answers, but not in RocketMQ's protocol: is it the right port?")
+	case hangsUp:
+		e.report.fail(WrongPort, addr+" "+closesConnections)
 	case unresponsive:
 		e.report.fail(NameServerDown,
 			"connections to "+addr+" are accepted, but nothing comes back: the server hangs, or speaks another protocol")

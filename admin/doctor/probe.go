@@ -17,6 +17,7 @@ const (
 	connectionRefused kind = iota // the connection is refused
 	connectTimeout                // connecting times out: a firewall or a wrong address
 	unresponsive                  // the server accepts but does not answer
+	hangsUp                       // the server accepts and closes without a byte
 	otherProtocol                 // the server speaks another protocol
 	httpServer                    // an HTTP server
 	nameServer                    // or both in one
@@ -48,17 +49,20 @@ func (e *examiner) probe(ctx context.Context, addr string) (k kind, err error) {
 	if cause := e.explainTLS(ctx, addr, failed); cause != nil {
 		return tlsMismatch, cause
 	}
-	switch {
-	case e.speaksHTTP(ctx, addr):
+	switch head := e.askHTTP(ctx, addr); {
+	case head == httpHead:
 		return httpServer, nil
 	case errors.Is(failed, context.DeadlineExceeded):
 		return unresponsive, nil
+	case head == "":
+		return hangsUp, nil
 	}
 	return otherProtocol, nil
 }
 
-// orFull names the other cause of otherProtocol, which a probe cannot tell apart.
-const orFull = "(or the server has no room for more connections, which its log would say)"
+// closesConnections describes hangsUp.
+const closesConnections = "closes connections without an answer: the server has no room for more, which its log would say, " +
+	"or something else listens there"
 
 // dialFailure classifies a dial error.
 func dialFailure(err error) kind {
@@ -68,23 +72,24 @@ func dialFailure(err error) kind {
 	return connectTimeout
 }
 
-// speaksHTTP reports whether the server answers an HTTP request.
-func (e *examiner) speaksHTTP(ctx context.Context, addr string) bool {
+const httpHead = "HTTP/"
+
+// askHTTP returns the first bytes of the answer to an HTTP request, or nothing.
+func (e *examiner) askHTTP(ctx context.Context, addr string) (head string) {
 	ctx, cancel := context.WithTimeout(ctx, e.Timeout)
 	defer cancel()
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "tcp", addr)
 	if err != nil {
-		return false
+		return ""
 	}
 	defer conn.Close()
 	if deadline, ok := ctx.Deadline(); ok && conn.SetDeadline(deadline) != nil {
-		return false
+		return ""
 	}
 	if _, err := io.WriteString(conn, "GET /health HTTP/1.0\r\n\r\n"); err != nil {
-		return false
+		return ""
 	}
-	head := make([]byte, 5)
-	_, err = io.ReadFull(conn, head)
-	return err == nil && string(head) == "HTTP/"
+	answer, _ := io.ReadAll(io.LimitReader(conn, int64(len(httpHead)))) // what came before an error is the answer
+	return string(answer)
 }
