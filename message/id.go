@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
 // appendHex appends the eight upper-case hex digits of v.
@@ -14,8 +16,8 @@ func appendHex(dst []byte, v uint32) []byte {
 	w := uint64(v)
 	w = (w | w<<16) & 0x0000FFFF0000FFFF
 	w = (w | w<<8) & 0x00FF00FF00FF00FF
-	w = (w | w<<4) & (0x0F * eachByte)
-	return binary.BigEndian.AppendUint64(dst, w+'0'*eachByte+((w+6*eachByte)>>4&eachByte)*7)
+	w = (w | w<<4) & (0x0F * word.EachByte)
+	return binary.BigEndian.AppendUint64(dst, w+'0'*word.EachByte+((w+6*word.EachByte)>>4&word.EachByte)*7)
 }
 
 // appendHexWords is appendHex for a multiple of four bytes.

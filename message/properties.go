@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/bits"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
 // Separators of the properties encoding: name 0x01 value 0x02 …. The last 0x02 is optional.
@@ -38,23 +40,17 @@ func PropertyBounds(props []byte) (name, end int) {
 	return name, end
 }
 
-// The lowest and the highest bit of each byte in a word.
-const (
-	eachByte = 0x0101010101010101
-	highBits = 0x8080808080808080
-)
-
 // belowThree marks, by their highest bits, the bytes of w that are less than three; above the
 // lowest mark others may be wrong.
 func belowThree(w uint64) uint64 {
-	return (w - 3*eachByte) &^ w & highBits
+	return (w - 3*word.EachByte) &^ w & word.HighBits
 }
 
 // PropertyEnd returns the index of the first 0x02 from at on, or len(props). Entries are too short for bytes.IndexByte.
 func PropertyEnd(props []byte, at int) int {
 	for ; at >= 0 && at < len(props)-7; at += 8 { // in this form the loop needs no bounds checks
-		w := binary.LittleEndian.Uint64(props[at:]) ^ valueEnd*eachByte
-		if found := (w - eachByte) &^ w & highBits; found != 0 {
+		w := binary.LittleEndian.Uint64(props[at:]) ^ valueEnd*word.EachByte
+		if found := (w - word.EachByte) &^ w & word.HighBits; found != 0 {
 			return at + bits.TrailingZeros64(found)>>3
 		}
 	}

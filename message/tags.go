@@ -4,6 +4,8 @@ import (
 	"encoding/binary"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
 // TagsHash is Java's String.hashCode of UTF-8 text, sign extended. It is the tagsCode of a
@@ -24,12 +26,12 @@ func JavaHash(h int32, text []byte) int32 {
 	}
 	for ; len(text) > 8; text = text[8:] {
 		w := le.Uint64(text)
-		if w&highBits != 0 {
+		if w&word.HighBits != 0 {
 			return hashUnicode(h, text)
 		}
 		h = h*powers[8] + hashWord(w)
 	}
-	if last&highBits != 0 {
+	if last&word.HighBits != 0 {
 		return hashUnicode(h, text)
 	}
 	// The last word overlaps the one before. Zeros in place of the overlap add nothing to the hash.

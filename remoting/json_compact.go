@@ -57,8 +57,11 @@ func endsMember(b []byte, at int) bool { return at < len(b) && (b[at] == ',' || 
 
 // compactNumber reads the number at b[from] and returns its end, or 0. from is 0 if the key differs.
 func compactNumber(b []byte, from int, value *int32) int {
+	if from == 0 {
+		return 0
+	}
 	n, length := decimal.Leading(b[from:])
-	if from == 0 || length == 0 || b[from] == '+' || n != int64(int32(n)) { // JSON has no plus sign
+	if length == 0 || b[from] == '+' || n != int64(int32(n)) { // JSON has no plus sign
 		return 0
 	}
 	*value = int32(n)

@@ -10,6 +10,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/wheelmq/wheelmq/internal/base/decimal"
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
 // scanner walks over JSON in place. Texts with escapes are unescaped into scratch, which
@@ -97,18 +98,12 @@ func (s *scanner) escapedText(start int) ([]byte, error) {
 	return nil, s.fail("the end of a string")
 }
 
-// The lowest and the highest bit of each byte in a word.
-const (
-	eachByte = 0x0101010101010101
-	highBits = 0x8080808080808080
-)
-
 // special marks the first quote or backslash of w by its highest bit; above that mark others may be wrong.
-func special(w uint64) uint64 { return borrows(w) &^ w & highBits }
+func special(w uint64) uint64 { return borrows(w) &^ w & word.HighBits }
 
 // borrows sets the highest bit of the first quote or backslash of w, and of no ASCII byte below.
 func borrows(w uint64) uint64 {
-	return ((w ^ '"'*eachByte) - eachByte) | ((w ^ '\\'*eachByte) - eachByte)
+	return ((w ^ '"'*word.EachByte) - word.EachByte) | ((w ^ '\\'*word.EachByte) - word.EachByte)
 }
 
 // untilSpecial returns the index of the first quote or backslash in b[at:], or len(b).

@@ -1,6 +1,10 @@
 package remoting
 
-import "unicode/utf8"
+import (
+	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
+)
 
 const hexDigits = "0123456789abcdef"
 
@@ -52,7 +56,7 @@ func plainPrefix[T string | []byte](s T) int {
 		w := uint64(b[0]) | uint64(b[1])<<8 | uint64(b[2])<<16 | uint64(b[3])<<24 |
 			uint64(b[4])<<32 | uint64(b[5])<<40 | uint64(b[6])<<48 | uint64(b[7])<<56
 		// A byte below 0x20 borrows, or has its highest bit set already.
-		if (w|(w-0x20*eachByte)|borrows(w))&highBits != 0 {
+		if (w|(w-0x20*word.EachByte)|borrows(w))&word.HighBits != 0 {
 			break
 		}
 	}

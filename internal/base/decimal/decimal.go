@@ -6,13 +6,11 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"strconv"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
-const (
-	eachByte  = 0x0101010101010101
-	highBits  = 0x80 * eachByte
-	maxDigits = 19 // so many cannot overflow a uint64
-)
+const maxDigits = 19 // so many cannot overflow a uint64
 
 // Parse reads a text that is an int64 and nothing else.
 func Parse(text []byte) (n int64, ok bool) {
@@ -36,8 +34,8 @@ func Leading(text []byte) (n int64, length int) {
 	}
 	value, unsigned := uint64(0), len(rest)
 	for ; len(rest) >= 8; rest = rest[8:] {
-		digits := binary.LittleEndian.Uint64(rest) ^ '0'*eachByte
-		if (digits|(digits+(0x80-10)*eachByte))&highBits != 0 {
+		digits := binary.LittleEndian.Uint64(rest) ^ '0'*word.EachByte
+		if (digits|(digits+(0x80-10)*word.EachByte))&word.HighBits != 0 {
 			break
 		}
 		value = value*1e8 + joinDigits(digits)
@@ -68,9 +66,9 @@ func Append(dst []byte, n int64) []byte {
 	case u < 1e8:
 		digits := splitDigits(u)
 		zeros := bits.TrailingZeros64(digits) / 8
-		return binary.LittleEndian.AppendUint64(dst, (digits+'0'*eachByte)>>(8*zeros))[:len(dst)+8-zeros]
+		return binary.LittleEndian.AppendUint64(dst, (digits+'0'*word.EachByte)>>(8*zeros))[:len(dst)+8-zeros]
 	case n > 0:
-		return binary.LittleEndian.AppendUint64(Append(dst, n/1e8), splitDigits(u%1e8)+'0'*eachByte)
+		return binary.LittleEndian.AppendUint64(Append(dst, n/1e8), splitDigits(u%1e8)+'0'*word.EachByte)
 	}
 	return strconv.AppendInt(dst, n, 10)
 }
