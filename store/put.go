@@ -25,8 +25,16 @@ func validQueue(rec *message.Record) bool {
 }
 
 func (s *Store) checkContent(rec *message.Record) Status {
+	if !rec.Internal && int64(len(rec.Body)) > s.maxBody.Load() {
+		return MessageIllegal
+	}
+	return CheckContent(rec)
+}
+
+// CheckContent refuses a body or properties that no store takes, whatever its maxMessageSize.
+func CheckContent(rec *message.Record) Status {
 	switch {
-	case len(rec.Body) == 0 || (!rec.Internal && int64(len(rec.Body)) > s.maxBody.Load()):
+	case len(rec.Body) == 0:
 		return MessageIllegal
 	case len(rec.Properties) > message.MaxPropertiesLength:
 		return PropertiesSizeExceeded

@@ -1,7 +1,6 @@
 package processor
 
 import (
-	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // These limits let a batch be stored in time. The rule of a series costs many times as much as a cancel.
@@ -35,21 +35,11 @@ func (s *Send) putApart(ex *remoting.Exchange, st *sendState) error {
 		return remoting.Errorf(remoting.MessageIllegal, "the batch is illegal: it has more than %d timers", maxTimersInBatch)
 	}
 	for i := range st.recs {
-		rec := &st.recs[i]
-		if rec.Ordinary {
-			continue
-		}
-		err := expiry.Check(rec, appender.FromClient)
-		switch {
-		case alone[i] == nil:
-			err = cmp.Or(err, s.opts.CheckTimer(rec))
-		case len(rec.Body) == 0:
-			err = errEmptyBody
-		case message.PropertyValue(alone[i], message.PropertyRepeat) != nil:
-			series++
-		}
-		if err := refusalAt(i, err); err != nil {
+		if err := refusalAt(i, s.checkPart(&st.recs[i], alone[i] != nil)); err != nil {
 			return err
+		}
+		if message.PropertyValue(alone[i], message.PropertyRepeat) != nil {
+			series++
 		}
 	}
 	if series > maxSeriesInBatch {
@@ -60,6 +50,20 @@ func (s *Send) putApart(ex *remoting.Exchange, st *sendState) error {
 	}
 	ex.Reply.Ext.Reset()
 	return s.opts.Apart(ex, name, alone, func() error { return s.checkTimers(name, bornMs, alone) })
+}
+
+// checkPart checks one message of a batch with timers. checkTimers checks the timer of a message that goes alone.
+func (s *Send) checkPart(rec *message.Record, alone bool) error {
+	if len(rec.Body) == 0 {
+		return errEmptyBody
+	}
+	if err := appender.Refusal(store.PutResult{Status: store.CheckContent(rec)}); err != nil || rec.Ordinary {
+		return err
+	}
+	if err := expiry.Check(rec, appender.FromClient); err != nil || alone {
+		return err
+	}
+	return s.opts.CheckTimer(rec)
 }
 
 // checkTimers takes too long for the event loop.
