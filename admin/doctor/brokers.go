@@ -127,8 +127,7 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 			"accepts connections but does not answer: it hangs, or something else listens there")
 		return false
 	case hangsUp:
-		e.report.fail(Unreachable, b.Name+" at "+b.Addr+", its advertised address, "+closesConnections)
-		return false
+		why = "that address " + closesConnections
 	case connectTimeout:
 		why = fmt.Sprintf("nothing comes back from there: %v", err)
 	}

@@ -86,8 +86,8 @@ func TestExamine(t *testing.T) {
 		"an HTTP port":            {page.Listener.Addr().String(), "", WrongPort, "is an HTTP port"},
 		"a port that is silent":   {silent.Addr().String(), "", NameServerDown, "nothing comes back"},
 		"another protocol":        {stranger, "", WrongPort, "not in RocketMQ's protocol"},
-		"a full name server":      {closer, "", WrongPort, "has no room for more"},
-		"a full broker":           {full.NameServerAddr(), "", Unreachable, "has no room for more"},
+		"a full name server":      {closer, "", NameServerDown, "has no room for more"},
+		"a full broker":           {full.NameServerAddr(), "", Unreachable, "has nothing behind it; that address works only"},
 		"a broker that hangs":     {hung.NameServerAddr(), "", Unreachable, "does not answer"},
 		"no name server":          {freeport.Addr(t), "", NameServerDown, "nothing listens at"},
 		"no such host":            {"nowhere.invalid:9876", "", NotResolved, "nowhere.invalid"},
@@ -168,7 +168,7 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 		c.TLSServerMode, c.TLSServerNeedClientAuth = "enforcing", "require"
 		c.TLSServerCertPath, c.TLSServerKeyPath = pair.CertPath, pair.KeyPath
 	})
-	byIP := strict.NameServerAddr()
+	byIP, closer := strict.NameServerAddr(), greeter(t, "")
 	byName := strings.Replace(byIP, "127.0.0.1", "localhost", 1)
 	complete := &transport.Files{Cert: pair.CertPath, Key: pair.KeyPath, Trust: ca.CertPath}
 	for _, c := range []struct {
@@ -177,6 +177,7 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 		want  string
 	}{
 		{plain, complete, "does not accept TLS"},
+		{closer, complete, "has no room for more"},
 		{byIP, nil, "accepts only TLS"},
 		{byIP, complete, byIP + " does not fit its name"},
 		{byName, complete, "everything answers"},
@@ -188,8 +189,8 @@ func TestExamineNamesTLSFaults(t *testing.T) {
 			keys := require.Value(transport.OpenKeyStore(*c.files, logrus.New()))(t)
 			opts.Dialer.TLS = func() *tls.Config { return transport.ClientTLS(keys, new(tls.Config), transport.VerifyChainAndName) }
 		}
-		report, healthy := Examine(t.Context(), opts), c.addr == byName && c.files == complete
-		assert.NotEqual(t, report.Fault == TLSMismatch, healthy, "%v, %v", report.Fault, report.Sentence)
+		report, tlsFits := Examine(t.Context(), opts), c.addr == closer || c.addr == byName && c.files == complete
+		assert.NotEqual(t, report.Fault == TLSMismatch, tlsFits, "%v, %v", report.Fault, report.Sentence)
 		assert.Contains(t, report.Sentence, c.want, report.Fault)
 	}
 }

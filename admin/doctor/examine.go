@@ -122,7 +122,7 @@ func (e *examiner) isNameServer(ctx context.Context, host, port string) bool {
 	case otherProtocol:
 		e.report.fail(WrongPort, addr+" answers, but not in RocketMQ's protocol: is it the right port?")
 	case hangsUp:
-		e.report.fail(WrongPort, addr+" "+closesConnections)
+		e.report.fail(NameServerDown, addr+" "+closesConnections)
 	case unresponsive:
 		e.report.fail(NameServerDown,
 			"connections to "+addr+" are accepted, but nothing comes back: the server hangs, or speaks another protocol")

@@ -54,20 +54,28 @@ func (e *examiner) probe(ctx context.Context, addr string) (k kind, err error) {
 		return httpServer, nil
 	case errors.Is(failed, context.DeadlineExceeded):
 		return unresponsive, nil
-	case head == "":
+	case head == "" && isClosed(failed):
 		return hangsUp, nil
 	}
 	return otherProtocol, nil
 }
 
 // closesConnections describes hangsUp.
-const closesConnections = "closes connections without an answer: the server has no room for more, which its log would say, " +
-	"or something else listens there"
+const closesConnections = "closes connections without an answer: either the server has no room for more, which its log would say, " +
+	"or the port is another program's, such as a forwarder that has nothing behind it"
+
+// isClosed reports whether the peer ended a connection without a word.
+func isClosed(err error) bool {
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+}
 
 // dialFailure classifies a dial error.
 func dialFailure(err error) kind {
-	if errors.Is(err, syscall.ECONNREFUSED) {
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
 		return connectionRefused
+	case isClosed(err): // in the TLS handshake
+		return hangsUp
 	}
 	return connectTimeout
 }

@@ -6,9 +6,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"io"
 	"net"
-	"syscall"
 )
 
 // TLSMismatch is the fault of a client and a server that disagree about TLS or a certificate.
@@ -19,7 +17,6 @@ func (e *examiner) explainTLS(ctx context.Context, addr string, failure error) e
 	var wrongName x509.HostnameError
 	var unknown x509.UnknownAuthorityError
 	var invalid *tls.CertificateVerificationError
-	closed := errors.Is(failure, io.EOF) || errors.Is(failure, syscall.ECONNRESET) || errors.Is(failure, syscall.EPIPE)
 	switch {
 	case errors.As(failure, &wrongName):
 		return fmt.Errorf("the certificate of %s does not fit its name (%w): reissue it or pass --tls-server-name", addr, wrongName)
@@ -27,7 +24,7 @@ func (e *examiner) explainTLS(ctx context.Context, addr string, failure error) e
 		return fmt.Errorf("an unknown authority signed the certificate of %s: pass --tls-ca or --tls-insecure", addr)
 	case errors.As(failure, &invalid):
 		return fmt.Errorf("the certificate of %s is not valid: %w", addr, invalid.Err)
-	case !closed && !isAlert(failure):
+	case !isClosed(failure) && !isAlert(failure):
 		return nil
 	}
 	switch server, client := e.speaksTLS(ctx, addr), e.Dialer.TLS != nil; {
@@ -35,10 +32,18 @@ func (e *examiner) explainTLS(ctx context.Context, addr string, failure error) e
 		return fmt.Errorf("%s wants a client certificate that it trusts (%w): pass --tls-cert and --tls-key", addr, failure)
 	case server:
 		return fmt.Errorf("%s accepts only TLS: enable TLS in the client, here with --tls", addr)
-	case client:
+	case client && !e.hangsUpWithoutTLS(ctx, addr):
 		return fmt.Errorf("%s does not accept TLS: check the port and tls.server.mode", addr)
 	}
 	return nil
+}
+
+// hangsUpWithoutTLS reports whether the server closes plain connections too.
+func (e *examiner) hangsUpWithoutTLS(ctx context.Context, addr string) bool {
+	plain := examiner{Options: e.Options}
+	plain.Dialer.TLS = nil
+	found, _ := plain.probe(ctx, addr) // the caller has an error already
+	return found == hangsUp
 }
 
 // isAlert reports whether the peer ended a connection with a TLS alert.
