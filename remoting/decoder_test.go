@@ -42,7 +42,7 @@ func TestDecoder_EqualsDecode(t *testing.T) {
 		if i%100 == 0 {
 			decoder = remoting.Decoder{} // a new one learns from damaged headers too
 		}
-		header := []byte(sendWith(value(), value(), one("1", "22", "2147483647", "2147483648", "-1", `"7"`, `1,"opaque":2`)))
+		header := []byte(sendWith(value(), value(), one("1", "22", "2147483647", "2147483648", "-1", "+1", `"7"`, `1,"opaque":2`)))
 		if at := rng.IntN(2 * len(header)); at < len(header) {
 			header = slices.Replace(header, at, at+rng.IntN(2), []byte(one("", `"`, `\`, "1", " ", ",", "}"))...)
 		}
