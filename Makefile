@@ -84,7 +84,7 @@ deps: # install the tools that the tests need (on Debian, as root)
 lint: ## gofmt, go vet, staticcheck, actionlint, shellcheck
 	shellcheck --shell=bash test/readme/testdata/reader.sh
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
-	@test -z "$$(gofmt -l . | tee /dev/stderr)"
+	@test -z "$$(gofmt -l . | tee -a /dev/stderr)"
 	export $(LINTER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
 
 compile: # the binary's last packages compile one by one, so the tests' own packages fill the idle CPUs
