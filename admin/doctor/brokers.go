@@ -115,7 +115,7 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 		e.report.ok(b.Name + " answers at " + b.Addr + ", its advertised address")
 		return true
 	}
-	why := "something else answers there"
+	why, condition := "something else answers there", ""
 	switch found {
 	case tlsMismatch:
 		e.report.fail(TLSMismatch, err.Error())
@@ -127,7 +127,7 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 			"accepts connections but does not answer: it hangs, or something else listens there")
 		return false
 	case hangsUp:
-		why = "that address " + closesConnections
+		why, condition = "that address "+closesConnections, "if the server is not full, "
 	case connectTimeout:
 		why = fmt.Sprintf("nothing comes back from there: %v", err)
 	}
@@ -135,7 +135,7 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 	if onlyLocal(b.Addr) {
 		says += "; that address works only on the broker's machine"
 	}
-	e.report.fail(Unreachable, says+": set brokerIP1 and listenPort of the broker, or advertise, to what clients reach")
+	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to what clients reach")
 	return false
 }
 

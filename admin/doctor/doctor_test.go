@@ -87,7 +87,7 @@ func TestExamine(t *testing.T) {
 		"a port that is silent":   {silent.Addr().String(), "", NameServerDown, "nothing comes back"},
 		"another protocol":        {stranger, "", WrongPort, "not in RocketMQ's protocol"},
 		"a full name server":      {closer, "", NameServerDown, "has no room for more"},
-		"a full broker":           {full.NameServerAddr(), "", Unreachable, "has nothing behind it; that address works only"},
+		"a full broker":           {full.NameServerAddr(), "", Unreachable, "machine: if the server is not full, set brokerIP1"},
 		"a broker that hangs":     {hung.NameServerAddr(), "", Unreachable, "does not answer"},
 		"no name server":          {freeport.Addr(t), "", NameServerDown, "nothing listens at"},
 		"no such host":            {"nowhere.invalid:9876", "", NotResolved, "nowhere.invalid"},
