@@ -4,6 +4,7 @@ import (
 	"math"
 	"math/rand/v2"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -124,8 +125,12 @@ func (a *Admission) Check(rec *message.Record) error {
 	}}
 	dry.limits.Store(&limits)
 	trial.Scratch, trial.Properties = nil, message.PropertySet(nil, rec.Properties, message.PropertyUniqKey, "any") // every send gets one
+	trial.Properties = message.PropertyAppend(trial.Properties, "spare", addedBySend)
 	return dry.Admit(&trial)
 }
+
+// addedBySend stands in Check for the properties that a send adds, such as the cluster's name.
+var addedBySend = strings.Repeat("0", 256)
 
 func (a *Admission) admit(rec *message.Record, over span) error {
 	if asked := namedRequest(rec); asked != nil {

@@ -128,6 +128,9 @@ func (a *Admission) admitAtOnce(rec *message.Record, key string) error {
 	// A follow-up message would inherit a delay of 0, which beats its own delivery time.
 	props = copies.Properties(props, rec.Properties, occasion.Named, message.PropertyTimerDelaySec, message.PropertyTimerDelayMs)
 	rec.Properties = message.PropertyAppend(props, message.PropertyTimerName, key)
+	if len(rec.Properties) > message.MaxPropertiesLength {
+		return errNoRoom
+	}
 	rec.Before = &message.Record{
 		Topic: rec.Topic, QueueID: rec.QueueID, Body: cancelBody, Scratch: make([]byte, 0, 2*namedRoom),
 		BornTimestamp: rec.BornTimestamp, BornHost: rec.BornHost, StoreHost: rec.StoreHost,

@@ -71,6 +71,7 @@ func TestAutoBatch_ThatIsRefusedStoresNothing(t *testing.T) {
 		"NUL byte (message 4":      autoBatch("m;WMQ_TIMER_KEY=k\x00"),
 		"NUL byte (message 5":      autoBatch("m;WMQ_TIMER_KEY=k", "m;A=\x00"),
 		"32KB. (message 4":         autoBatch("m;A=" + strings.Repeat("a", 1<<15)),
+		"no room for the timer":    autoBatch("m;WMQ_TIMER_KEY=k;A=" + strings.Repeat("a", 32_700)),
 		"(TIMER_*)":                autoBatch("m;WMQ_TIMER_KEY=k;TIMER_DELAY_SEC=1"),
 		"transactional":            autoBatch("m;WMQ_TIMER_KEY=k;TRAN_MSG=true"),
 		"more than 1000 series":    strings.Repeat(autoBatch("m;WMQ_REPEAT=@daily"), 1000),
