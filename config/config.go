@@ -138,6 +138,7 @@ type Config struct {
 	LiteTopics
 	Replication
 	Controller
+	Backup
 
 	warnings map[string]warning // by key, or by place in a file
 	ignored  map[string]string  // values of the keys that this server does not support
@@ -153,6 +154,7 @@ var checks = []func(*Config) error{
 	(*Config).checkColdReads,
 	(*Config).checkSendLimits,
 	(*Config).checkMemoryLimit,
+	(*Config).checkBackup,
 	(*Config).checkProtections,
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf16"
 	"unicode/utf8"
@@ -69,7 +70,7 @@ func (c *Config) loadEntry(path string, e, last numberedPair) error {
 			skip(changesBehaviour, fmt.Sprintf("line %d sets %s again", last.line, e.Key))
 		}
 		return nil
-	case supported:
+	case supported && !slices.Contains(tieredKeys, e.Key):
 		if err := k.checkFileValue(e.Value); err != nil {
 			return err
 		}
@@ -180,7 +181,7 @@ func parseFile(text string) ([]numberedPair, error) {
 		value, commented := cutComment(line)
 		// Java keeps the comment in the value. In a path or a password that works, so a guess could
 		// open another store or set another password.
-		if k, ok := byName[key]; commented && ok && (k.Secret || pathKey.MatchString(key)) {
+		if k, ok := byName[key]; commented && ok && (k.Secret || pathKey.MatchString(key)) && !slices.Contains(tieredKeys, key) {
 			return nil, fmt.Errorf(`line %d: a comment after %s needs a line of its own; write \# for a # in the value`, i+1, key)
 		}
 		lines[i] = prefix + trimBlanks(value)

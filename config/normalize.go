@@ -24,7 +24,7 @@ func (k Key) normalize(value string) string {
 	case k.Name == "tls.server.need.client.auth" && strings.EqualFold(value, "required"):
 		// RocketMQ's Docker example says so. RocketMQ reads it as none, which is not what its author wants.
 		return "require"
-	case strings.HasPrefix(k.Name, "tls.") && len(k.oneOf) > 0:
+	case strings.HasPrefix(k.Name, "tls.") && len(k.oneOf) > 0, k.Name == "objectStorePathStyle":
 		return strings.ToLower(value)
 	case k.Name == "deleteWhen":
 		return strings.TrimSuffix(value, ";")

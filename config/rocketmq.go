@@ -38,14 +38,15 @@ var fixedValues = map[string]string{
 	"enableDLegerCommitLog": "false",
 }
 
+const noTieredStorage = "there is no tiered storage; messages are deleted after fileReservedTime"
+
 // unsupportedFeatures explain the unsupported keys that change what an operator can rely on. Some are
 // not RocketMQ's but circulate in articles. The first match counts.
 var unsupportedFeatures = []struct{ pattern, reason string }{
 	{`^(?i:enableAcl)$`, "RocketMQ's broker ignores it too; access control needs aclEnable or authenticationEnabled"},
 	{`^metricsInDelta$`, "counters are cumulative; the collector's processor cumulativetodelta converts them"},
 	{`^metrics?[A-Z]|^enable\w+Metrics$`, "metrics are always served at /metrics on httpPort"},
-	{`^(messageStorePlugIn$|tiered|objectStore|readAhead)`,
-		"there is no tiered storage; messages are deleted after fileReservedTime"},
+	{`^(messageStorePlugIn$|tiered|objectStore|readAhead)`, noTieredStorage},
 	{`ActingMaster$|^enable(AutoInSyncReplicas|RemoteEscape)$`,
 		"a slave never acts as master; use enableControllerMode for automatic failover"},
 	{`^enableStartupController$`, "RocketMQ ignores it too; write enableControllerInNamesrv"},

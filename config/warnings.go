@@ -66,7 +66,7 @@ func (c *Config) Warnings() []string {
 // suspiciousValues describes the values that are in force but rarely mean what their author thinks.
 func (c *Config) suspiciousValues() (lines []string) {
 	add := func(format string, args ...any) { lines = append(lines, fmt.Sprintf(format, args...)) }
-	lines = append(c.replicationGaps(), c.metricsGaps()...)
+	lines = slices.Concat(c.replicationGaps(), c.metricsGaps(), c.backupGaps())
 	for _, key := range []string{
 		"transactionCheckInterval", "transactionTimeOut", "channelExpiredTimeout", "cleanResourceInterval", "syncFlushTimeout",
 	} {

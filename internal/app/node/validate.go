@@ -1,6 +1,7 @@
 package node
 
 import (
+	"errors"
 	"fmt"
 	"os"
 
@@ -33,6 +34,9 @@ func (c *Config) Validate() error {
 
 func (c *Config) checkStoreDir() error {
 	if c.Test != nil && c.Test.Memory {
+		if c.BackupTo != "" {
+			return errors.New("config: backupTo needs a store on disk, and this one is in memory")
+		}
 		return nil
 	}
 	if info, err := os.Stat(c.StorePathRootDir); err == nil && !info.IsDir() {

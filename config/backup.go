@@ -1,0 +1,106 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/bucket/location"
+	"github.com/wheelmq/wheelmq/internal/text/duration"
+)
+
+// Backup holds the keys of the continuous backup.
+type Backup struct {
+	BackupTo             string `key:"backupTo" local:"true" secret:"true" default:"" doc:"where a master backs up continuously: s3://BUCKET/PREFIX, or file:///DIRECTORY, which must exist; empty: no backup"`
+	ObjectStoreEndpoint  string `key:"objectStoreEndpoint" local:"true" secret:"true" default:"" doc:"the S3 server of backupTo, as https://HOST or http://HOST:PORT; empty: AWS_ENDPOINT_URL_S3, AWS_ENDPOINT_URL or Amazon S3"`
+	ObjectStoreAccessKey string `key:"objectStoreAccessKey" local:"true" secret:"true" default:"" doc:"access key for backupTo; empty: AWS_ACCESS_KEY_ID"`
+	ObjectStoreSecretKey string `key:"objectStoreSecretKey" local:"true" secret:"true" default:"" doc:"secret key for backupTo; empty: AWS_SECRET_ACCESS_KEY"`
+	ObjectStoreRegion    string `key:"objectStoreRegion" local:"true" default:"" doc:"region of the bucket; empty: the one in the endpoint's name, AWS_REGION, AWS_DEFAULT_REGION or us-east-1"`
+	ObjectStorePathStyle string `key:"objectStorePathStyle" local:"true" default:"" oneof:"true,false," doc:"true: the bucket's name goes into the path; false: into the host name; empty: by the endpoint"`
+	ObjectStoreRole      bool   `key:"objectStoreRole" local:"true" default:"false" doc:"without keys, ask AWS for the credentials of the pod's or the machine's role"`
+	BackupIntervalMs     int64  `key:"backupIntervalMs" default:"1000" min:"1" max:"3600000" doc:"ms between two uploads to backupTo"`
+	BackupRewind         string `key:"backupRewind" group:"true" default:"24h" doc:"how far back a restore can go, such as 24h or 7d"`
+	BackupKeep           string `key:"backupKeep" group:"true" default:"" doc:"how long the bucket keeps the log for export, such as 90d; empty: as long as a restore needs it"`
+	BackupKeyFile        string `key:"backupKeyFile" local:"true" secret:"true" default:"" doc:"file with the key that encrypts every object of the backup; empty: no encryption"`
+	BackupRestore        bool   `key:"backupRestore" local:"true" default:"false" doc:"an empty store restores itself from backupTo at the start"`
+}
+
+// tieredKeys also configure RocketMQ's tiered storage, so files have them with any value. They count only with an S3 bucket.
+var tieredKeys = []string{"objectStoreEndpoint", "objectStoreAccessKey", "objectStoreSecretKey"}
+
+// Rewind returns backupRewind, which Check has validated.
+func (b *Backup) Rewind() time.Duration {
+	d, _ := duration.Parse(b.BackupRewind)
+	return d
+}
+
+// Keep returns backupKeep, which Check has validated, or 0 if it is empty.
+func (b *Backup) Keep() time.Duration {
+	d, _ := duration.Parse(b.BackupKeep)
+	return d
+}
+
+func (c *Config) checkBackup() error {
+	for _, key := range []string{"backupRewind", "backupKeep"} {
+		text := c.text(byName[key])
+		switch d, err := duration.Parse(text); {
+		case key == "backupKeep" && text == "":
+		case err != nil:
+			return fmt.Errorf("config: %s=%.200q: %w", key, text, err)
+		case d < 0:
+			return byName[key].refuse(text, "a duration without a minus, such as 24h or 90d")
+		}
+	}
+	if c.BackupTo == "" {
+		if c.BackupRestore {
+			return errors.New("config: backupRestore=true needs backupTo, which says where the backup is")
+		}
+		return nil
+	}
+	to, err := location.Parse(c.BackupTo)
+	switch {
+	case err != nil:
+		return fmt.Errorf("config: backupTo: %w", err)
+	case to.Scheme == location.File:
+		return c.checkBackupDirectory(to.Path)
+	case (c.ObjectStoreAccessKey == "") != (c.ObjectStoreSecretKey == ""):
+		return errors.New("config: objectStoreAccessKey and objectStoreSecretKey need each other")
+	case c.ObjectStoreEndpoint != "":
+		if _, err := location.Endpoint(c.ObjectStoreEndpoint); err != nil {
+			return fmt.Errorf("config: objectStoreEndpoint: %w", err)
+		}
+	}
+	return nil
+}
+
+// checkBackupDirectory follows no links, because a hung mount must not hold up the start.
+func (c *Config) checkBackupDirectory(dir string) error {
+	root, err := filepath.Abs(c.StorePathRootDir)
+	if err != nil {
+		return fmt.Errorf("config: storePathRootDir=%q: %w", c.StorePathRootDir, err)
+	}
+	if rel, err := filepath.Rel(root, dir); err == nil && filepath.IsLocal(rel) {
+		return errors.New("config: backupTo is inside storePathRootDir and would be lost with it: name a directory on another disk")
+	}
+	return nil
+}
+
+// backupGaps names the keys that are set although nothing reads them.
+func (c *Config) backupGaps() (lines []string) {
+	if c.BackupTo != "" {
+		return nil
+	}
+	for _, k := range keys {
+		switch {
+		case !strings.HasPrefix(k.Name, "backup") && !strings.HasPrefix(k.Name, "objectStore"), c.text(k) == k.Default:
+		case slices.Contains(tieredKeys, k.Name):
+			lines = append(lines, k.Name+" has no effect without backupTo: "+noTieredStorage)
+		default:
+			lines = append(lines, k.Name+" has no effect without backupTo")
+		}
+	}
+	return lines
+}
