@@ -12,6 +12,7 @@ type Role struct {
 	Hidden   bool
 	BrokerID int64
 	// Epoch is registered as the stateVersion. Name servers do not let a lower one take an id over.
+	// The group's generation is in its upper half, so that it outranks every epoch at any name server.
 	Epoch int64
 }
 

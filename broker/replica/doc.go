@@ -20,6 +20,12 @@
 //	a master of its epoch, higher address   stepDown  follow    keepLeading
 //	a master of its epoch, lower address    stepDown  follow    stepDown
 //	a master of a later epoch               stepDown  follow    stepDown
+//	a master of an earlier generation       lead      announce  keepLeading
+//	a slave of a later generation           stepDown  wait      stepDown
+//	a master of a later generation          stepDown  follow    stepDown
+//
+// A generation outranks every epoch, also a controller's: a broker that hears of a later one leaves its controllers, and
+// goes on by the second table (generation.go, standby.go).
 //
 // A promotion happens in the running broker, once no failover can take back a record of its log (inherit.go). Every
 // other change reopens the broker, so the services have one recovery path.

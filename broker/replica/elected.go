@@ -22,17 +22,22 @@ type elected struct {
 	rebuilds  int
 	// portWorks is set once the HA port could be opened.
 	portWorks bool
+	lookout   lookout
 }
 
-func newElected(m *Member) (*elected, error) {
+// beElected prepares the start of a broker with a controller.
+func (m *Member) beElected() error {
 	p := &elected{session: newSession(m)}
 	id, _, err := p.identity.read(identityFile)
 	m.update(func(v *view) {
-		v.mode = Controlled
+		v.policy, v.mode = p, Controlled
 		v.role = Unknown
 		v.id = id
+		if id != 0 && m.opts.Config.AsyncLearner {
+			v.role = Slave // its name server must list it when the controllers are lost
+		}
 	})
-	return p, err
+	return err
 }
 
 // hint asks the controller instead of believing the sender.
@@ -40,15 +45,31 @@ func (p *elected) hint(string) { p.again.Wake() }
 
 func (p *elected) close() {
 	if p.client != nil {
+		p.stop()
+		p.running.Wait()
 		p.client.Close()
 	}
 }
 
 func (p *elected) step(ctx context.Context) error {
 	if p.client == nil {
-		p.start()
+		p.start(p.watch)
 	}
-	v, now := p.m.view(), p.verdict.Load()
+	now := p.verdict.Load()
+	unsaved := p.noteLearners(now)
+	if now.next(p.m.view().standing) == lead {
+		p.lookOut(ctx, now, true)
+	}
+	if other := p.lookout.found.Load(); other != nil {
+		p.m.leaveControllers(fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term())).hint(other.addr)
+		return p.m.flush()
+	}
+	return cmp.Or(p.obey(ctx, now), unsaved)
+}
+
+// obey carries out a verdict.
+func (p *elected) obey(ctx context.Context, now *verdict) error {
+	v := p.m.view()
 	epoch := int64(now.MasterEpoch)
 	p.wasInSync = p.rebuilds == v.rebuilds && (p.wasInSync || now.inSync(v.id))
 	p.rebuilds = v.rebuilds
@@ -111,7 +132,7 @@ func (p *elected) lead(v *view, now *verdict) error {
 	v.broker.Store().SetFence(fence)
 	p.m.update(func(v *view) { v.fence, v.master = fence, "" })
 	request := p.alterRequest(v.id, now.MasterEpoch)
-	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), now.size()), &ha.Term{
+	err := p.m.lead(v.id, int64(now.MasterEpoch), settings(v.broker.Config(), Controlled, now.size()), &ha.Term{
 		Epochs: v.epochs, Epoch: now.MasterEpoch, BrokerID: v.id, InSync: inSyncSet(now.State),
 		Alter: func(ctx context.Context, want ha.SyncStateSet) (ha.SyncStateSet, error) {
 			return p.alter(ctx, request, want)
@@ -127,7 +148,7 @@ func (p *elected) lead(v *view, now *verdict) error {
 
 // updateServer passes the verdict and the configuration to a master's HA server, and invites the missing slaves.
 func (p *elected) updateServer(v *view, now *verdict) {
-	v.server.Tune(settings(v.broker.Config(), now.size()))
+	v.server.Tune(settings(v.broker.Config(), Controlled, now.size()))
 	v.server.SetInSync(inSyncSet(now.State))
 	connected := v.server.Status().Replicas
 	var missing []string
@@ -217,13 +238,16 @@ func (p *elected) giveUpSlaves(ctx context.Context) error {
 
 func (p *elected) promote(ctx context.Context, change Change) error {
 	defer p.again.Wake()
+	if p.m.opts.Config.AsyncLearner {
+		return p.promoteStandby(ctx, change)
+	}
 	if p.client == nil || !p.alive() {
 		return errors.New("this broker sends no heartbeats to its controller; see its health")
 	}
 	v := p.m.view()
 	if v.master != "" {
 		master := p.m.peers.examine(ctx, v.master)
-		if err := p.m.takeOver(ctx, &master); err == nil || !change.Force {
+		if err := p.m.takeOver(ctx, &master, false); err == nil || !change.Force {
 			return err
 		}
 	}
@@ -253,6 +277,9 @@ func (p *elected) designate(ctx context.Context, id int64, force bool) error {
 
 func (p *elected) demote(ctx context.Context, change Change) error {
 	defer p.m.resume()
+	if change.Site {
+		return p.resignToStandby(ctx, change.Successor)
+	}
 	return p.resign(ctx, change.Successor)
 }
 

@@ -45,6 +45,8 @@ type follower struct {
 	tasks  sync.WaitGroup
 	client atomic.Pointer[ha.Client] // nil before the first attempt
 	err    tasks.Failure             // of the last attempt
+	told   atomic.Pointer[Status]    // by the master, before the last connection
+	agreed atomic.Pointer[Status]    // told, once the logs have agreed
 }
 
 // follow makes a slave follow a master, and does nothing if the slave already does. A slave on probation counts as a copy only
@@ -118,7 +120,7 @@ func (f *follower) attempt(ctx context.Context, probation bool) error {
 		return err
 	}
 	// Only a controller vouches that this store belongs to the group.
-	if !f.m.opts.Config.EnableControllerMode {
+	if f.m.view().mode != Controlled {
 		return err
 	}
 	f.m.opts.Log.WithError(err).Warn("dropping this slave's log to copy the master's")
@@ -137,7 +139,7 @@ func (f *follower) copy(ctx context.Context, probation bool) error {
 	o, v := &f.m.opts, f.m.view()
 	client := ha.NewClient(ha.ClientOptions{
 		Store: f.broker.Store(), Epochs: v.epochs, Group: o.Config.BrokerName, BrokerID: v.id, Resolve: f.resolve,
-		Learner:      v.mode == Controlled && (probation || o.Config.AsyncLearner),
+		Learner:      probation || o.Config.AsyncLearner,
 		FromLastFile: o.Config.SyncFromLastFile, Housekeeping: millis(o.Config.HAHousekeepingInterval),
 		TLS: o.Dialer.TLS, AccessKey: o.Dialer.AccessKey, SecretKey: o.SecretKey, Seeds: true, Log: o.Log,
 	})
@@ -167,6 +169,7 @@ func (f *follower) copyTables(ctx context.Context) {
 		}
 		if copying = !copying; copying {
 			f.err.Note(nil)
+			f.agreed.Store(f.told.Load())
 			tables.Follow(f.addr)
 		} else {
 			tables.Follow("")
@@ -195,7 +198,7 @@ func (f *follower) examine(ctx context.Context) (peer, error) {
 		return p, p.err
 	case p.BrokerName != c.BrokerName:
 		return p, fmt.Errorf("%s is a broker of %q, not of %q", f.addr, p.BrokerName, c.BrokerName)
-	case (p.Mode == Controlled) != c.EnableControllerMode:
+	case (p.Mode == Controlled) != (f.m.view().mode == Controlled):
 		return p, fmt.Errorf("%s has another value of enableControllerMode", f.addr)
 	case p.Role != Master:
 		return p, fmt.Errorf("%s is not the master", f.addr)
@@ -209,6 +212,7 @@ func (f *follower) resolve(ctx context.Context) (ha.Master, error) {
 	if err != nil {
 		return ha.Master{}, err
 	}
+	f.told.Store(&p.Status)
 	addr, err := f.m.askHAAddress(ctx, &p)
 	master := ha.Master{Addr: addr, Native: p.native, Epoch: int32(f.epoch), FileSize: p.fileSize}
 	if err == nil && !p.native {
@@ -232,7 +236,10 @@ func (m *Member) askHAAddress(ctx context.Context, master *peer) (string, error)
 	case rpc.Code(err) == remoting.RequestCodeNotSupported: // RocketMQ 4
 		err = nil
 	}
-	if c := m.opts.Config; c.HAMasterAddress != "" && !c.EnableControllerMode {
+	// Between sites, haMasterAddress names only the first master.
+	c := m.opts.Config
+	moved := (c.AsyncLearner || master.Learner) && master.addr != brokerBelow(c.HAMasterAddress)
+	if c.HAMasterAddress != "" && !c.EnableControllerMode && !moved {
 		return c.HAMasterAddress, err
 	}
 	return cmp.Or(info.MasterHAAddress, master.HAAddress, registration.HAEndpoint{}.Beside(master.addr)), err

@@ -21,6 +21,8 @@ func (v *view) refusal() error {
 		return errNoMaster
 	case v.role != Master:
 		return fmt.Errorf("this broker is a slave; the master is %s", v.master)
+	case v.isOutranked():
+		return errDeposed
 	case v.paused:
 		return errHandingOver
 	}

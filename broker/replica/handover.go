@@ -29,7 +29,7 @@ var errHandingOver = errors.New("the master is handing over to a slave")
 // makes that a slave, and it fails if a message could be lost. With change.Force a master stops waiting for its slaves
 // to get the end of its log.
 func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
-	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy.promote(ctx, change) })
+	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy().promote(ctx, change) })
 	if err == nil && !m.AwaitInherited() && change.Force {
 		err = m.duringTurn(ctx, m.forceInherited)
 	}
@@ -45,7 +45,7 @@ func (m *Member) Demote(ctx context.Context, change Change) (Status, error) {
 	if _, slave := m.Master(); slave && change.Successor != "" {
 		return m.Status(), errDeposed
 	}
-	return m.become(ctx, Slave, false, func(ctx context.Context) error { return m.policy.demote(ctx, change) })
+	return m.become(ctx, Slave, false, func(ctx context.Context) error { return m.policy().demote(ctx, change) })
 }
 
 func (m *Member) become(ctx context.Context, role Role, force bool, change func(context.Context) error) (Status, error) {
@@ -171,6 +171,7 @@ func (m *Member) stopWrites(ctx context.Context) {
 func (m *Member) resume() {
 	if v := m.view(); v.paused {
 		v.broker.Store().Seal(nil)
+		m.sealIfOutranked()
 		m.update(func(v *view) { v.paused = false })
 	}
 }
@@ -197,7 +198,7 @@ func (m *Member) catchUp(ctx context.Context, last finalOffset) (Status, error) 
 }
 
 // takeOver returns nil once a master has stepped down and this slave has everything.
-func (m *Member) takeOver(ctx context.Context, master *peer) error {
+func (m *Member) takeOver(ctx context.Context, master *peer, site bool) error {
 	switch link := m.view().follower.status(); {
 	case master.err != nil:
 		return fmt.Errorf("the master does not answer: %w", master.err)
@@ -208,6 +209,6 @@ func (m *Member) takeOver(ctx context.Context, master *peer) error {
 		return fmt.Errorf("the master %s is a RocketMQ broker, which cannot hand over: stop it first, "+
 			"see \"Moving while it runs\" in docs/run/migrate.md", master.addr)
 	}
-	_, err := m.peers.command(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address})
+	_, err := m.peers.command(ctx, master.addr, remoting.DemoteBroker, Change{Successor: m.opts.Address, Site: site})
 	return err
 }

@@ -11,7 +11,7 @@ import (
 // Isolated reports whether the broker cannot know its group's master: no controller confirms its role, and no other
 // broker does. It is false without a controller, since then the master does not change by itself.
 func (m *Member) Isolated() bool {
-	p, ok := m.policy.(*elected)
+	p, ok := m.policy().(*elected)
 	if !ok || p.contact.Load().err == nil {
 		return false
 	}

@@ -21,7 +21,7 @@ import (
 const twoCopiesFrom = 3
 
 // settings translates the configuration for a group of size brokers. The size matters only with a controller.
-func settings(c *config.Config, size int) ha.Settings {
+func settings(c *config.Config, mode Mode, size int) ha.Settings {
 	s := ha.Settings{
 		InSyncReplicas: int(c.InSyncReplicas), SlaveTimeout: millis(c.SlaveTimeout),
 		Heartbeat: millis(c.HASendHeartbeatInterval), Housekeeping: millis(c.HAHousekeepingInterval),
@@ -31,7 +31,7 @@ func settings(c *config.Config, size int) ha.Settings {
 		s.BytesPerSecond = c.MaxHATransferByteInSecond
 	}
 	switch {
-	case c.EnableControllerMode:
+	case mode == Controlled:
 		fewest := 1
 		if max(size, int(c.TotalReplicas)) >= twoCopiesFrom {
 			fewest = 2
@@ -46,7 +46,7 @@ func settings(c *config.Config, size int) ha.Settings {
 // keepsSetFrom returns the size of the smallest group in which the broker acknowledges nothing alone, or 0.
 func keepsSetFrom(c *config.Config) int32 {
 	for size := 1; size <= twoCopiesFrom; size++ {
-		if s := settings(c, size); s.AllAck && s.MinInSyncReplicas > 1 {
+		if s := settings(c, Controlled, size); s.AllAck && s.MinInSyncReplicas > 1 {
 			return int32(size)
 		}
 	}
@@ -76,6 +76,10 @@ func (m *Member) serve(s ha.Settings, term *ha.Term) error {
 // has chosen this log, whatever the slaves have.
 func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term, byOperator bool) error {
 	m.unfollow()
+	if m.view().isOutranked() {
+		return errDeposed
+	}
+	m.ages.Clear()
 	b := m.view().broker
 	err := m.serve(s, term)
 	if _, noPort := errors.AsType[*problemError](err); noPort {
@@ -104,6 +108,7 @@ func (m *Member) lead(id, epoch int64, s ha.Settings, term *ha.Term, byOperator 
 		v.finalOffset = nil
 		v.inherits = inherits
 	})
+	m.sealIfOutranked()
 	m.promotions.Add(1)
 	m.opts.Log.WithFields(logrus.Fields{"epoch": epoch, "offset": b.Store().LogEnd()}).Info("this broker is the master")
 	return nil

@@ -17,45 +17,49 @@ import (
 // manual is the policy without a controller: the configuration names the first master, and operators the later ones.
 // Each promotion starts a higher epoch, and a master that meets one steps down.
 type manual struct {
-	m       *Member
-	saved   savedRole
-	unsaved bool        // the file lacks a step down
-	slaves  []string    // of the last step
-	hints   chan string // addresses for the next survey
+	m      *Member
+	slaves []string    // of the last step
+	hints  chan string // addresses for the next survey
 
 	mostSlaves atomic.Int64  // that were connected at once
 	unanswered tasks.Failure // why a broker failed in the last survey
 }
 
-func newManual(m *Member) (*manual, error) {
-	c := m.opts.Config
-	saved, err := loadRole(m.opts.FS, c.BrokerID)
-	if err != nil {
-		return nil, err
+func newManual(m *Member) *manual { return &manual{m: m, hints: make(chan string, maxPeers)} }
+
+// takeSavedRole prepares the start of a broker without a controller.
+func (m *Member) takeSavedRole() {
+	if m.saved.BrokerID > 0 && m.saved.Epoch == 0 && len(m.saved.Peers) == 0 {
+		m.saved.Generation = 0 // a restored store that starts as a slave must not depose its master
 	}
+	c, saved := m.opts.Config, m.saved
 	if (saved.BrokerID == 0) != (c.BrokerID == 0) {
 		m.opts.Log.WithField("brokerId", saved.BrokerID).WithField("file", roleFile).
 			Warn("the broker was promoted or demoted; that overrides brokerId and brokerRole until brokerId is edited")
 	}
 	m.update(func(v *view) {
-		v.id, v.epoch = saved.BrokerID, saved.Epoch
+		v.id, v.epoch, v.generation = saved.BrokerID, saved.Epoch, saved.Generation
 		switch {
 		case saved.BrokerID > 0:
 			v.mode, v.role = Plain, Slave
 		case c.HAListenPort == config.NoHAPort:
-		case len(saved.Peers) > 0 || saved.edited || settings(c, 0).InSyncReplicas > 1:
+		case len(saved.Peers)+len(saved.Learners) > 0 || saved.edited || settings(c, Plain, 0).InSyncReplicas > 1:
 			v.mode, v.role = Plain, Unknown // until it has looked for a successor
 		}
 	})
-	return &manual{m: m, saved: saved, hints: make(chan string, maxPeers)}, nil
 }
 
 func (p *manual) hint(addr string) {
+	p.note(addr)
+	p.m.wake()
+}
+
+// note adds an address to the next survey.
+func (p *manual) note(addr string) {
 	select {
 	case p.hints <- addr:
 	default:
 	}
-	p.m.wake()
 }
 
 func (p *manual) close() {}
@@ -74,6 +78,11 @@ func (p *manual) step(ctx context.Context) error {
 // act carries out the decision about a survey. earlier is the finalOffset from before the survey.
 func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) error {
 	own := p.m.Status()
+	if other := find(group, func(other peer) bool { return supersedes(&other.Status, &own) }); other != nil {
+		p.m.Outrank(other.Generation, other.addr)
+		p.m.giveWay(group)
+		own = p.m.Status()
+	}
 	switch next, other := nextWithPeers(&own, group); next {
 	case unfollow:
 		p.m.unfollow()
@@ -81,40 +90,48 @@ func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) er
 	case announce:
 		_, err := p.m.askHAAddress(ctx, other)
 		return errors.Join(err, failure(health.Degraded, "stop it, and promote a slave if no other master runs",
-			"the master %s is of epoch %d, but this slave has followed epoch %d", other.addr, other.Epoch, own.Epoch))
+			"the master %s is of %s, but this slave has followed %s", other.addr, other.Term(), own.Term()))
 	case follow:
 		return p.follow(other, group, earlier)
 	case stepDown:
-		id := p.freeID(group, "")
-		p.m.stepDown(id, "", fmt.Sprintf("%s is a %s of epoch %d", other.addr, other.Role, other.Epoch))
-		p.saved.BrokerID, p.saved.edited = id, false
-		p.unsaved = true
+		p.m.depose(p.m.saved.freeID(group, ""), fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term()))
 	case lead, keepLeading:
 		return p.lead(&own, group)
 	}
 	return nil
 }
 
-// survey returns the other brokers of the group that answer, those of the latest epoch first.
+// survey returns the other brokers of the group that answer, those of the highest rank first.
 func (p *manual) survey(ctx context.Context) (group []peer) {
 	named := p.m.registered(ctx)
-	if p.saved.BrokerID > 0 && !slices.Contains(slices.Collect(maps.Values(named)), 0) {
+	if p.m.saved.BrokerID > 0 && !slices.Contains(slices.Collect(maps.Values(named)), 0) {
 		named[brokerBelow(p.m.opts.Config.HAMasterAddress)] = 0
 	}
 	for len(p.hints) > 0 {
 		named[<-p.hints] = 0
 	}
-	own := p.m.Status()
-	named[own.MasterAddress] = 0
+	named[p.m.view().master] = 0
 	known := maps.Clone(named)
-	maps.Copy(known, p.saved.Peers)
-	delete(known, "")
-	delete(known, own.Address)
+	maps.Copy(known, p.m.saved.Peers)
+	maps.Copy(known, p.m.saved.Learners)
 	addrs := slices.Sorted(maps.Keys(known))
 	nameServers, _ := p.m.opts.Host.NameServers()
 	p.m.peers.pool.Retain(slices.Concat(addrs, nameServers))
-	var refusal error
-	for _, found := range tasks.Map(addrs, func(addr string) peer { return p.m.peers.examine(ctx, addr) }) {
+	group, refusal := p.m.groupOf(p.m.examineAll(ctx, addrs), named)
+	p.unanswered.Note(refusal)
+	return group
+}
+
+// examineAll asks the brokers at some addresses, at once.
+func (m *Member) examineAll(ctx context.Context, addrs []string) []peer {
+	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" || addr == m.opts.Address })
+	return tasks.Map(addrs, func(addr string) peer { return m.peers.examine(ctx, addr) })
+}
+
+// groupOf returns the answers of this group's brokers, the highest rank first, and why one of the named has failed.
+func (m *Member) groupOf(answers []peer, named map[string]int64) (group []peer, refusal error) {
+	own := m.Status()
+	for _, found := range answers {
 		// A remembered address may belong to another installation by now.
 		_, current := named[found.addr]
 		again := slices.ContainsFunc(group, func(other peer) bool { return other.Address == found.Address })
@@ -126,9 +143,8 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 			group = append(group, found)
 		}
 	}
-	p.unanswered.Note(refusal)
-	slices.SortStableFunc(group, func(a, b peer) int { return cmp.Compare(b.Epoch, a.Epoch) })
-	return group
+	slices.SortStableFunc(group, func(a, b peer) int { return b.Compare(&a.Status) })
+	return group, refusal
 }
 
 func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error {
@@ -136,29 +152,34 @@ func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error 
 		p.m.update(func(v *view) { v.finalOffset = nil })
 	}
 	p.m.follow(upstream{master.addr, master.Epoch}, false)
-	if master.Epoch > p.saved.Epoch && p.m.view().follower.connected() {
-		if err := p.save(p.saved.BrokerID, master.Epoch); err != nil {
+	for _, standby := range master.Standbys {
+		if _, known := p.m.saved.Learners[standby.Address]; !known && standby.Connected {
+			p.note(standby.Address) // as the next master, this slave must ask it
+		}
+	}
+	if master.Epoch > p.m.saved.Epoch && p.m.view().follower.connected() {
+		if err := p.save(p.m.saved.BrokerID, master.Epoch, p.m.saved.Generation); err != nil {
 			return err
 		}
 		p.m.setRole(func(v *view) { v.epoch = master.Epoch })
 	}
-	if twin := find(group, func(other peer) bool { return other.BrokerID == p.saved.BrokerID }); twin != nil {
+	if twin := find(group, func(other peer) bool { return other.BrokerID == p.m.saved.BrokerID }); twin != nil {
 		return failure(health.Degraded, "give one of them another brokerId",
-			"%s has brokerId=%d too", twin.addr, p.saved.BrokerID)
+			"%s has brokerId=%d too", twin.addr, p.m.saved.BrokerID)
 	}
 	return nil
 }
 
 func (p *manual) lead(own *Status, group []peer) error {
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
-	edited := p.saved.edited
+	edited := p.m.saved.edited
 	if edited {
-		if err := p.save(0, p.saved.Epoch+1); err != nil {
+		if err := p.save(0, p.m.saved.Epoch+1, p.m.nextGeneration(group, false)); err != nil {
 			return err
 		}
 	}
 	if own.Role != Master {
-		if err := p.m.lead(0, p.saved.Epoch, settings(p.m.view().broker.Config(), 0), nil, edited); err != nil {
+		if err := p.m.lead(0, p.m.saved.Epoch, settings(p.m.view().broker.Config(), Plain, 0), nil, edited); err != nil {
 			return err
 		}
 	}
@@ -178,9 +199,16 @@ func (p *manual) lead(own *Status, group []peer) error {
 	return nil
 }
 
+// depose makes the broker a slave, also if the file cannot be written now.
+func (m *Member) depose(id int64, why string) {
+	m.stepDown(id, "", why)
+	m.saved.BrokerID, m.saved.edited = id, false
+	m.unsaved = true
+}
+
 // freeID returns the lowest slave id that no known broker has. A successor is about to give up its own.
-func (p *manual) freeID(group []peer, successor string) int64 {
-	ids := p.saved.peersWith(group)
+func (s *savedRole) freeID(group []peer, successor string) int64 {
+	ids := s.peersWith(group)
 	for _, other := range group {
 		if other.Address == successor {
 			delete(ids, other.addr)

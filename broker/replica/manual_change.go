@@ -11,30 +11,42 @@ func (p *manual) promote(ctx context.Context, change Change) error {
 	group := p.survey(ctx)
 	var err error
 	if master := masterOf(group); master != nil {
-		err = p.m.takeOver(ctx, master)
+		err = p.m.takeOver(ctx, master, false)
 	} else {
-		err = checkWithoutMaster(p.m.Status(), p.m.view().finalOffset, group, p.saved.Peers)
+		err = checkWithoutMaster(p.m.Status(), p.m.view().finalOffset, group, p.m.saved.Peers)
 	}
-	if err != nil {
-		if !change.Force || ctx.Err() != nil {
-			return err
-		}
-		p.m.opts.Log.WithField("despite", err.Error()).Warn("promoting by force")
+	if err := p.m.override(ctx, change, err); err != nil {
+		return err
 	}
+	return p.takeLead(group, change)
+}
+
+// override returns why a promotion could lose messages, unless the operator accepts that.
+func (m *Member) override(ctx context.Context, change Change, risk error) error {
+	if risk == nil || !change.Force || ctx.Err() != nil {
+		return risk
+	}
+	m.opts.Log.WithField("despite", risk.Error()).Warn("promoting by force")
+	return nil
+}
+
+// takeLead begins the next epoch.
+func (p *manual) takeLead(group []peer, change Change) error {
+	p.m.learnGeneration()
 	p.m.unfollow()
-	v, before := p.m.view(), p.saved
+	v, before := p.m.view(), p.m.saved
 	if v.stale {
 		return errReopening
 	}
 	epoch := max(before.Epoch, v.broker.Topics().DataVersion().StateVersion)
-	if len(group) > 0 {
-		epoch = max(epoch, group[0].Epoch)
+	for _, other := range group {
+		epoch = max(epoch, other.Epoch)
 	}
-	if err := p.save(0, epoch+1); err != nil {
+	if err := p.save(0, epoch+1, p.m.nextGeneration(group, change.Site)); err != nil {
 		return err
 	}
-	if err := p.m.lead(0, epoch+1, settings(v.broker.Config(), 0), nil, true); err != nil {
-		return errors.Join(err, p.save(before.BrokerID, before.Epoch))
+	if err := p.m.lead(0, epoch+1, settings(v.broker.Config(), Plain, 0), nil, true); err != nil {
+		return errors.Join(err, p.save(before.BrokerID, before.Epoch, before.Generation))
 	}
 	p.mostSlaves.Store(0)
 	return nil
@@ -60,8 +72,8 @@ func (p *manual) demote(ctx context.Context, change Change) error {
 	case len(complete) == 0:
 		return errors.New("no slave has the whole log; start one, or demote with --force")
 	}
-	id := cmp.Or(change.BrokerID, p.freeID(group, change.Successor))
-	if err := p.save(id, p.saved.Epoch); err != nil {
+	id := cmp.Or(change.BrokerID, p.m.saved.freeID(group, change.Successor))
+	if err := p.save(id, p.m.saved.Epoch, p.m.saved.Generation); err != nil {
 		return err
 	}
 	p.m.activate()

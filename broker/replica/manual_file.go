@@ -10,7 +10,8 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// roleFile, in the store's root, exists once a broker without a controller has met another one of its group.
+// roleFile, in the store's root, exists once a broker without a controller has met another one of its group. With a
+// controller it exists only in a group that has a learner or a generation.
 const roleFile = "wheelmqRole.json"
 
 // maxPeers bounds the remembered addresses, which change with every restart of a container.
@@ -24,6 +25,12 @@ type savedRole struct {
 	Epoch        int64            `json:"epoch"`
 	Peers        map[string]int64 `json:"peers"` // broker ids by address
 
+	Generation int64            `json:"generation,omitempty"`
+	Outranked  superior         `json:"outranked,omitzero"`
+	Learners   map[string]int64 `json:"learners,omitempty"` // broker ids by address
+	// LeftControllers overrides enableControllerMode while the store has identityFile.
+	LeftControllers bool `json:"leftControllers,omitempty"`
+
 	// edited marks RocketMQ's way to promote: a slave was restarted with a master's configuration.
 	edited bool
 }
@@ -33,8 +40,8 @@ func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
 	if err == nil {
 		err = json.Unmarshal(text, &saved)
 	}
-	if err == nil && (saved.BrokerID < 0 || saved.Epoch < 0) {
-		err = errors.New("a number is negative")
+	if err == nil && (saved.BrokerID < 0 || saved.Epoch < 0 || !validGeneration(saved.Generation)) {
+		err = errors.New("a number is out of range")
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return saved, fmt.Errorf("replica: read %s: %w (set brokerId and brokerRole to this broker's current role, "+
@@ -45,6 +52,25 @@ func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
 		saved.BrokerID, saved.ConfiguredID = configuredID, configuredID
 	}
 	return saved, nil
+}
+
+// load reads roleFile, and decides whether the broker returns to its controllers.
+func (m *Member) load() (err error) {
+	c := m.opts.Config
+	if m.saved, err = loadRole(m.opts.FS, max(c.BrokerID, 0)); err != nil {
+		return err
+	}
+	m.update(func(v *view) {
+		v.generation, v.outranked, v.learners = m.saved.Generation, m.saved.Outranked, m.saved.Learners
+	})
+	if !m.saved.LeftControllers {
+		return nil
+	}
+	if _, err := m.opts.FS.ReadFile(identityFile); c.EnableControllerMode && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	m.saved.LeftControllers = false
+	return m.write(m.saved) // before the controller gives it a new identityFile
 }
 
 // peersWith returns the saved peers, updated from a survey.
@@ -61,30 +87,46 @@ func (s *savedRole) peersWith(group []peer) map[string]int64 {
 
 // remember saves the peers, so that a master finds its successor even without a name server.
 func (p *manual) remember(group []peer) error {
-	next := p.saved
-	next.Peers = next.peersWith(group)
-	if maps.Equal(next.Peers, p.saved.Peers) && !p.unsaved {
-		return nil
+	m := p.m
+	if peers := m.saved.peersWith(group); !maps.Equal(peers, m.saved.Peers) {
+		m.saved.Peers, m.unsaved = peers, true
 	}
-	return p.write(next)
+	return m.rememberLearners(group, nil)
 }
 
-func (p *manual) save(id, epoch int64) error {
-	next := p.saved
+func (p *manual) save(id, epoch, generation int64) error {
+	next := p.m.saved
 	next.BrokerID = id
 	next.Epoch = epoch
+	next.Generation = generation
 	next.edited = false
-	return p.write(next)
+	return p.m.write(next)
 }
 
-func (p *manual) write(next savedRole) error {
-	text, err := json.Marshal(next)
+// flush writes what is in force although the file lacks it.
+func (m *Member) flush() error {
+	if !m.unsaved {
+		return nil
+	}
+	return m.write(m.saved)
+}
+
+func (m *Member) write(next savedRole) error {
+	if err := next.writeTo(m.opts.FS); err != nil {
+		return err
+	}
+	m.saved, m.unsaved = next, false
+	m.setRole(func(v *view) { v.generation = next.Generation })
+	return nil
+}
+
+func (s *savedRole) writeTo(tree region.FS) error {
+	text, err := json.Marshal(s)
 	if err == nil {
-		err = p.m.opts.FS.WriteFile(roleFile, text)
+		err = tree.WriteFile(roleFile, text)
 	}
 	if err != nil {
 		return fmt.Errorf("save %s: %w", roleFile, err)
 	}
-	p.saved, p.unsaved = next, false
 	return nil
 }

@@ -17,7 +17,7 @@ func nextWithPeers(own *Status, group []peer) (action, *peer) {
 		return keepLeading, nil
 	case own.Role == Unknown:
 		return lead, nil
-	case master != nil && master.native && master.Epoch < own.Epoch:
+	case master != nil && master.native && master.Compare(own) < 0:
 		return announce, master
 	case master != nil:
 		return follow, master
@@ -35,17 +35,24 @@ func find(group []peer, match func(peer) bool) *peer {
 	return nil
 }
 
-// masterOf returns the master of the latest epoch, or nil.
+// masterOf returns the master of the highest rank, or nil.
 func masterOf(group []peer) *peer { return find(group, func(p peer) bool { return p.Role == Master }) }
 
 // supersedes reports whether a master, running or starting, must give way after hearing from another broker.
 func supersedes(other, own *Status) bool {
 	sameLog := other.LogID == own.LogID
-	if other.Epoch != own.Epoch {
-		return other.Epoch > own.Epoch && (sameLog || other.Role == Master)
+	if order := other.Compare(own); order != 0 {
+		return order > 0 && (sameLog || other.Role == Master)
 	}
 	// Two slaves were promoted at once, or a copy of the master's store was started.
 	return sameLog && other.Role == Master && (own.Role != Master || (own.Epoch > 0 && other.Address < own.Address))
+}
+
+// replacesControllers reports whether the group of a broker with controllers has gone on without them. Within one
+// generation that happens if only some of its brokers have returned to the controllers.
+func replacesControllers(other *Status, generation int64) bool {
+	serves := other.Role == Master || (other.Upstream != nil && other.Upstream.Connected)
+	return other.Mode != Controlled && (other.Generation > generation || (generation > 0 && other.Generation == generation && serves))
 }
 
 func slavesOf(group []peer) (addrs []string) {
@@ -64,7 +71,7 @@ func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered 
 		if other.Upstream != nil && other.Upstream.Connected {
 			return fmt.Errorf("the slave %s is still connected to the master %s", other.addr, other.MasterAddress)
 		}
-		if cmp.Or(cmp.Compare(other.Epoch, own.Epoch), cmp.Compare(other.MaxOffset, own.MaxOffset)) > 0 {
+		if cmp.Or(other.Compare(&own), cmp.Compare(other.MaxOffset, own.MaxOffset)) > 0 {
 			return fmt.Errorf("the slave %s has more of the log; promote that one", other.addr)
 		}
 		if _, known := remembered[other.addr]; known && other.native {
@@ -74,6 +81,8 @@ func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered 
 	if (last != nil && last.MaxOffset == own.MaxOffset) || (answered > 0 && answered == len(remembered)) {
 		return nil
 	}
-	return errors.New("no master answers; it may still run, or have messages that this slave lacks. " +
-		"Make sure that it is stopped, then promote with --force")
+	return errNoMasterAnswers
 }
+
+var errNoMasterAnswers = errors.New("no master answers; it may still run, or have messages that this slave lacks. " +
+	"Make sure that it is stopped, then promote with --force")

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -104,6 +105,11 @@ type view struct {
 	epochs *ha.Epochs // nil without a controller
 
 	standing
+	generation int64            // see generation.go
+	outranked  superior         // the highest generation that is known elsewhere
+	learners   map[string]int64 // the ids of the group's other brokers with asyncLearner, by address
+
+	policy policy
 	mode   Mode
 	master string // the address of a slave's master, or ""
 
@@ -125,9 +131,12 @@ type view struct {
 
 // A Member is one broker's place in its group.
 type Member struct {
-	opts   Options
-	policy policy
-	peers  peers
+	opts  Options
+	peers peers
+
+	saved   savedRole // only a turn uses it
+	unsaved bool      // roleFile lacks a change of saved
+	ages    ages
 
 	ctx    context.Context
 	cancel context.CancelFunc
@@ -144,28 +153,31 @@ type Member struct {
 }
 
 // New reads the saved role. Nothing runs before Start.
-func New(opts Options) (m *Member, err error) {
-	m = Lone(opts.Config)
+func New(opts Options) (*Member, error) {
+	m := Lone(opts.Config)
 	m.opts, m.peers.dialer = opts, opts.Dialer
-	if opts.Config.EnableControllerMode {
-		m.policy, err = newElected(m)
-	} else {
-		m.policy, err = newManual(m)
+	if err := m.load(); err != nil {
+		return m, err
 	}
-	return m, err
+	if opts.Config.EnableControllerMode && !m.saved.LeftControllers {
+		return m, m.beElected()
+	}
+	m.takeSavedRole()
+	return m, nil
 }
 
 // Lone returns the Member of a broker that has no server around it and so never has a slave.
 func Lone(c *config.Config) *Member {
 	m := &Member{opts: Options{Config: c}, turn: make(chan struct{}, 1), wakeUp: tasks.NewSignal()}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	m.now.Store(&view{mode: Alone, standing: standing{role: Master}, replaced: make(chan struct{})})
-	m.policy = &manual{m: m}
+	m.now.Store(&view{mode: Alone, standing: standing{role: Master}, policy: newManual(m), replaced: make(chan struct{})})
 	m.peers.pool.AtTimeout = conns.Redial
 	return m
 }
 
 func (m *Member) view() *view { return m.now.Load() }
+
+func (m *Member) policy() policy { return m.view().policy }
 
 func (m *Member) update(change func(*view)) {
 	m.mu.Lock()
@@ -188,7 +200,7 @@ func (m *Member) Changed() <-chan struct{} { return m.view().replaced }
 // Registration returns the role in which the broker registers with name servers.
 func (m *Member) Registration() registration.Role {
 	v := m.view()
-	role := registration.Role{Hidden: v.role == Unknown, Epoch: v.epoch}
+	role := registration.Role{Hidden: v.role == Unknown, Epoch: v.generation<<epochBits + v.epoch}
 	if v.role == Slave {
 		role.BrokerID = v.id
 	}
@@ -216,6 +228,7 @@ func (m *Member) Attach(b Broker) (err error) {
 		v.broker, v.epochs = b, epochs
 		v.open, v.detach = context.WithCancel(m.ctx)
 	})
+	m.sealIfOutranked()
 	return nil
 }
 
@@ -286,13 +299,17 @@ func (m *Member) endTurn() { m.turn <- struct{}{} }
 
 // step runs the policy on a usable broker and records the outcome.
 func (m *Member) step() {
+	m.learnGeneration()
+	m.giveWay(nil)
+	unsaved := m.flush() // a full disk must not keep the broker from its role
 	err := m.reopenIfStale()
 	if err == nil {
 		err = m.promoteIfSecured()
 	}
 	if err == nil {
-		err = m.policy.step(m.ctx)
+		err = m.policy().step(m.ctx)
 	}
+	err = cmp.Or(err, unsaved)
 	if m.ctx.Err() != nil || fmt.Sprint(err) == fmt.Sprint(m.view().trouble) {
 		return
 	}
@@ -337,7 +354,7 @@ func (m *Member) Close(ctx context.Context) {
 	defer cancel()
 	if m.view().server != nil && m.awaitTurn(ctx) == nil {
 		if s := m.view().server; s != nil && len(s.Status().Replicas) > 0 {
-			if err := m.policy.leave(ctx); err != nil {
+			if err := m.policy().leave(ctx); err != nil {
 				m.opts.Log.WithError(err).Warn("the master stops without a complete hand-over")
 			}
 		} else if s != nil {
@@ -356,8 +373,8 @@ func (m *Member) Abort() {
 		_ = server.Close() // ends the tasks that wait for a slave; release reports the error
 	}
 	m.tasks.Wait()
+	m.policy().close()
 	m.release()
-	m.policy.close()
 	m.peers.pool.Retain(nil)
 }
 

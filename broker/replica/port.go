@@ -8,13 +8,13 @@ import (
 
 // expectsSlaves reports whether a master opens its HA port without being asked.
 func expectsSlaves(c *config.Config) bool {
-	return c.HAListenPort > 0 || (c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, 0).InSyncReplicas > 1))
+	return c.HAListenPort > 0 || (c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, Plain, 0).InSyncReplicas > 1))
 }
 
 // openPort opens the HA port of a master without a controller, or applies the configuration to the open one.
 func (m *Member) openPort() error {
 	v := m.view()
-	s := settings(v.broker.Config(), 0)
+	s := settings(v.broker.Config(), Plain, 0)
 	switch {
 	case v.role != Master:
 		return errDeposed

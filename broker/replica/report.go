@@ -45,6 +45,7 @@ func (m *Member) Status() Status {
 	s := Status{
 		Cluster: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerID: v.id, Address: m.opts.Address,
 		Mode: v.mode, Role: v.role, Epoch: v.epoch, MasterAddress: v.master, MaxOffset: v.logEnd(),
+		Generation: v.generation, Learner: c.AsyncLearner,
 	}
 	s.addError(v.trouble, "see the broker's log")
 	if v.broker == nil {
@@ -63,7 +64,8 @@ func (m *Member) Status() Status {
 	default:
 		s.add(health.Down, "it serves no client until then", "the broker waits for its role")
 	}
-	m.policy.describe(&s, v.broker.Config())
+	m.describeSites(&s, v)
+	v.policy.describe(&s, v.broker.Config())
 	// Down sorts after Degraded.
 	slices.SortStableFunc(s.Problems, func(a, b Problem) int { return cmp.Compare(b.State, a.State) })
 	return s
@@ -158,9 +160,17 @@ func (p *manual) describe(s *Status, c *config.Config) {
 	if s.Role != Master {
 		return
 	}
-	s.Copies = settings(c, 0).InSyncReplicas
-	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(len(s.Slaves))))
-	switch have, want := len(s.Slaves), int(max(c.TotalReplicas-1, p.mostSlaves.Load())); {
+	s.Copies = settings(c, Plain, 0).InSyncReplicas
+	if c.EnableControllerMode && !c.AsyncLearner {
+		s.add(health.Degraded, "see \"Return to the controllers\" in "+siteRunbook,
+			"the group has left its controllers, so nobody replaces a lost master")
+	}
+	have := 0
+	if server := p.m.view().server; server != nil {
+		have = copiesAmong(server.Status().Replicas)
+	}
+	p.mostSlaves.Store(max(p.mostSlaves.Load(), int64(have)))
+	switch want := int(max(c.TotalReplicas-1, p.mostSlaves.Load())); {
 	case have+1 < s.Copies:
 		s.add(health.Degraded, startOrLower("inSyncReplicas", have+1, s.BrokerName),
 			"sends time out and nothing new is delivered: %d slaves are connected, inSyncReplicas=%d needs %d",
@@ -184,7 +194,7 @@ func (p *elected) describe(s *Status, c *config.Config) {
 		if server != nil {
 			present = server.Status().Present
 		}
-		describeElectedMaster(s, now, settings(c, now.size()), present)
+		describeElectedMaster(s, now, settings(c, Controlled, now.size()), present)
 		return
 	}
 	s.InSyncSet = now.SyncStateSet
@@ -195,7 +205,10 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	case now.MasterEpoch == 0 && now.living() < p.expected():
 		s.add(health.Down, fmt.Sprintf("start the others, or wait %v at most", firstElectionWait),
 			"the first election waits for brokers that may have messages: %d of %d have joined", now.living(), p.expected())
-	case s.Role == Unknown || p.displaced.Load():
+	case s.Role == Unknown || p.displaced.Load() || now.MasterEpoch == 0 && c.AsyncLearner:
+	case now.MasterBrokerID == s.BrokerID && int64(now.MasterEpoch) == p.m.view().resigned:
+		s.add(health.Down, "repeat wheelmq promote --site; to stay at this site, restart this broker",
+			"this broker has handed over to the standby %s, which has not taken over", s.MasterAddress)
 	case now.MasterBrokerID == 0:
 		s.add(health.Down, "start one of them; if they are lost for good, wheelmq promote --force gives up what only they have",
 			"the group has no master: only brokers %v have every message", s.InSyncSet)
@@ -216,7 +229,8 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present i
 	}
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
-		if r.BrokerID != s.BrokerID && !connected {
+		standby := slices.ContainsFunc(s.Standbys, func(l Link) bool { return l.BrokerID == r.BrokerID })
+		if r.BrokerID != s.BrokerID && !connected && !standby {
 			command := fmt.Sprintf("wheelmq controller forget %s %d -a %s",
 				plaintext.ShellWord(s.BrokerName), r.BrokerID, plaintext.ShellWord(cmp.Or(s.Controller, "CONTROLLERS")))
 			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run %v", command)

@@ -39,7 +39,7 @@ func (m *Member) Routes() []remoting.Route {
 }
 
 func (m *Member) notified(*remoting.Exchange) error {
-	m.policy.hint("")
+	m.policy().hint("")
 	return nil
 }
 
@@ -72,11 +72,11 @@ func (m *Member) exchangeHAInfo(ex *remoting.Exchange, info *remoting.ExchangeHA
 	ex.Reply.Ext.Open()
 	v := m.view()
 	if info.MasterHAAddress != "" || v.role != Master || v.broker == nil {
-		m.policy.hint(strings.Clone(info.MasterAddress))
+		m.policy().hint(strings.Clone(info.MasterAddress))
 		return nil
 	}
 	if slave, ok := ex.Req.Ext.Get(slaveAddressField); ok {
-		m.policy.hint(string(slave))
+		m.policy().hint(string(slave))
 	}
 	if err := m.admitSlave(); err != nil {
 		return remoting.Errorf(remoting.SystemError, "%v", err)
@@ -166,7 +166,7 @@ func (m *Member) Reported(c *config.Config) *config.Config {
 	switch _, slave := m.Master(); {
 	case slave:
 		reported.BrokerRole = "SLAVE"
-	case c.EnableControllerMode || settings(c, 0).InSyncReplicas > 1:
+	case m.view().mode == Controlled || settings(c, Plain, 0).InSyncReplicas > 1:
 		reported.BrokerRole = "SYNC_MASTER"
 	case c.BrokerRole == "SLAVE":
 		reported.BrokerRole = "ASYNC_MASTER"

@@ -19,22 +19,23 @@ func stateOf(master int64, epoch int32, inSync ...int64) controller.State {
 	return controller.State{MasterInfo: remoting.MasterInfo{MasterBrokerID: master, MasterEpoch: epoch}, SyncStateSet: inSync}
 }
 
-// The test reads the table in the package comment. The broker has id 1, address "m" and epoch 5.
+// The test reads the table in the package comment. The broker has id 1, address "m", epoch 5 and generation 2.
 func TestActions_FollowTheTableOfStates(t *testing.T) {
 	named := func(master int64, epoch int32) func(Role) action {
 		v := &verdict{State: stateOf(master, epoch)}
 		return func(role Role) action { return v.next(standing{role: role, id: 1, epoch: 5, resigned: 4}) }
 	}
-	finds := func(addr string, role Role, epoch int64) func(Role) action {
+	findsIn := func(generation int64, addr string, role Role, epoch int64) func(Role) action {
 		var group []peer
 		if addr != "" {
-			group = []peer{{Status: Status{Address: addr, Role: role, Epoch: epoch}, addr: addr, native: true}}
+			group = []peer{{Status: Status{Address: addr, Role: role, Epoch: epoch, Generation: generation}, addr: addr, native: true}}
 		}
 		return func(own Role) action {
-			next, _ := nextWithPeers(&Status{Address: "m", Role: own, Epoch: 5, MasterAddress: "last"}, group)
+			next, _ := nextWithPeers(&Status{Address: "m", Role: own, Epoch: 5, Generation: 2, MasterAddress: "last"}, group)
 			return next
 		}
 	}
+	finds := func(addr string, role Role, epoch int64) func(Role) action { return findsIn(2, addr, role, epoch) }
 	rows := map[string]func(Role) action{
 		"no epoch after the last hand-over":     named(1, 4),
 		"this broker, in the broker's epoch":    named(1, 5),
@@ -48,6 +49,9 @@ func TestActions_FollowTheTableOfStates(t *testing.T) {
 		"a master of its epoch, higher address": finds("z", Master, 5),
 		"a master of its epoch, lower address":  finds("a", Master, 5),
 		"a master of a later epoch":             finds("z", Master, 6),
+		"a master of an earlier generation":     findsIn(1, "a", Master, 9),
+		"a slave of a later generation":         findsIn(3, "z", Slave, 1),
+		"a master of a later generation":        findsIn(3, "z", Master, 1),
 	}
 	names := strings.Fields("wait lead keepLeading stepDown follow unfollow announce")
 	text := require.Value(os.ReadFile("doc.go"))(t)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -22,6 +23,8 @@ type session struct {
 	interval time.Duration
 	client   *controller.Client // set by start
 	again    tasks.Signal
+	stop     context.CancelFunc // set by start
+	running  sync.WaitGroup
 
 	lease     lease
 	joined    atomic.Pointer[time.Time] // when the controller registered the broker; nil before
@@ -50,12 +53,16 @@ func newSession(m *Member) *session {
 	return s
 }
 
-func (s *session) start() {
+// start also runs beside, until the session ends.
+func (s *session) start(beside func(context.Context)) {
 	s.client = controller.New(controller.Options{
 		Addrs: s.m.opts.Config.Controllers(), Dialer: s.m.opts.Dialer, Heartbeat: s.beat, HeartbeatInterval: s.interval,
 		OnClosed: func(string) { s.dropLease() },
 	})
-	s.m.spawn(func() { s.run(s.m.ctx) })
+	var ctx context.Context
+	ctx, s.stop = context.WithCancel(s.m.ctx)
+	s.running.Go(func() { s.run(ctx) })
+	s.running.Go(func() { beside(ctx) })
 }
 
 // dropLease gives the lease up until the controller has answered again.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
@@ -34,7 +35,7 @@ func (f *follower) copySettings(ctx context.Context) {
 // CheckCopies refuses a change that makes sends wait for more brokers than the group has.
 func (m *Member) CheckCopies(before, after *config.Config) error {
 	size, remedy := m.size(after)
-	old, now := settings(before, size), settings(after, size)
+	old, now := settings(before, m.view().mode, size), settings(after, m.view().mode, size)
 	const text = "%s=%d would stop all sends, because the number of brokers in the group is %d; %s"
 	switch {
 	case after.MinInSyncReplicas > before.MinInSyncReplicas && now.MinInSyncReplicas > size:
@@ -47,15 +48,23 @@ func (m *Member) CheckCopies(before, after *config.Config) error {
 
 // size returns the number of brokers in the group, also of those that are away, and says how to raise it.
 func (m *Member) size(c *config.Config) (size int, remedy string) {
-	if p, ok := m.policy.(*elected); ok {
+	if p, ok := m.policy().(*elected); ok {
 		return p.verdict.Load().size(), "add brokers first"
 	}
 	size = int(c.TotalReplicas)
-	if p, ok := m.policy.(*manual); ok {
+	if p, ok := m.policy().(*manual); ok {
 		size = max(size, 1+int(p.mostSlaves.Load()))
 	}
 	if server := m.view().server; server != nil {
-		size = max(size, 1+len(server.Status().Replicas))
+		size = max(size, 1+copiesAmong(server.Status().Replicas))
 	}
 	return size, "start slaves first, or raise totalReplicas"
+}
+
+// copiesAmong counts the slaves that are no learners.
+func copiesAmong(slaves []ha.Replica) (n int) {
+	for _, r := range slaves {
+		n += int(oneIf(!r.Learner))
+	}
+	return n
 }

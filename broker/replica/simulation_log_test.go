@@ -43,7 +43,7 @@ func (b *simBroker) step() {
 		b.lead()
 		fallthrough
 	case keepLeading:
-		s := settings(b.config, v.size())
+		s := settings(b.config, Controlled, v.size())
 		b.term.quorum.Rules = quorum.Rules{MinInSync: s.MinInSyncReplicas, AllAck: s.AllAck, MaxLag: s.MaxLag, Silence: millis(2 * tick)}
 		if s.AllAck {
 			b.term.quorum.Rules.Copies = s.MinInSyncReplicas - 1

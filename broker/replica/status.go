@@ -1,6 +1,11 @@
 package replica
 
-import "github.com/wheelmq/wheelmq/health"
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/wheelmq/wheelmq/health"
+)
 
 // Role is a broker's part in its group.
 type Role string
@@ -34,7 +39,9 @@ type Status struct {
 	Mode      Mode   `json:"mode"`
 	Role      Role   `json:"role"`
 	// Epoch grows with every change of the master.
-	Epoch         int64  `json:"epoch"`
+	Epoch int64 `json:"epoch"`
+	// Generation grows with every change of the site and every restore, and outranks Epoch.
+	Generation    int64  `json:"generation,omitempty"`
 	MasterAddress string `json:"masterAddress,omitempty"`
 	Controller    string `json:"controller,omitempty"` // the leader, while it answers
 
@@ -50,7 +57,26 @@ type Status struct {
 	Slaves    []Link  `json:"slaves,omitempty"`    // of a master
 	Upstream  *Link   `json:"upstream,omitempty"`  // a slave's connection to its master
 
+	// Learner is asyncLearner. Standby marks a slave at another site than its master: a learner, or a learner's slave.
+	Learner bool `json:"learner,omitempty"`
+	Standby bool `json:"standby,omitempty"`
+	// Standbys are the learners that a master remembers, with their brokers' addresses. LagMs is the age of their data.
+	Standbys []Link `json:"standbys,omitempty"`
+
 	Problems []Problem `json:"problems,omitempty"` // the worst first
+}
+
+// Compare orders two brokers by generation, and then by epoch.
+func (s *Status) Compare(other *Status) int {
+	return cmp.Or(cmp.Compare(s.Generation, other.Generation), cmp.Compare(s.Epoch, other.Epoch))
+}
+
+// Term names the epoch, and the generation if it was ever raised.
+func (s *Status) Term() string {
+	if s.Generation == 0 {
+		return fmt.Sprintf("epoch %d", s.Epoch)
+	}
+	return fmt.Sprintf("generation %d, epoch %d", s.Generation, s.Epoch)
 }
 
 // A Link is a replication connection.
@@ -77,6 +103,8 @@ type Problem struct {
 type Change struct {
 	// Force promotes a slave although its master cannot be stopped or may have more messages.
 	Force bool `json:"force,omitempty"`
+	// Site moves the group to another site: the promoted broker begins a generation, and the group leaves its controllers.
+	Site bool `json:"site,omitempty"`
 	// BrokerID is the id that a demoted master takes; 0 chooses a free one.
 	BrokerID int64 `json:"brokerId,omitempty"`
 	// Successor is the address of the slave that asks its master to step down.

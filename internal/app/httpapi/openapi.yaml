@@ -1313,6 +1313,7 @@ components:
         mode: {type: string, enum: [alone, plain, controller]}
         role: {type: string, enum: [master, slave, none]}
         epoch: {type: integer}
+        generation: {type: integer, description: "Grows with every change of the site and every restore; outranks the epoch"}
         masterAddress: {type: string}
         controller: {type: string}
         logId: {type: string}
@@ -1323,6 +1324,9 @@ components:
         inSyncSet: {type: array, items: {type: integer}}
         slaves: {type: array, items: {$ref: "#/components/schemas/ReplicationLink"}}
         upstream: {$ref: "#/components/schemas/ReplicationLink"}
+        learner: {type: boolean, description: "The broker has asyncLearner=true"}
+        standby: {type: boolean, description: "The broker is a slave at another site than its master"}
+        standbys: {type: array, items: {$ref: "#/components/schemas/ReplicationLink"}}
         problems:
           type: array
           items:

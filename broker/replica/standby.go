@@ -1,0 +1,191 @@
+package replica
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"os"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+)
+
+// A standby is a learner at another site. Only an operator promotes it, and it asks no controller then. The other brokers
+// therefore remember it, and ask it whether it has begun a generation.
+
+const siteRunbook = "docs/runbooks/site-lost.md"
+
+// rememberLearners saves which of the brokers that have answered are learners, and forgets those at the addresses gone.
+func (m *Member) rememberLearners(group []peer, gone []string) error {
+	learners := make(map[string]int64)
+	maps.Copy(learners, m.saved.Learners)
+	maps.DeleteFunc(learners, func(addr string, id int64) bool {
+		replaced := func(p peer) bool { return p.addr == addr || (p.Learner && p.BrokerID == id) }
+		return slices.Contains(gone, addr) || slices.ContainsFunc(group, replaced)
+	})
+	for _, p := range group {
+		if p.Learner {
+			learners[p.addr] = p.BrokerID
+		}
+	}
+	if !maps.Equal(learners, m.saved.Learners) {
+		m.saved.Learners, m.unsaved = learners, true
+		m.update(func(v *view) { v.learners = learners })
+	}
+	return m.flush()
+}
+
+// A lookout is what a broker with controllers knows of the brokers outside the in-sync set. The manual policy needs none,
+// because each of its steps asks everybody.
+type lookout struct {
+	found  atomic.Pointer[peer] // a broker that has gone on without the controllers
+	last   atomic.Pointer[sighting]
+	spared sync.Map // by address: true if an election does not wait for it, because it is silent or no learner
+}
+
+// A sighting is the outcome of one round of questions.
+type sighting struct {
+	group []peer
+	gone  []string // neither there nor known to the controller
+}
+
+// watch runs beside the steps, so that a silent standby delays no failover.
+func (p *elected) watch(ctx context.Context) {
+	for {
+		p.lookOut(ctx, p.verdict.Load(), false) // its look at the status also keeps the ages
+		if !tasks.Pause(ctx, settledInterval) {
+			return
+		}
+	}
+}
+
+// lookOut asks the remembered learners, and the brokers that may be learners.
+func (p *elected) lookOut(ctx context.Context, now *verdict, beforeLeading bool) {
+	l, v := &p.lookout, p.m.view()
+	members, suspects := make(map[string]int64), make(map[string]int64)
+	maps.Copy(suspects, v.learners)
+	for _, r := range now.members {
+		if members[r.BrokerAddress] = r.BrokerID; !now.inSync(r.BrokerID) {
+			suspects[r.BrokerAddress] = r.BrokerID
+		}
+	}
+	answers := p.m.examineAll(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(suspects)), func(addr string) bool {
+		spared, _ := l.spared.Load(addr)
+		return beforeLeading && spared == true
+	}))
+	var seen sighting
+	for _, a := range answers {
+		silent := errors.Is(a.err, context.DeadlineExceeded) || errors.Is(a.err, os.ErrDeadlineExceeded)
+		l.spared.Store(a.addr, silent || (a.err == nil && !a.Learner))
+		if _, listed := members[a.addr]; a.err != nil && !listed && now.MasterEpoch > 0 {
+			seen.gone = append(seen.gone, a.addr)
+		}
+	}
+	seen.group, _ = p.m.groupOf(answers, members) // health names a standby that is away
+	l.last.Store(&seen)
+	if other := find(seen.group, func(other peer) bool { return replacesControllers(&other.Status, v.generation) }); other != nil {
+		l.found.Store(other)
+		p.m.Outrank(other.Generation, other.addr)
+	}
+	if len(answers) > 0 {
+		p.m.wake()
+	}
+}
+
+// noteLearners saves what the lookout has seen.
+func (p *elected) noteLearners(now *verdict) error {
+	for _, r := range now.members {
+		if now.inSync(r.BrokerID) {
+			p.lookout.spared.Store(r.BrokerAddress, true)
+		}
+	}
+	if seen := p.lookout.last.Swap(nil); seen != nil {
+		return p.m.rememberLearners(seen.group, seen.gone)
+	}
+	return nil
+}
+
+// promoteStandby makes a learner the master, without its controllers.
+func (p *elected) promoteStandby(ctx context.Context, change Change) error {
+	if !change.Site {
+		return errors.New("this broker is a standby, which no controller elects; wheelmq promote --site moves its group here")
+	}
+	v, risk := p.m.view(), errNoMasterAnswers
+	if v.master != "" {
+		master := p.m.peers.examine(ctx, v.master)
+		switch last := v.finalOffset; {
+		case master.err != nil:
+		case master.Role == Slave && master.MasterAddress == p.m.opts.Address && last != nil && last.MaxOffset == master.MaxOffset:
+			risk = nil // it has handed over, but its answer was lost
+		default:
+			risk = p.m.takeOver(ctx, &master, true)
+		}
+	}
+	if err := p.m.override(ctx, change, risk); err != nil {
+		return err
+	}
+	p.m.learnGeneration()
+	return p.m.leaveControllers("it is promoted").takeLead(nil, change)
+}
+
+// resignToStandby hands over to a learner. The controller goes on naming this broker, so it elects no other before the
+// standby has begun its generation.
+func (p *elected) resignToStandby(ctx context.Context, addr string) error {
+	if _, results := p.m.handOver(ctx, []string{addr}); results[0] != nil {
+		return results[0]
+	}
+	p.m.update(func(v *view) { v.resigned = v.epoch })
+	p.m.stepDown(p.m.view().id, addr, "it has handed over to its standby")
+	return nil
+}
+
+// ages holds when each standby, by its id, was last known to have the whole log.
+type ages struct{ sync.Map }
+
+// note returns the age of a standby's data in ms. It counts from the first look if the standby has not connected since.
+func (a *ages) note(id int64, connected bool, lagMs int64) int64 {
+	now := time.Now()
+	if connected {
+		a.Store(id, now.Add(-millis(lagMs)))
+	}
+	level, _ := a.LoadOrStore(id, now)
+	return now.Sub(level.(time.Time)).Milliseconds()
+}
+
+// describeSites adds the standbys and the generations to a status.
+func (m *Member) describeSites(s *Status, v *view) {
+	link := v.follower.status()
+	if v.isOutranked() && (v.follower == nil || needsOperator(link.Err)) {
+		s.add(health.Down, "see \"The first site returns\" in "+siteRunbook,
+			"this broker takes no sends and delivers nothing: its group has gone on in generation %d, according to %s",
+			v.outranked.Generation, v.outranked.By)
+	}
+	if v.role == Slave {
+		s.Standby = s.Learner || (v.follower != nil && cmp.Or(v.follower.told.Load(), &Status{}).Learner)
+		age := m.ages.note(0, link.Connected, max(link.LagMs, time.Since(time.UnixMilli(link.LastReadMs)).Milliseconds()))
+		if s.Standby && !link.Connected {
+			s.add(health.Degraded, "check the link between the sites; if the other site is lost, see "+siteRunbook,
+				"this standby copies nothing, and its data is at least %d s old", age/1000)
+		}
+	}
+	if v.role != Master {
+		return
+	}
+	for _, addr := range slices.Sorted(maps.Keys(v.learners)) {
+		standby := Link{BrokerID: v.learners[addr]}
+		if i := slices.IndexFunc(s.Slaves, func(l Link) bool { return l.BrokerID == standby.BrokerID }); i >= 0 {
+			standby = s.Slaves[i]
+		}
+		standby.Address, standby.LagMs = addr, m.ages.note(standby.BrokerID, standby.Connected, standby.LagMs)
+		s.Standbys = append(s.Standbys, standby)
+		if !standby.Connected {
+			s.add(health.Degraded, "check it and the link between the sites; to retire it, see "+siteRunbook,
+				"the standby %s is not connected, and its data is at least %d s old", addr, standby.LagMs/1000)
+		}
+	}
+}
