@@ -63,7 +63,7 @@ SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readm
 TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # The suites of make test, and the rest.
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
-OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
+OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange ./backup $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
 HISTORIES ?= 330
 # Suites tested in parallel. They mostly wait, so this exceeds the number of CPUs.

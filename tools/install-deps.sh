@@ -3,6 +3,12 @@
 # official clients, a C compiler for the race detector, Prometheus' promtool for the alerts. On Debian as root; elsewhere it says what to do.
 set -euo pipefail
 
+# test/backup needs a real S3 server, which Debian lacks. It goes into the user's cache, and each test starts it.
+if ! command -v garage >/dev/null && ! "$(dirname "$0")/release/tool.sh" garage >/dev/null; then
+  command -v micromamba >/dev/null && exit 1
+  echo "micromamba is missing, so test/backup skips its tests against an S3 server: install it, or put garage on the PATH" >&2
+fi
+
 missing=()
 command -v javac >/dev/null || missing+=(openjdk-17-jdk-headless)
 command -v mvn >/dev/null || missing+=(maven)

@@ -125,26 +125,20 @@ func (d *directory) place(written, name string) error {
 	return err
 }
 
-func (d *directory) Get(_ context.Context, name string) (io.ReadCloser, int64, error) {
+func (d *directory) Get(_ context.Context, name string, read func(io.Reader, int64) error) error {
 	f, err := os.Open(d.path(name))
-	if failed := d.checkRoot(); err != nil {
-		return nil, 0, cmp.Or(failed, plain(err))
+	if failed := d.checkRoot(); err != nil { // also after a success, so that a reader notices an unmount later
+		return cmp.Or(failed, plain(err))
 	}
+	defer f.Close()
 	info, err := f.Stat()
-	if err == nil && info.IsDir() {
-		err = fs.ErrNotExist
+	switch {
+	case err != nil:
+		return plain(err)
+	case info.IsDir():
+		return fs.ErrNotExist
 	}
-	if err != nil {
-		return nil, 0, errors.Join(plain(err), plain(f.Close()))
-	}
-	return plainFile{f}, info.Size(), nil
-}
-
-type plainFile struct{ io.ReadCloser }
-
-func (f plainFile) Read(p []byte) (int, error) {
-	n, err := f.ReadCloser.Read(p)
-	return n, plain(err)
+	return plain(read(f, info.Size()))
 }
 
 func (d *directory) List(ctx context.Context, dir, after string, deep bool, found func(Object)) error {

@@ -19,9 +19,9 @@ import (
 // may block beyond its context.
 type Driver interface {
 	Put(ctx context.Context, name string, data *io.SectionReader) error
-	// Get opens an object, and a read of its last byte reports damage.
-	Get(ctx context.Context, name string) (body io.ReadCloser, size int64, err error)
-	// List reports the objects below dir, or without deep its folders, whose names end in a slash.
+	// Get passes an object to read, with its size or -1.
+	Get(ctx context.Context, name string, read func(body io.Reader, size int64) error) error
+	// List reports the objects below dir, or without deep its folders, whose names end in a slash. It may ignore after.
 	List(ctx context.Context, dir, after string, deep bool, found func(Object)) error
 	Delete(ctx context.Context, name string) error
 }
@@ -140,18 +140,21 @@ func (g guarded) Get(ctx context.Context, name string) ([]byte, error) {
 	if !validName(name) {
 		return nil, describe("get", name, errName)
 	}
-	data, err := call(ctx, g, func(ctx context.Context, extend func(time.Duration)) ([]byte, error) {
-		body, size, err := g.driver.Get(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		defer body.Close()
-		if size > MaxSize {
-			return nil, errTooLarge
-		}
-		extend(time.Duration(size) * perByte)
-		data := make([]byte, size)
-		_, err = io.ReadFull(body, data)
+	data, err := call(ctx, g, func(ctx context.Context, extend func(time.Duration)) (data []byte, _ error) {
+		err := g.driver.Get(ctx, name, func(body io.Reader, size int64) (err error) {
+			if size < 0 { // a gateway may leave out the length
+				extend(MaxSize * perByte)
+				data, err = io.ReadAll(io.LimitReader(body, MaxSize+1))
+			} else if size <= MaxSize {
+				extend(time.Duration(size) * perByte)
+				data = make([]byte, size)
+				_, err = io.ReadFull(body, data)
+			}
+			if size > MaxSize || len(data) > MaxSize {
+				return errTooLarge
+			}
+			return err
+		})
 		return data, err
 	})
 	return data, describe("get", name, err)

@@ -58,6 +58,8 @@ for tool; do
       if ! conda_tool etcd 3.4.16 etcd || ! conda_tool kube-apiserver 1.34.3 kubernetes-server; then
         echo "etcd and Kubernetes need micromamba and conda-forge" && exit 1
       fi ;;
+    garage) conda_tool garage 2.2.0 garage || { echo "Garage needs micromamba and conda-forge" && exit 1; } ;;
+    seaweedfs) conda_tool weed 4.18 seaweedfs || { echo "SeaweedFS needs micromamba and conda-forge" && exit 1; } ;;
     runc | debootstrap) debian_tool "$tool" "$tool" ;;
     dockerd) debian_tool dockerd docker.io containerd ;;
     *) echo "unknown tool $tool" && exit 1 ;;

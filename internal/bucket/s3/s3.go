@@ -1,0 +1,142 @@
+// Package s3 lets package bucket open s3:// URLs. A program imports it for that effect, so that the others need not link
+// the client.
+package s3
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"net/http"
+	"os"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/wheelmq/wheelmq/internal/bucket"
+	"github.com/wheelmq/wheelmq/internal/bucket/location"
+)
+
+func init() {
+	bucket.Register(location.S3, func(at location.Location, s bucket.Settings) (bucket.Driver, error) {
+		transport, err := minio.DefaultTransport(true)
+		if err != nil {
+			return nil, fmt.Errorf("prepare the client: %w", err)
+		}
+		return open(at, s, transport)
+	})
+}
+
+// attempts covers a connection that the server has closed meanwhile. Callers retry whatever lasts longer.
+const attempts = 2
+
+// hostStyle matches the endpoints of Alibaba's OSS and Tencent's COS, and their region. Both refuse a bucket in the path.
+var hostStyle = regexp.MustCompile(`^(?:s3\.)?(?:oss-|cos\.|cos-internal\.)([a-z0-9-]+?)(?:-internal)?\.(?:aliyuncs\.com|myqcloud\.com|tencentcos\.cn)$`)
+
+var leadingWord = regexp.MustCompile(`^\w*`)
+
+type driver struct {
+	client         *minio.Client
+	bucket, prefix string
+	hidden         *strings.Replacer // masks what no error may show
+}
+
+func open(at location.Location, s bucket.Settings, transport http.RoundTripper) (bucket.Driver, error) {
+	endpoint, err := location.Endpoint(cmp.Or(s.Endpoint, os.Getenv("AWS_ENDPOINT_URL_S3"), os.Getenv("AWS_ENDPOINT_URL"), "s3.amazonaws.com"))
+	if err != nil {
+		return nil, fmt.Errorf("the endpoint: %w", err)
+	}
+	o := &minio.Options{Secure: endpoint.Scheme == "https", Transport: noPages{transport}, MaxRetries: attempts}
+	token := ""
+	if s.AccessKey == "" && s.SecretKey == "" {
+		s.AccessKey, s.SecretKey, token = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")
+	}
+	// A Secret that was made from a file ends in a line break.
+	s.AccessKey, s.SecretKey, token = strings.TrimSpace(s.AccessKey), strings.TrimSpace(s.SecretKey), strings.TrimSpace(token)
+	switch {
+	case s.AccessKey != "" && s.SecretKey != "":
+		o.Creds = credentials.NewStaticV4(s.AccessKey, s.SecretKey, token)
+	case s.AccessKey != "" || s.SecretKey != "":
+		return nil, errors.New("the access key and the secret key need each other")
+	case s.Role:
+		// All requests wait for one retrieval, which their contexts do not end.
+		o.Creds = credentials.New(role{&credentials.IAM{Client: &http.Client{Transport: transport, Timeout: 5 * time.Second}}})
+	default:
+		return nil, errors.New("no credentials: set objectStoreAccessKey and objectStoreSecretKey, " +
+			"or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or objectStoreRole=true")
+	}
+	region := s3utils.GetRegionFromURL(*endpoint)
+	if match := hostStyle.FindStringSubmatch(endpoint.Hostname()); match != nil {
+		region, o.BucketLookup = match[1], minio.BucketLookupDNS
+	}
+	// Without a region the client would ask for the bucket's location, which needs one more permission.
+	o.Region = cmp.Or(s.Region, region, os.Getenv("AWS_REGION"), os.Getenv("AWS_DEFAULT_REGION"), "us-east-1")
+	switch s.PathStyle {
+	case "true":
+		o.BucketLookup = minio.BucketLookupPath
+	case "false":
+		o.BucketLookup = minio.BucketLookupDNS
+	case "":
+	default:
+		return nil, fmt.Errorf("the path style is %.20q: want true, false or nothing", s.PathStyle)
+	}
+	d := &driver{bucket: at.Bucket, prefix: at.Path, hidden: masking(s.SecretKey, token, s.AccessKey, endpoint.Hostname(), at.Bucket)}
+	if d.client, err = minio.New(endpoint.Host, o); err != nil {
+		return nil, d.explain(err)
+	}
+	d.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.")) // or it bypasses a private endpoint of Amazon
+	return d, nil
+}
+
+func (d *driver) Put(ctx context.Context, name string, data *io.SectionReader) error {
+	// One request with a checksum, and no signed chunks, which OSS refuses.
+	options := minio.PutObjectOptions{DisableMultipart: true, DisableContentSha256: true, SendContentMd5: true}
+	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, data, data.Size(), options)
+	return d.explain(err)
+}
+
+func (d *driver) Get(ctx context.Context, name string, read func(io.Reader, int64) error) error {
+	body, info, _, err := minio.Core{Client: d.client}.GetObject(ctx, d.bucket, d.prefix+name, minio.GetObjectOptions{})
+	if isMissing(err) {
+		return fs.ErrNotExist
+	}
+	if err != nil {
+		return d.explain(err)
+	}
+	defer body.Close()
+	return d.explain(read(body, info.Size))
+}
+
+func (d *driver) List(ctx context.Context, dir, after string, deep bool, found func(bucket.Object)) error {
+	options := minio.ListObjectsOptions{Prefix: d.prefix + dir, Recursive: deep, FetchOwner: new(false)}
+	// SeaweedFS compares each part of a name by itself, and so omits a/b after a.b or after a. A marker that ends before the
+	// last of the leading letters and digits is safe everywhere. The caller drops what comes too early.
+	if rest, inside := strings.CutPrefix(after, dir); inside {
+		if head := leadingWord.FindString(rest); len(head) > 1 {
+			options.StartAfter = options.Prefix + head[:len(head)-1]
+		}
+	}
+	for o := range d.client.ListObjectsIter(ctx, d.bucket, options) {
+		if o.Err != nil {
+			return d.explain(o.Err)
+		}
+		if !strings.HasPrefix(o.Key, options.Prefix) {
+			return errors.New("the server lists a name outside the folder that was asked for")
+		}
+		found(bucket.Object{Name: o.Key[len(d.prefix):], Size: o.Size, Modified: o.LastModified})
+	}
+	return ctx.Err() // the client ends a cancelled list as if it were whole
+}
+
+func (d *driver) Delete(ctx context.Context, name string) error {
+	if err := d.client.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}); !isMissing(err) {
+		return d.explain(err)
+	}
+	return nil
+}
