@@ -56,7 +56,7 @@ func SettingsOf(c *config.Config) Settings {
 	}
 }
 
-// An Opener makes the driver of a scheme, without I/O.
+// An Opener makes the driver of a scheme.
 type Opener func(location.Location, Settings) (Driver, error)
 
 var openers = map[string]Opener{location.File: openDirectory}
@@ -64,7 +64,7 @@ var openers = map[string]Opener{location.File: openDirectory}
 // Register adds a scheme. Call it only from an init function.
 func Register(scheme string, open Opener) { openers[scheme] = open }
 
-// Open checks the settings and does no I/O. The directory of a file:// URL must exist when the bucket is used.
+// Open checks the settings and does not reach for the bucket. The directory of a file:// URL must exist when the bucket is used.
 func Open(s Settings) (Bucket, error) {
 	at, err := location.Parse(s.URL)
 	if err != nil {

@@ -72,7 +72,7 @@ func (d *driver) explain(err error) error {
 		return errors.New("the server's name cannot be resolved: check objectStoreEndpoint and objectStorePathStyle")
 	}
 	if _, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
-		return errors.New("the server's certificate is expired, for another name, or from an authority that SSL_CERT_FILE must add")
+		return errors.New("the certificate is not accepted: it is expired, for another name, or from an authority that SSL_CERT_FILE must add")
 	}
 	if e, ok := errors.AsType[*net.OpError](err); ok {
 		return errors.New("no connection to the server: " + d.hidden.Replace(e.Err.Error()))

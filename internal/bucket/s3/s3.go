@@ -5,6 +5,7 @@ package s3
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -23,14 +24,18 @@ import (
 	"github.com/wheelmq/wheelmq/internal/bucket/location"
 )
 
-func init() {
-	bucket.Register(location.S3, func(at location.Location, s bucket.Settings) (bucket.Driver, error) {
-		transport, err := minio.DefaultTransport(true)
-		if err != nil {
-			return nil, fmt.Errorf("prepare the client: %w", err)
-		}
-		return open(at, s, transport)
-	})
+func init() { bucket.Register(location.S3, openOnNetwork) }
+
+func openOnNetwork(at location.Location, s bucket.Settings) (bucket.Driver, error) {
+	transport, err := minio.DefaultTransport(true)
+	if err != nil {
+		return nil, fmt.Errorf("prepare the client: %w", err)
+	}
+	system, _ := x509.SystemCertPool() // unreadable authorities count as none
+	if transport.TLSClientConfig.RootCAs, err = authorities(cmp.Or(transport.TLSClientConfig.RootCAs, system)); err != nil {
+		return nil, err
+	}
+	return open(at, s, transport)
 }
 
 // attempts covers a connection that the server has closed meanwhile. Callers retry whatever lasts longer.

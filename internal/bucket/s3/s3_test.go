@@ -4,10 +4,12 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"log"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -202,4 +204,24 @@ func TestList_IsWholeOrFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	assert.ErrorIs(t, d.List(ctx, "", "", true, func(bucket.Object) { cancel() }), context.Canceled)
+}
+
+func TestAuthorities_AreBuiltInOnlyForASystemWithout(t *testing.T) {
+	for _, none := range []*x509.CertPool{nil, x509.NewCertPool()} {
+		assert.False(t, require.Value(authorities(none))(t).Equal(x509.NewCertPool()), "there are no authorities")
+	}
+	own := x509.NewCertPool()
+	own.AddCert(&x509.Certificate{Raw: []byte("own")})
+	assert.Equal(t, require.Value(authorities(own))(t), own)
+}
+
+func TestTransport_VerifiesTheServer(t *testing.T) {
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	defer server.Close()
+	s := keyed
+	s.Endpoint = server.URL
+	d := require.Value(openOnNetwork(location.Location{Bucket: "bucket"}, s))(t)
+	assert.ErrorContains(t, d.Delete(t.Context(), "a"), "SSL_CERT_FILE")
 }

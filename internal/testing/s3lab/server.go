@@ -175,7 +175,7 @@ s3_region = %[4]q
 		out, err := garage(line).CombinedOutput()
 		require.NoError(t, err, "garage %s: %s", line, out)
 	}
-	p.until("Garage serves S3", func() bool { return answers(port, "GET", "/") != 0 })
+	p.until("Garage serves S3", func() bool { return answers(port, "GET", "/", "") != 0 })
 }
 
 func startSeaweedFS(t testing.TB, dir string, port int) {
@@ -183,8 +183,6 @@ func startSeaweedFS(t testing.TB, dir string, port int) {
 	users := fmt.Sprintf(`{"identities": [{"name": "lab", "credentials": [{"accessKey": %q, "secretKey": %q}],
 		"actions": ["Read", "Write", "List"]}]}`, AccessKey, SecretKey)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "s3.json"), []byte(users), 0o600))
-	// A master that wants several volumes at once waits a quarter of a minute after its start.
-	require.NoError(t, os.WriteFile(filepath.Join(dir, "master.toml"), []byte("[master.volume_growth]\ncopy_1 = 1\n"), 0o600))
 	args := strings.Fields(`server -ip=127.0.0.1 -ip.bind=127.0.0.1 -dir=. -master.telemetry=false -master.peers=none
 		-master.volumeSizeLimitMB=1024 -volume.max=100 -volume.minFreeSpace=0 -filer -filer.localSocket=filer.sock
 		-s3 -s3.config=s3.json -s3.port.iceberg=0 -s3.localSocket=s3.sock`)
@@ -194,16 +192,17 @@ func startSeaweedFS(t testing.TB, dir string, port int) {
 	}
 	p := serve(t, dir, "weed", args...)
 	// A bucket is a folder of the filer.
-	p.until("SeaweedFS makes the bucket", func() bool { return answers(port+2, "POST", "/buckets/"+Bucket+"/") == 201 })
-	p.until("SeaweedFS has a volume", func() bool { return answers(port+4, "GET", "/dir/assign?collection="+Bucket) == 200 })
-	p.until("SeaweedFS serves S3", func() bool { return answers(port, "GET", "/"+Bucket) == 403 })
+	p.until("SeaweedFS makes the bucket", func() bool { return answers(port+2, "POST", "/buckets/"+Bucket+"/", "") == 201 })
+	// Its master warms up for a quarter of a minute, and holds the first upload meanwhile.
+	p.until("SeaweedFS takes a file", func() bool { return answers(port+2, "PUT", "/warm", "data") == 201 })
+	p.until("SeaweedFS serves S3", func() bool { return answers(port, "GET", "/"+Bucket, "") == 403 })
 }
 
 // answers returns the status of a request without a signature, or 0.
-func answers(port int, method, path string) int {
+func answers(port int, method, path, body string) int {
 	ctx, cancel := await.Context()
 	defer cancel()
-	request, err := http.NewRequestWithContext(ctx, method, "http://"+freeport.Address(port)+path, nil)
+	request, err := http.NewRequestWithContext(ctx, method, "http://"+freeport.Address(port)+path, strings.NewReader(body))
 	if err != nil {
 		return 0
 	}
