@@ -139,6 +139,10 @@ func TestValues_MistakesAreNamed(t *testing.T) {
 		"groups: [a, a]":                  "groups",
 		"groups: [Broker_A]":              "groups",
 		"groups: [a]\nadvertise: h:1":     "advertise applies to one server",
+		"backup: {restore: true}":         "backup.restore needs backup.to",
+		"backup: {to: my-bucket}":         "to",
+		`backup: {to: "s3://b\nkey=1"}`:   "to",
+		"backup: {secretKey: plain}":      "secretKey",
 		"antiAffinity: {rule: Require}":   "rule",
 	} {
 		if out, err := helmTemplate(values); err == nil || !strings.Contains(string(out), want) {

@@ -23,6 +23,18 @@ storage:
   size: 10Gi # after you raise it, helm upgrade prints the commands that enlarge the disks
   className: ""
 
+# A continuous backup of each master. Its other settings, such as backupKeep, go into config.
+backup:
+  to: "" # such as s3://my-bucket/mq. This and the endpoint are stored in the Secret of config.
+  endpoint: "" # such as https://oss-cn-hangzhou.aliyuncs.com. Default: Amazon S3.
+  region: ""
+  credentialsSecret: "" # your Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY
+  role: false # without that Secret, ask AWS for the credentials of a role
+  serviceAccountName: "" # your ServiceAccount that has the role
+  keySecret: "" # your Secret whose entry "key" encrypts the backup. Keep a copy outside the cluster.
+  restore: false # a pod with an empty volume restores itself
+  restoreHours: 24 # how long the startup probe then waits
+
 # The server sizes its buffers by the memory limit. A larger request raises the limit, and "limits: null" removes it.
 resources:
   requests: {cpu: 100m, memory: 128Mi}

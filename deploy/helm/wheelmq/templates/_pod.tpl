@@ -2,9 +2,13 @@
 {{- define "wheelmq.pod" -}}
 {{- $root := .root }}
 {{- $values := $root.Values }}
+{{- $backup := ne .command "namesrv" | ternary $values.backup dict | default dict }}
 metadata:
   labels: {{ include "wheelmq.texts" (list $values.commonLabels $values.podLabels (fromYaml .labels)) }}
   {{- $checksum := dict "checksum/config" (sha256sum $values.config) }}
+  {{- if $backup.to }}
+  {{- $_ := include "wheelmq.backupConfig" $root | sha256sum | set $checksum "checksum/backup" }}
+  {{- end }}
   annotations: {{ include "wheelmq.texts" (list $values.commonAnnotations $values.podAnnotations $checksum) }}
 spec:
   {{- with $values.imagePullSecrets }}
@@ -21,6 +25,9 @@ spec:
   {{- end }}
   {{- with $values.priorityClassName }}
   priorityClassName: {{ quote . }}
+  {{- end }}
+  {{- with $backup.serviceAccountName }}
+  serviceAccountName: {{ quote . }}
   {{- end }}
   automountServiceAccountToken: false
   enableServiceLinks: false
@@ -53,6 +60,15 @@ spec:
         {{- range .settings }}
         - {{ . | quote }}
         {{- end }}
+        {{- if $backup.role }}
+        - objectStoreRole=true
+        {{- end }}
+        {{- if $backup.keySecret }}
+        - backupKeyFile=/etc/wheelmq-backup/key
+        {{- end }}
+        {{- if $backup.restore }}
+        - backupRestore=true
+        {{- end }}
       {{- if or .part $values.extraEnv }}
       env:
         {{- if .part }}
@@ -67,7 +83,11 @@ spec:
         - {{ hasKey . "value" | ternary (dict "name" .name "value" (include "wheelmq.text" .value)) . | toJson }}
         {{- end }}
       {{- end }}
-      {{- with $values.extraEnvFrom }}
+      {{- $envFrom := $values.extraEnvFrom | default list }}
+      {{- with $backup.credentialsSecret }}
+      {{- $envFrom = dict "secretRef" (dict "name" .) | append $envFrom }}
+      {{- end }}
+      {{- with $envFrom }}
       envFrom: {{ toJson . }}
       {{- end }}
       ports:
@@ -75,10 +95,10 @@ spec:
         - {name: {{ $port }}, containerPort: {{ $number }}}
         {{- end }}
         - {name: http, containerPort: 9878}
-      startupProbe: # allows an hour for the recovery of a large store
+      startupProbe: # allows an hour for the recovery of a large store, and longer for a restore
         httpGet: {path: /live, port: http}
         periodSeconds: 1
-        failureThreshold: 3600
+        failureThreshold: {{ if $backup.restore }}{{ $backup.restoreHours | default 24 | mul 3600 }}{{ else }}3600{{ end }}
       livenessProbe:
         httpGet: {path: /live, port: http}
         timeoutSeconds: 5
@@ -97,12 +117,19 @@ spec:
       volumeMounts:
         - {name: data, mountPath: /data}
         - {name: config, mountPath: /etc/wheelmq, readOnly: true}
+        {{- if $backup.keySecret }}
+        - {name: backup-key, mountPath: /etc/wheelmq-backup, readOnly: true}
+        {{- end }}
         {{- range $values.extraVolumeMounts }}
         - {{ toJson . }}
         {{- end }}
   volumes:
     - name: config
       secret: {secretName: {{ $root.Release.Name | quote }}}
+    {{- with $backup.keySecret }}
+    - name: backup-key
+      secret: {secretName: {{ quote . }}, items: [{key: key, path: key}]}
+    {{- end }}
     {{- range $values.extraVolumes }}
     - {{ toJson . }}
     {{- end }}

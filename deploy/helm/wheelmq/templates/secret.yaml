@@ -5,3 +5,7 @@ stringData:
   broker.conf: |
     # Written by Helm from the value "config".
     {{- .Values.config | nindent 4 }}
+    {{- with include "wheelmq.backupConfig" . }}
+    # And from the value "backup".
+    {{- . | nindent 4 }}
+    {{- end }}
