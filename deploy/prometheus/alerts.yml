@@ -163,6 +163,15 @@ groups:
           summary: 'A pending or parked message pins expired log files on {{ $labels.node_id }}'
           description: 'GET /health names the message. The disk fills up while it waits.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/disk-full.md
+      - alert: WheelMQ_BackupBehind
+        expr: 'max by (cluster, node_id) (wheelmq_backup_age_seconds) > 60'
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'A restore of {{ $labels.node_id }} would lack the last {{ $value | humanizeDuration }}'
+          description: 'Sends and timers go on. wheelmq doctor and GET /health name the cause.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/backup-behind.md
       - alert: WheelMQ_KeptMessagesTaken
         expr: 'increase(wheelmq_store_taken_messages_total[1h]) > 0'
         labels:

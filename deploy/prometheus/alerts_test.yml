@@ -341,6 +341,28 @@ tests:
       - expr: 'count(ALERTS{alertname="WheelMQ_LogPinned",alertstate="firing"})'
         eval_time: 370m
         exp_samples: []
+  - name: WheelMQ_BackupBehind fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_backup_age_seconds{cluster="c",node_id="b"}'
+        values: '1+15x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BackupBehind",alertstate="firing"})'
+        eval_time: 3m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_BackupBehind does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_backup_age_seconds{cluster="c",node_id="steady"}'
+        values: '60x40'
+      - series: 'wheelmq_backup_age_seconds{cluster="c",node_id="briefly"}'
+        values: '1x4 16+15x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BackupBehind",alertstate="firing"})'
+        eval_time: 3m
+        exp_samples: []
   - name: WheelMQ_KeptMessagesTaken fires
     interval: 15s
     input_series:

@@ -181,12 +181,12 @@ func TestScrape_HasTheFigures(t *testing.T) {
 	}
 }
 
-// addReplicaFamilies adds the metrics of a controller, a master and its slave.
+// addReplicaFamilies adds the metrics of a controller, a master with a backup and its slave.
 func addReplicaFamilies(t *testing.T, families map[string]*dto.MetricFamily) {
-	controller := freeport.Addr(t)
+	controller, backupTo := freeport.Addr(t), "file://"+t.TempDir()
 	for i, awaited := range []string{"wheelmq_replica_in_sync_brokers", "wheelmq_replica_in_sync"} {
 		cfg := config.Default()
-		cfg.BindAddress, cfg.StorePathRootDir = freeport.Loopback, t.TempDir()
+		cfg.BindAddress, cfg.StorePathRootDir, cfg.BackupTo = freeport.Loopback, t.TempDir(), backupTo
 		cfg.ListenPort, cfg.NamesrvListenPort, cfg.HTTPPort, cfg.GRPCPort = 0, 0, 0, 0
 		cfg.EnableControllerMode, cfg.ControllerAddr, cfg.ControllerDLegerPeers = true, controller, "n0-"+controller
 		instance := require.Value(wheelmq.Start(t.Context(), wheelmq.Config{Config: cfg, Log: testlog.Quiet(), WithController: i == 0}))(t)

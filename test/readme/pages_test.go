@@ -105,6 +105,7 @@ var examples = map[string]example{
 	"docs/run/sizing.md":  {prints: "477 GB"},
 	"docs/run/upgrade.md": {before: withOrders, after: "wheelmq tail orders", prints: "an earlier order"},
 
+	"docs/runbooks/backup-behind.md":    {before: server, prints: "everything answers"},
 	"docs/runbooks/cannot-connect.md":   {before: withOrders, prints: "everything answers"},
 	"docs/runbooks/consumers-behind.md": {before: withOrders + "wheelmq groups create billing --topic orders --start earliest", prints: "LAG"},
 	"docs/runbooks/damage.md":           {before: withOrders},
