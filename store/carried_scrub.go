@@ -4,6 +4,7 @@ import (
 	"errors"
 
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // stepCarried checks about limit bytes of the carried records, and reports whether all are checked.
@@ -67,5 +68,6 @@ func (s *Store) rewriteCarriedRecord(offset int64, record []byte) error {
 		return err
 	}
 	copy(at.file.b[at.from:at.to], record)
-	return at.file.region.Sync(int(at.from), int(at.to))
+	// A backup knows the file by its time.
+	return errors.Join(at.file.region.Sync(int(at.from), int(at.to)), region.MarkModified(at.file.region))
 }

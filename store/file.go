@@ -32,6 +32,8 @@ type file struct {
 	gone   bool
 	region region.Region
 	b      []byte
+
+	edition edition
 }
 
 func newFile(fs region.FS, b *mapBudget, name string, start, size int64) *file {

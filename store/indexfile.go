@@ -59,6 +59,7 @@ type indexFile struct {
 	unlinked []uint32 // the slots of the newest units, which link has not seen yet
 	// reciprocal is 2^64 / slots, rounded up. It spares put a division, which took a quarter of its time.
 	reciprocal uint64
+	edition    edition
 }
 
 // indexHash makes a Java hash non-negative as RocketMQ does, for which the lowest is 0. A branch on the sign would

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // Repair replaces a damaged range of the log with a replica's records. fetch returns the record at a log offset of a
@@ -109,11 +110,12 @@ func (s *Store) rewriteLog(offset int64, b []byte) error {
 	if err := f.region.Reserve(int(from), int(to)); err != nil {
 		return err
 	}
+	defer f.edition.end()
 	copy(f.b[from:to], b)
 	if s.breakOnError(s.commitLog.syncRange(f, from, to)) {
 		return s.Writable()
 	}
-	return nil
+	return region.MarkModified(f.region) // a backup knows a full file by its time
 }
 
 // isDamagedBlank reports whether b, the rest of a log file, begins with an end mark of which one field is intact.
@@ -175,6 +177,7 @@ func (q *ConsumeQueue) replace(offset int64, u Unit) (err error) {
 	if err := f.region.Reserve(int(at), int(at+UnitSize)); err != nil {
 		return err
 	}
+	defer f.edition.end()
 	encodeUnit(f.b[at:], u)
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 
 	"github.com/sirupsen/logrus"
 
@@ -72,7 +73,8 @@ type Timeline struct {
 	nearEnd      int64 // first second that is far, a whole hour
 	near         *near
 	far          *far
-	broken       error // the first failed sync
+	broken       error  // the first failed sync
+	opening      uint64 // random; it tells these files from those of the same names before a recovery
 }
 
 // Stats describe the contents of a Timeline.
@@ -99,7 +101,7 @@ func Open(opts Options, saved *State, logEnd int64) (*Timeline, error) {
 	if opts.ChunkSize < maxBlock {
 		return nil, fmt.Errorf("timer: chunk size %d is smaller than a block", opts.ChunkSize)
 	}
-	t := &Timeline{opts: opts}
+	t := &Timeline{opts: opts, opening: rand.Uint64()}
 	var far []byte
 	if saved != nil {
 		t.lowWatermark = saved.LowWatermark
