@@ -2,6 +2,7 @@ package broker
 
 import (
 	"errors"
+	"fmt"
 
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
@@ -22,7 +23,14 @@ func (b *Broker) withSnapshots(fs region.FS) region.FS {
 }
 
 // Snapshot captures everything that the broker has acknowledged. The caller must close the result.
-func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
+func (b *Broker) Snapshot() (*backup.Snapshot, error) {
+	if b.uploader != nil {
+		b.uploader.Yield()
+	}
+	return b.snapshot()
+}
+
+func (b *Broker) snapshot() (snapshot *backup.Snapshot, err error) {
 	if b.snapshots == nil {
 		return nil, ErrInMemory
 	}
@@ -37,8 +45,20 @@ func (b *Broker) Snapshot() (snapshot *backup.Snapshot, err error) {
 	if b.opts.Member.Inherits() {
 		log = inheritedLog{b.store}
 	}
+	before := b.sealedFiles()
 	b.changes.WhileSaved(func() { snapshot, err = b.snapshots.Snapshot(log, b.opts.WireClock.NowMillis()) })
-	return snapshot, err
+	if err != nil {
+		return nil, err
+	}
+	if err := snapshot.Seal(before, b.sealedFiles()); err != nil {
+		snapshot.Close()
+		return nil, fmt.Errorf("find the files that have not changed: %w", err)
+	}
+	return snapshot, nil
+}
+
+func (b *Broker) sealedFiles() []region.Sealed {
+	return append(b.store.SealedFiles(), b.timer.SealedFiles()...)
 }
 
 // inheritedLog includes the records that a new master still hides, because its predecessor may have acknowledged them.

@@ -13,8 +13,10 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
+	"github.com/wheelmq/wheelmq/internal/disk/keytable"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 const (
@@ -50,6 +52,49 @@ func (s *Snapshot) capture(log Log) (err error) {
 		s.summary.Bytes += f.Size
 	}
 	return nil
+}
+
+// Seal gives versions to the files that their owners have vouched for alike before and after the capture, and to the
+// finished runs of all tables of keys. The owners are not asked during the capture, because they may wait for it while
+// they hold their locks. Call Seal before Keep and Send.
+func (s *Snapshot) Seal(before, after []region.Sealed) error {
+	earlier := make(map[string]bool, len(before))
+	for _, word := range before {
+		earlier[word.Version] = true
+	}
+	for _, word := range after {
+		i, listed := slices.BinarySearchFunc(s.files, word.Name, func(f *liveFile, name string) int { return strings.Compare(f.Name, name) })
+		if listed && earlier[word.Version] {
+			s.files[i].seal(word.Version, word.Length)
+		}
+	}
+	for _, f := range s.files {
+		if err := f.sealRun(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// seal leaves a file alone that has a version, is too short, or whose end the capture has fixed elsewhere.
+func (f *liveFile) seal(version string, length int64) {
+	if f.Version == "" && length <= f.Size && (f.Length == unmeasured || f.Length == length) {
+		f.Version, f.Length = version, length
+	}
+}
+
+func (f *liveFile) sealRun() error {
+	if !keytable.IsRun(f.Name) {
+		return nil
+	}
+	if f.retain(); f.err != nil {
+		return f.err
+	}
+	finished, err := keytable.Finished(f.Name, f.handle, f.Size)
+	if finished {
+		f.seal(fmt.Sprintf("%s-%x", path.Base(f.Name), f.Size), f.Size)
+	}
+	return err
 }
 
 // captureTables opens the files of configDir before or after the log. Their writers bypass Source, and the user

@@ -3,6 +3,7 @@ package backup
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -51,7 +52,7 @@ type Dir struct {
 // Create opens a backup directory for Receive. It accepts a missing or an empty directory too.
 func Create(path string) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, lockFile)); err != nil {
-		if err := makeEmpty(path); err != nil {
+		if err := MakeEmpty(path); err != nil {
 			return nil, err
 		}
 	}
@@ -136,10 +137,17 @@ func (d *Dir) Damaged() (records int) {
 
 func (d *Dir) content(name string) string { return filepath.Join(d.path, contentDir, name) }
 
-// Versions returns the argument for Snapshot.Send.
-func (d *Dir) Versions() []string { return slices.Collect(maps.Keys(d.known())) }
+// maxVersions keeps a request within what the servers of all releases decode.
+const maxVersions = 60_000
 
-// known returns the full log files by version, without those that were lost or truncated here.
+// Versions returns the argument for Snapshot.Send. Of very many files it names the longest; the others are copied again.
+func (d *Dir) Versions() []string {
+	known := d.known()
+	versions := slices.SortedFunc(maps.Keys(known), func(a, b string) int { return cmp.Compare(known[b].Length, known[a].Length) })
+	return versions[:min(len(versions), maxVersions)]
+}
+
+// known returns the files that have a version, without those that were lost or truncated here.
 func (d *Dir) known() map[string]file {
 	known := make(map[string]file)
 	for _, f := range d.manifest.Files {
@@ -173,7 +181,11 @@ func (d *Dir) receiveFiles(r *bufio.Reader, next *manifest) (copied int64, err e
 	known := d.known()
 	err = readEntries(r, next.Bytes, d.Progress, func(e *entry) (err error) {
 		if e.Known {
-			e.SHA256, e.Damaged = known[e.Version].SHA256, known[e.Version].Damaged
+			have, ok := known[e.Version]
+			if !ok || have.Length != e.Length {
+				return fmt.Errorf("the server left it out, but %s has no %d bytes of version %q", d.path, e.Length, e.Version)
+			}
+			e.SHA256, e.Damaged = have.SHA256, have.Damaged
 		} else {
 			e.SHA256, err = d.receiveContent(r, e.Length)
 			copied += e.Length

@@ -3,7 +3,7 @@
 // A snapshot is a state that a power cut could have left, so the ordinary recovery opens it. [Source] delays the
 // replacement and removal of files while it lists them, and then fixes the ends of the pop journal and the commit log.
 // The other mapped files may grow while they are read; recovery truncates them to their checkpoints. Appends never
-// wait.
+// wait. [Snapshot.Seal] gives versions to the files that a receiver need not get twice.
 //
 // [Snapshot.Send] writes lines of JSON: a [Summary], each file's description followed by its bytes, and an end mark.
 // [Dir] keeps the files under their SHA-256 and commits a backup by replacing its manifest, so a failure leaves the
@@ -30,7 +30,8 @@ type file struct {
 	Name   string `json:"name"`
 	Size   int64  `json:"size"`
 	Length int64  `json:"length"` // the bytes from here to Size are zero
-	// Version identifies the content of a full log file. It is empty for files that may still change.
+	// Version identifies the content among all files of stores with one epoch: a restore may use any copy with the same
+	// Version, which has the same Length. It is empty if nobody vouches for the file.
 	Version string `json:"version,omitempty"`
 	SHA256  string `json:"sha256,omitempty"` // of the first Length bytes; only in a manifest
 	// Damaged counts the damaged records of a log file.

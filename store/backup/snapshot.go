@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 	"sort"
 	"strconv"
 	"strings"
@@ -48,17 +49,13 @@ func (s *Snapshot) Send(w io.Writer, versions []string) error {
 		known[version] = version != ""
 	}
 	lines := json.NewEncoder(w)
-	fail := func(err error) error { return errors.Join(err, lines.Encode(entry{Error: err.Error()})) }
 	if err := lines.Encode(s.summary); err != nil {
 		return err
 	}
 	for _, f := range s.files {
-		if err := f.measure(); err != nil {
-			return fail(err)
-		}
-		if !known[f.Version] {
-			if err := s.check(f); err != nil {
-				return fail(err)
+		if !known[f.Version] { // a file with a version has its Length already
+			if err := s.examine(f); err != nil {
+				return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
 			}
 		}
 		err := lines.Encode(entry{file: f.file, Known: known[f.Version]})
@@ -70,10 +67,50 @@ func (s *Snapshot) Send(w io.Writer, versions []string) error {
 		}
 		release(f)
 		if err := s.source.err(); err != nil {
-			return fail(err)
+			return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
 		}
 	}
 	return lines.Encode(entry{End: true})
+}
+
+// Summary describes the snapshot.
+func (s *Snapshot) Summary() Summary { return s.summary }
+
+// File describes a file of a snapshot.
+type File = file
+
+// Each is Send for a receiver in this process. It passes the first Length bytes of each file to receive, unless the file has
+// a version and has reports true. The files that may change come first, and the log last.
+func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Reader) error) error {
+	rank := func(f *liveFile) int {
+		if strings.HasPrefix(f.Name, store.CommitLogDir+"/") {
+			return 2
+		}
+		return min(len(f.Version), 1)
+	}
+	for _, f := range slices.SortedStableFunc(slices.Values(s.files), func(a, b *liveFile) int { return rank(a) - rank(b) }) {
+		if f.Version == "" || !has(f.file) {
+			if err := s.examine(f); err != nil {
+				return err
+			}
+			if err := receive(f.file, f.handle); err != nil {
+				return err
+			}
+		}
+		release(f)
+		if err := s.source.err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// examine opens a file and completes its description.
+func (s *Snapshot) examine(f *liveFile) error {
+	if err := f.measure(); err != nil {
+		return err
+	}
+	return s.check(f)
 }
 
 // check counts the damaged records of a log file.
