@@ -63,6 +63,7 @@ import (
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/notice"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
@@ -127,14 +128,17 @@ type Options struct {
 	// Sender, if set, returns the user behind a request that has passed Before.
 	Sender func(*remoting.Exchange) []byte
 
-	journalFileSize int // of the pop journal; 0 outside tests
+	journalFileSize int  // of the pop journal; 0 outside tests
+	restoring       bool // a restore opens its unfinished store
+	keepFiles       bool // retention is off
 }
 
 // Broker is one broker without its sockets.
 type Broker struct {
-	opts   Options
-	live   *config.Live
-	levels *schedule.LevelTable
+	opts       Options
+	live       *config.Live
+	configured *config.Config // without the changes at run time
+	levels     *schedule.LevelTable
 	// virtual is the message clock if it is virtual, else nil.
 	virtual *clock.Virtual
 
@@ -203,8 +207,9 @@ type Broker struct {
 	rates     *pace.Rates
 	quota     *quota.Service
 	pace      *pace.Service
-	tree      *region.Killable // nil outside tests
-	snapshots *backup.Source   // nil for a store in memory
+	tree      *region.Killable  // nil outside tests
+	snapshots *backup.Source    // nil for a store in memory
+	uploader  *archive.Uploader // nil without backupTo
 	killed    atomic.Bool
 	standby   atomic.Bool // it only ends; a demotion opens a new Broker
 	services  []service
@@ -218,7 +223,7 @@ func New(opts Options) (*Broker, error) {
 	if opts.Member == nil {
 		opts.Member = replica.Lone(opts.Config)
 	}
-	b := &Broker{opts: opts}
+	b := &Broker{opts: opts, configured: opts.Config}
 	b.standby.Store(opts.Standby)
 	b.virtual, _ = opts.Clock.(*clock.Virtual)
 	b.files = inventory.Read(b.inventoryTree(region.OS{Root: opts.Config.StorePathRootDir}), opts.Log)
@@ -246,6 +251,11 @@ func (b *Broker) openStore() (err error) {
 	keep, err := retention(c)
 	if err != nil {
 		return err
+	}
+	if b.opts.Memory == nil && !b.opts.restoring {
+		if err := archive.Admit(c.StorePathRootDir); err != nil {
+			return fmt.Errorf("broker: %w", err)
+		}
 	}
 	if err := b.installSeed(); err != nil {
 		return err

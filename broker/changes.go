@@ -36,7 +36,7 @@ func (b *Broker) openChanges() error {
 	b.changes.seals.Group = o.Config.BrokerName
 	b.changes.Service = changes.New(changes.Options{
 		Store: b.store, Alone: func() bool { return b.changes.alone() }, TimeoutMs: b.sendTimeoutMs, Snapshot: b.snapshotTables,
-		Size: func() int { return b.topics.Len() + b.groups.Len() }, Unsaved: &b.changes.unsaved,
+		Size: func() int { return b.topics.Len() + b.groups.Len() }, Unsaved: &b.changes.unsaved, BackedUp: o.Config.BackupTo != "",
 		Put: func(rec *message.Record, done store.Completion) (store.PutResult, bool, error) {
 			return b.appender.Put(rec, appender.FromScheduler, done)
 		},

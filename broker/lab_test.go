@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/auth/users"
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/difference"
@@ -47,6 +48,7 @@ const startMs = 1_900_000_000_000
 type lab struct {
 	t         rig.Reporter
 	disk      *region.Memory // nil: the directory in config
+	newDir    func() string  // for a restored store
 	clock     *clock.Virtual
 	broker    *broker.Broker
 	config    *config.Config
@@ -120,11 +122,15 @@ func (l *lab) assemble(at int64) {
 	if l.faults != nil {
 		before = append(before, l.faults.Before)
 	}
+	var member *replica.Member
+	if l.config.BackupTo != "" { // a restore raises the generation
+		member = rig.Made(replica.New(replica.Options{Config: l.config, FS: region.OS{Root: l.config.StorePathRootDir}, Log: l.log}))
+	}
 	l.broker = rig.Made(broker.New(broker.Options{
 		Config: l.config, Memory: l.disk, StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"), Clock: messages, WireClock: wire,
 		Log: l.log, Metrics: l.metrics, Health: l.health, Differences: differences, Standby: l.standby, Users: l.users,
 		BuiltInRoute: func(string) remoting.TopicRouteData { return *cmp.Or(l.route.Load(), new(remoting.TopicRouteData)) },
-		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before,
+		ExpireFiles:  l.expires, Secret: "secret", Faults: l.faults, Before: before, Member: member,
 	}.WithSmallJournal()))
 	if l.grouped {
 		l.broker.JoinGroup()

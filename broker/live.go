@@ -112,7 +112,9 @@ func (b *Broker) flag(read func(c *config.Config) bool) func() bool {
 func maxDelayMs(c *config.Config) int64 { return c.TimerMaxDelaySec * 1000 }
 
 // keepsFiles reports whether retention is off: a virtual clock would expire files within moments.
-func (b *Broker) keepsFiles() bool { return b.virtual != nil && !b.opts.ExpireFiles }
+func (b *Broker) keepsFiles() bool {
+	return b.opts.keepFiles || (b.virtual != nil && !b.opts.ExpireFiles)
+}
 
 func pullSettings(c *config.Config) processor.PullSettings {
 	return processor.PullSettings{

@@ -61,7 +61,7 @@ func (b *Broker) assembleServices() error {
 		b.assembleSpace, b.assembleReserve, b.assembleHistory,
 		// A new service goes above, because the scan and the constructors below use the earlier rows.
 		b.assembleChanges, b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
-		b.assembleCold,
+		b.assembleCold, b.assembleBackup,
 	} {
 		if err := assemble(); err != nil {
 			return err
@@ -74,7 +74,7 @@ func (b *Broker) assembleServices() error {
 // is appended, due messages need the topics that sync adopts, and jobs and cluster need all other services.
 var promotionOrder = []string{
 	"reads", "lightOffsets", "changes", "deletions", "sync", "offsets", "dedup", "expiry", "park", "schedule", "pop", "lite", "transactions",
-	"seed", "reserve", "timers", "jobs", "lanes", "cluster", "pace",
+	"seed", "reserve", "timers", "jobs", "lanes", "cluster", "pace", "backup",
 }
 
 // add appends a row to the table.

@@ -73,7 +73,7 @@ var samples = []sample{
 // keepNoMessages are the services that need no sample.
 var keepNoMessages = []string{
 	"store", "changes", "stats", "topics", "deletions", "offsets", "locks", "clients", "polls", "static", "sweeps", "census", "jobs", "seed",
-	"watchdog", "scrub", "sync", "inflight", "time", "finder", "cold", "pace", "quota", "reads",
+	"watchdog", "scrub", "sync", "inflight", "time", "finder", "cold", "pace", "quota", "reads", "backup",
 	"reserve",      // reserve_test.go takes its rules through the events
 	"space",        // space_test.go takes its counts through the events
 	"history",      // history_test.go takes it through the events
@@ -87,15 +87,17 @@ var keepNoMessages = []string{
 
 // events happen while a sample waits.
 var events = map[string]func(*trial){
-	"nothing":              func(*trial) {},
-	"restart":              func(r *trial) { r.restart() },
-	"kill":                 func(r *trial) { r.kill() },
-	"promotion":            func(r *trial) { r.pair.sync(); r.lab = r.pair.failover() },
-	"promotion and back":   func(r *trial) { r.pair.sync(); r.pair.failover(); r.pair.sync(); r.lab = r.pair.failover() },
-	"backup and restore":   (*trial).restoreBackup,
-	"retention":            func(r *trial) { r.fillLog(); r.expire(r.lab) },
-	"retention and a kill": func(r *trial) { r.fillLog(); r.expire(r.lab); r.kill() },
-	"retention on a slave": func(r *trial) { r.fillLog(); r.pair.sync(); r.expire(r.pair.slave); r.lab = r.pair.failover() },
+	"nothing":                    func(*trial) {},
+	"restart":                    func(r *trial) { r.restart() },
+	"kill":                       func(r *trial) { r.kill() },
+	"promotion":                  func(r *trial) { r.pair.sync(); r.lab = r.pair.failover() },
+	"promotion and back":         func(r *trial) { r.pair.sync(); r.pair.failover(); r.pair.sync(); r.lab = r.pair.failover() },
+	"backup and restore":         (*trial).restoreBackup,
+	"restore from a bucket":      func(r *trial) { r.syncBackup(); r.restoreFromBucket(0) },
+	"restore of an earlier time": (*trial).restoreBeforeAMistake,
+	"retention":                  func(r *trial) { r.fillLog(); r.expire(r.lab) },
+	"retention and a kill":       func(r *trial) { r.fillLog(); r.expire(r.lab); r.kill() },
+	"retention on a slave":       func(r *trial) { r.fillLog(); r.pair.sync(); r.expire(r.pair.slave); r.lab = r.pair.failover() },
 }
 
 // Every kind of waiting message survives every event, and is not a millisecond early or late. The same event after the
@@ -257,12 +259,26 @@ func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
 			var trials sync.WaitGroup
 			for name, event := range events {
 				trials.Go(func() {
-					t.Run(name, func(t *testing.T) { run(newTrial(t, s, name == "backup and restore"), event) })
+					t.Run(name, func(t *testing.T) { run(newTrialFor(t, s, name), event) })
 				})
 			}
 			trials.Wait()
 		})
 	}
+}
+
+// newTrialFor gives the master the disk and the bucket that an event needs.
+func newTrialFor(t *testing.T, s sample, event string) *trial {
+	if !strings.HasPrefix(event, "restore ") {
+		return newTrial(t, s, event == "backup and restore")
+	}
+	r := &trial{lab: newBackedUpLab(t), pair: &pair{t: t}, sample: s}
+	r.config.TransactionTimeOut, r.config.TransactionCheckMax = time.Minute.Milliseconds(), 1000
+	r.openUntilTheEnd()
+	r.syncBackup() // all that follows comes from the segments
+	r.setQueues("T", 1, 1)
+	r.producer = r.produce("P")
+	return r
 }
 
 func newTrial(t *testing.T, s sample, onDisk bool) *trial {
@@ -393,6 +409,16 @@ func (r *trial) restoreBackup() {
 	r.close()
 	r.config.StorePathRootDir = filepath.Join(dir, "store")
 	r.open(0)
+}
+
+// restoreBeforeAMistake deletes the sample's topic, and goes on with the state before that.
+func (r *trial) restoreBeforeAMistake() {
+	r.syncBackup()
+	before := r.broker.NowMillis()
+	r.clock.Set(before + 1)
+	r.removeTopic("T")
+	r.syncBackup()
+	r.restoreFromBucket(before)
 }
 
 // fillLog writes other messages until the log has a second file.

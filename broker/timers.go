@@ -33,7 +33,7 @@ func (b *Broker) assembleTimers() (err error) {
 		pin:    b.oldestOfTimers,
 		delays: b.timer, recheck: b.timer.Recheck, follow: b.followTimers,
 		parts: []slavesync.Part{{
-			Name: "timers", Progress: true, Code: remoting.GetTimerCheckPoint,
+			Name: "timers", Progress: true, Drifts: true, Code: remoting.GetTimerCheckPoint,
 			Export: func() ([]byte, error) { return json.Marshal(b.timer.Position()) },
 			Import: b.importTimers(timer.DecodePosition), ImportRocketMQ: b.importTimers(timer.RocketMQPosition),
 		}},

@@ -66,6 +66,9 @@ type Part struct {
 	Code           int32                   // the request that RocketMQ answers with the part, or 0
 	ImportRocketMQ func(body []byte) error // nil: Import
 
+	// Drifts marks a part that changes with the time alone, which is no reason for a backup to upload it.
+	Drifts bool
+
 	kinds []string // the logged changes that an import overwrites
 }
 

@@ -68,9 +68,14 @@ func (s *Server) serve(ex *remoting.Exchange) (err error) {
 			continue
 		}
 		if stamp, wanted := req.Stamps[p.Name]; wanted && p.Export != nil {
-			if a.Parts[p.Name], err = s.export(p, stamp); err != nil {
+			c, err := s.export(p, stamp)
+			if err == nil {
+				err = c.pack()
+			}
+			if err != nil {
 				return fmt.Errorf("export %s: %w", p.Name, err)
 			}
+			a.Parts[p.Name] = c
 		}
 	}
 	a.LogEnd = s.state.Store.MaxCommitLogOffset()
@@ -110,8 +115,7 @@ func (s *Server) export(p *Part, known string) (content, error) {
 	if c.Stamp == known {
 		c.Body = nil
 	}
-	err = c.pack()
-	return c, err
+	return c, nil
 }
 
 // ConsumerOffsets answers GET_ALL_CONSUMER_OFFSET (43). A RocketMQ slave learns nothing about messages in flight, so

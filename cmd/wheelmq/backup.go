@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"os"
 	"path/filepath"
 	"strings"
 
@@ -27,11 +26,15 @@ type backupResult struct {
 	Damaged int `json:"damaged,omitempty"`
 }
 
-func (r backupResult) print(cmd *cobra.Command, done string) error {
-	if r.Damaged > 0 {
+func warnOfDamage(cmd *cobra.Command, records int) {
+	if records > 0 {
 		cmd.PrintErrf("wheelmq: warning: the backup holds %s, which a restored store withholds; see wheelmq scrub\n",
-			plural.Count(r.Damaged, "damaged record"))
+			plural.Count(records, "damaged record"))
 	}
+}
+
+func (r backupResult) print(cmd *cobra.Command, done string) error {
+	warnOfDamage(cmd, r.Damaged)
 	return printResult(cmd, r, func(out *table) {
 		if r.Broker != "" {
 			out.row("broker:", r.Broker)
@@ -61,7 +64,7 @@ func withBackup(
 func backupCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "backup DIR", Short: "Copy the store of a running server", Args: cobra.ExactArgs(1),
-		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the log files that DIR has,\n" +
+		Long: "Copy the store of a running server into DIR. A later backup into the same DIR skips the unchanged files that DIR has,\n" +
 			"and replaces the earlier backup only when it is complete.\n" +
 			"With -n and several broker groups, copy each master into DIR/NAME. Over HTTP, copy the one server that is asked.\n\n" +
 			"Exit codes: 0 done, 5 a broker refused (with -n), 6 no server answers, 9 a broker group was left out, 1 anything else.",
@@ -162,44 +165,4 @@ func printBackups(cmd *cobra.Command, results []backupResult) error {
 		errs = append(errs, r.print(cmd, "saved"))
 	}
 	return errors.Join(errs...)
-}
-
-func restoreCommand() *cobra.Command {
-	cmd := &cobra.Command{
-		Use: "restore DIR", Short: "Turn a backup into a store directory", Args: cobra.ExactArgs(1),
-		Example: "  wheelmq restore /backups/mq --to /var/lib/wheelmq\n  wheelmq restore /backups/mq --check",
-	}
-	to := cmd.Flags().String("to", "", "the store directory, new or empty")
-	only := cmd.Flags().Bool("check", false, "only verify the checksums")
-	cmd.Flags().Bool("json", false, "print JSON")
-	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if *only == (*to != "") {
-			return errors.New("want either --to STORE or --check")
-		}
-		done, use := "restored", func(dir *backup.Dir) error { return dir.Restore(*to) }
-		if *only {
-			done, use = "verified", (*backup.Dir).Verify
-		}
-		result, err := withBackup(cmd, args[0], openBackup, use)
-		if err != nil {
-			return err
-		}
-		return result.print(cmd, done)
-	}
-	return cmd
-}
-
-// openBackup is backup.Open, which names the backups below a directory that is none itself.
-func openBackup(path string) (*backup.Dir, error) {
-	entries, _ := os.ReadDir(path) // Open reports a directory that cannot be read
-	var below []string
-	for _, entry := range entries {
-		if dir := filepath.Join(path, entry.Name()); backup.Finished(dir) {
-			below = append(below, dir)
-		}
-	}
-	if len(below) == 0 || backup.Finished(path) {
-		return backup.Open(path)
-	}
-	return nil, fmt.Errorf("%s holds a backup per broker group; name one at a time: %s", path, strings.Join(below, ", "))
 }

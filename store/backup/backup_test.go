@@ -147,7 +147,7 @@ func TestRestore_Refusals(t *testing.T) {
 	to := t.TempDir()
 	l.fails(l.dir.Verify(), "damaged")
 	l.fails(l.dir.Restore(to), firstLog)
-	l.check(makeEmpty(to))
+	l.check(MakeEmpty(to))
 }
 
 func TestRestore_IntoAVolumeForTheLog_WithoutStrayFiles(t *testing.T) {

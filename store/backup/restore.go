@@ -33,7 +33,7 @@ func (d *Dir) verify(f file) error {
 
 // Restore writes the store into a missing or empty directory.
 func (d *Dir) Restore(to string) (err error) {
-	if err := makeEmpty(to); err != nil {
+	if err := MakeEmpty(to); err != nil {
 		return err
 	}
 	staging := filepath.Join(to, stagingDir)
@@ -97,8 +97,8 @@ func (d *Dir) read(f file, consume func(io.Reader) (string, error)) error {
 	return err
 }
 
-// makeEmpty creates a directory or checks that it holds only empty directories, such as a volume for the log.
-func makeEmpty(dir string) error {
+// MakeEmpty creates a directory or checks that it holds only empty directories, such as a volume for the log.
+func MakeEmpty(dir string) error {
 	if err := os.MkdirAll(dir, dirMode); err != nil {
 		return err
 	}

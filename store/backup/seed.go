@@ -145,7 +145,7 @@ func installSeed(root string, rename func(from, to string) error) (installed boo
 			return false, fmt.Errorf("install %s: %w", f.Name, err)
 		}
 	}
-	if err := syncStore(root); err != nil {
+	if err := SyncStore(root); err != nil {
 		return false, err
 	}
 	// The mark goes first and durably: a leftover file must not be installed over a store that has run since.
@@ -177,7 +177,7 @@ func clearForSeed(root string, rename func(from, to string) error) error {
 			err = errors.Join(err, os.RemoveAll(filepath.Join(root, name)))
 		}
 	}
-	if err := errors.Join(err, syncStore(root)); err != nil {
+	if err := errors.Join(err, SyncStore(root)); err != nil {
 		return err
 	}
 	if err := rename(filepath.Join(root, seedReady), filepath.Join(root, seedCleared)); err != nil {
@@ -202,8 +202,8 @@ func move(f *liveFile, to string, rename func(from, to string) error) error {
 	return err
 }
 
-// syncStore syncs the file systems that a store may span.
-func syncStore(root string) (err error) {
+// SyncStore syncs the file systems that a store may span.
+func SyncStore(root string) (err error) {
 	for _, dir := range []string{"", store.CommitLogDir, store.ConsumeQueueDir, store.IndexDir} {
 		if _, missing := os.Stat(filepath.Join(root, dir)); missing == nil {
 			err = errors.Join(err, region.OS{Root: filepath.Join(root, dir)}.SyncAll())

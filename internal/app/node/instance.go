@@ -119,7 +119,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	i.assembleOperations()
 	i.assembleAPIs()
 	i.stopKernelLog = kernel.LogTo(i.log)
-	if err := i.start(); err != nil {
+	if err := i.start(ctx); err != nil {
 		return nil, errors.Join(err, i.Close(context.WithoutCancel(ctx)))
 	}
 	i.access.LogExposure()
@@ -127,7 +127,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	return i, nil
 }
 
-func (i *Instance) start() error {
+func (i *Instance) start(ctx context.Context) error {
 	if err := i.ports.choose(&i.cfg); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (i *Instance) start() error {
 			return err
 		}
 	}
-	if err := i.startNode(); err != nil || early {
+	if err := i.startNode(ctx); err != nil || early {
 		return err
 	}
 	return i.listen()

@@ -69,8 +69,11 @@ type node struct {
 }
 
 // start starts the configured parts. When it returns, every port accepts and the broker has a route.
-func (n *node) start() error {
+func (n *node) start(ctx context.Context) error {
 	n.scope = newScope()
+	if err := n.prepareStore(ctx); err != nil {
+		return err
+	}
 	n.notices.Log = n.log
 	n.metrics.MustRegister(processCollectors()...)
 	n.metrics.MustRegister(n.budget.Collectors()...)

@@ -34,7 +34,7 @@ func (i *Instance) detach(why error) *node {
 }
 
 // startNode starts a node on the current store.
-func (i *Instance) startNode() error {
+func (i *Instance) startNode(ctx context.Context) error {
 	i.mu.Lock()
 	n := &node{
 		cfg: &i.cfg, ports: &i.ports, log: i.log, memory: i.memory, differences: i.differences, faults: i.faults,
@@ -44,7 +44,7 @@ func (i *Instance) startNode() error {
 	}
 	i.starting = n
 	i.mu.Unlock()
-	if err := n.start(); err != nil {
+	if err := n.start(ctx); err != nil {
 		err = errors.Join(err, n.close(context.Background()))
 		i.detach(err)
 		return err
@@ -63,14 +63,14 @@ func (i *Instance) startNode() error {
 
 // replace stops the running node with end and starts a new one, even if end fails. After a failed start, end receives
 // an empty node.
-func (i *Instance) replace(why string, end func(*node) error) error {
+func (i *Instance) replace(ctx context.Context, why string, end func(*node) error) error {
 	i.restartMu.Lock()
 	defer i.restartMu.Unlock()
 	n := i.detach(errors.New(why))
 	if n == nil {
 		n = new(node)
 	}
-	return errors.Join(end(n), i.startNode())
+	return errors.Join(end(n), i.startNode(ctx))
 }
 
 // closeNode closes n. A store that an injected fault broke is not an error.
@@ -85,12 +85,12 @@ func (i *Instance) closeNode(ctx context.Context, n *node) error {
 
 // Restart stops the server as SIGTERM would and starts it again on the same ports and store.
 func (i *Instance) Restart(ctx context.Context) error {
-	return i.replace("restarting", func(n *node) error { return i.closeNode(ctx, n) })
+	return i.replace(ctx, "restarting", func(n *node) error { return i.closeNode(ctx, n) })
 }
 
 // Kill simulates a crash and starts the server again on the same ports.
 func (i *Instance) Kill(ctx context.Context) error {
-	return i.replace("killed", func(n *node) error {
+	return i.replace(ctx, "killed", func(n *node) error {
 		n.abortConnections()
 		if !i.inMemory() {
 			if b := n.slot.last(); b != nil {
@@ -144,7 +144,7 @@ func (i *Instance) Reset(ctx context.Context) error {
 	if !i.inMemory() {
 		return fmt.Errorf("reset: %w", errNotInMemory)
 	}
-	return i.replace("resetting", func(n *node) error {
+	return i.replace(ctx, "resetting", func(n *node) error {
 		// A fault rule could block the close.
 		i.faults.Clear()
 		err := i.closeNode(ctx, n)
@@ -193,7 +193,7 @@ func (i *Instance) Restore(ctx context.Context, name string) error {
 	if kept == nil {
 		return fmt.Errorf("snapshot %q: %w", name, control.ErrNotFound)
 	}
-	return i.replace("restoring", func(n *node) error {
+	return i.replace(ctx, "restoring", func(n *node) error {
 		err := i.closeNode(ctx, n)
 		i.rewind(n, kept.Crash())
 		return err

@@ -72,6 +72,8 @@ var Files = []File{
 	{"scrub", "config/wheelmqScrub.json", 0, ""},
 	{"history", "history", NoBackup | NoExport, ""},
 	{"seed", "seed", NoBackup, ""},
+	{"backup", "config/wheelmqBackup.json", NoBackup | NoExport, ""},
+	{"backup", "wheelmqRestore.json", NoBackup | NoExport, ""},
 
 	{"server", "config/wheelmqConfig.json", 0, "the settings that were changed at run time are gone"},
 	{"server", "config/wheelmqClock.json", 0, "pending delays have moved if the wall clock was ever stepped"},

@@ -14,8 +14,8 @@ type tableCopy struct {
 	Kinds     map[string]rows `json:"kinds"`
 }
 
-// Logs reports whether slaves get the changes from the log.
-func (s *Service) Logs() bool { return !s.opts.Alone() }
+// Logs reports whether slaves or a backup get the changes from the log.
+func (s *Service) Logs() bool { return s.opts.BackedUp || !s.opts.Alone() }
 
 // Version changes when slaves need another copy.
 func (s *Service) Version() int64 { return s.unlogged.Load() }

@@ -21,6 +21,6 @@
 // start loads the snapshots and applies both records. A slave that has applied both, and then gets a copy taken at 1,300,
 // keeps the second topic although the copy lacks it.
 //
-// A broker without replicas logs the changes of large tables. While the snapshots are up to date, such a broker writes a
+// A broker without replicas and backup logs the changes of large tables. While the snapshots are up to date, such a broker writes a
 // small table's file at once and logs nothing.
 package changes

@@ -22,6 +22,8 @@ type Options struct {
 	Put func(*message.Record, store.Completion) (res store.PutResult, pending bool, err error)
 	// Alone reports whether the broker has no replicas.
 	Alone func() bool
+	// BackedUp makes a broker without replicas log all changes too, because its backup is a copy of the log.
+	BackedUp bool
 	// TimeoutMs returns how long a send waits for the disk and the replicas.
 	TimeoutMs func() int64
 	// Snapshot writes the files of the large tables, and last the log offset that the files cover.
@@ -84,7 +86,7 @@ func (s *Service) Start() {
 	s.applyLeft()
 	s.mu.Lock()
 	s.running = true
-	if !s.marked && (s.standby || !s.opts.Alone() || s.opts.Size() > smallTable) {
+	if !s.marked && (s.standby || s.Logs() || s.opts.Size() > smallTable) {
 		s.edits++ // the first records need a snapshot to begin at
 	}
 	s.mu.Unlock()

@@ -43,7 +43,7 @@ func (s *Service) take(size int, changes []change.Made) (save bool) {
 	case s.standby:
 		s.edited()
 		return false
-	case size <= smallTable && s.saved == s.edits && s.opts.Alone():
+	case size <= smallTable && s.saved == s.edits && !s.Logs():
 		return true // no older record can overwrite the file at a start
 	}
 	return !s.append(changes) || !s.marked
@@ -53,7 +53,7 @@ func (s *Service) take(size int, changes []change.Made) (save bool) {
 func (s *Service) Share(c change.Made) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.running && !s.standby && !s.opts.Alone() {
+	if s.running && !s.standby && s.Logs() {
 		s.append([]change.Made{c})
 	}
 }

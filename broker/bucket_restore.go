@@ -1,0 +1,109 @@
+package broker
+
+import (
+	"errors"
+	"fmt"
+	"path/filepath"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/sirupsen/logrus"
+
+	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/auth/users"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// NewRestore returns a restore of an archive's latest state into a directory.
+func NewRestore(from *archive.Archive, dir string, log logrus.FieldLogger) archive.Restore {
+	return archive.Restore{Archive: from, Dir: dir, Log: log, Open: func(dir string, origin archive.Origin, expires bool) (archive.Replica, error) {
+		return openRestoring(dir, origin, expires, errorsOnly(log))
+	}}
+}
+
+// errorsOnly returns a log without the warnings of a recovery, which each snapshot causes.
+func errorsOnly(log logrus.FieldLogger) logrus.FieldLogger {
+	shared := log.WithFields(nil).Logger
+	return &logrus.Logger{Out: shared.Out, Formatter: shared.Formatter, Hooks: shared.Hooks, Level: min(shared.GetLevel(), logrus.ErrorLevel)}
+}
+
+// restoring implements archive.Replica.
+type restoring struct {
+	broker   *Broker
+	timeline *clock.Timeline // nil with a virtual clock
+	users    *users.Directory
+}
+
+func openRestoring(dir string, origin archive.Origin, expires bool, log logrus.FieldLogger) (_ *restoring, err error) {
+	c := config.Default()
+	for key, value := range origin.Settings {
+		if _, err := c.SetFrom("the backup", key, value); err != nil {
+			return nil, fmt.Errorf("broker: the master's settings: %w", err)
+		}
+	}
+	c.StorePathRootDir, c.BackupTo = dir, ""
+	opts := Options{
+		Config: c, Clock: clock.NewVirtual(0), WireClock: clock.Real{}, StoreHost: noHost, Log: log, Standby: true,
+		Metrics: prometheus.NewRegistry(), Health: health.NewRegistry(), restoring: true, keepFiles: !expires,
+	}
+	if opts.Differences, err = difference.NewSet(c.Profile); err != nil {
+		return nil, err
+	}
+	r := new(restoring)
+	if !origin.Virtual {
+		r.timeline = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, "config", "wheelmqClock.json"), Log: log})
+		opts.Clock = r.timeline
+	}
+	if r.users, err = users.Open(region.OS{Root: dir}, func(*auth.Accounts) {}); err != nil {
+		return nil, fmt.Errorf("broker: %w", err)
+	}
+	if r.broker, err = New(opts); err != nil {
+		return nil, err
+	}
+	if r.timeline != nil {
+		r.timeline.NotBefore(r.broker.LastTimestamp())
+		r.timeline.Start()
+	}
+	if err := r.broker.Start(); err != nil {
+		return nil, errors.Join(err, r.Close())
+	}
+	return r, nil
+}
+
+func (r *restoring) Store() *store.Store { return r.broker.store }
+
+func (r *restoring) Apply(part archive.Part) error {
+	return r.broker.syncClient.Apply(part, usersPart(func() *users.Directory { return r.users }))
+}
+
+func (r *restoring) ChangeMaster() { r.broker.changes.Uncover() }
+
+// stepMs is the difference from which the message clock is set to the master's.
+const stepMs = 100
+
+func (r *restoring) SetTime(wallMs, wallOffsetMs int64) {
+	if r.timeline == nil {
+		r.broker.virtual.Set(max(wallMs, r.broker.virtual.NowMillis()))
+	} else if off := clock.WallOffsetMillis(r.timeline) - wallOffsetMs; off > stepMs || off < -stepMs {
+		_ = r.timeline.Follow(func() (int64, error) { return r.timeline.NowNanos() + off*int64(time.Millisecond), nil }) // only the read can fail
+	}
+}
+
+func (r *restoring) Save() error {
+	r.broker.changes.CatchUp()
+	return r.broker.Save()
+}
+
+func (r *restoring) Close() error {
+	err := r.broker.Close()
+	if r.timeline != nil {
+		err = errors.Join(err, r.timeline.Close())
+	}
+	return err
+}

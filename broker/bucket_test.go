@@ -1,0 +1,48 @@
+package broker_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// newBackedUpLab returns a lab with its store and its bucket in directories.
+func newBackedUpLab(t *testing.T) *lab {
+	l := newLab(t)
+	l.disk, l.newDir = nil, t.TempDir
+	c := l.config
+	c.StorePathRootDir, c.BackupTo = t.TempDir(), "file://"+t.TempDir()
+	c.DiskSpaceWarningLevelRatio, c.FlushIntervalCommitLog = 100, 5
+	c.MaxMessageSize, c.MappedFileSizeCommitLog, c.MappedFileSizeConsumeQueue = 32<<10, 256<<10, 2000
+	return l
+}
+
+func (l *lab) syncBackup() {
+	l.t.Helper()
+	ctx, cancel := await.Context()
+	defer cancel()
+	require.NoError(l.t, l.broker.SyncBackup(ctx))
+}
+
+// restoreFromBucket stops the broker, and goes on with a new store in the state of a time, or the latest for 0.
+func (l *lab) restoreFromBucket(atMs int64) {
+	l.t.Helper()
+	dir := l.newDir()
+	restore := broker.NewRestore(rig.Made(archive.Open(l.config)), dir, l.log)
+	restore.AtMs = atMs
+	rig.Made(restore.Run(context.Background()))
+	l.close()
+	l.config.StorePathRootDir = dir
+	start := archive.Start{Restore: restore, Step: func(string) {}, Raise: func(generation int64) error {
+		return replica.RaiseGeneration(region.OS{Root: dir}, generation)
+	}}
+	require.NoError(l.t, start.Prepare(context.Background()))
+	l.open(0)
+}

@@ -1,0 +1,51 @@
+package slavesync
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+)
+
+// In a backup a part rests a second for every restBytes of its size, which are about 20 kB when compressed.
+const restBytes, maxRestMs = 100_000, 10_000
+
+// Feed returns the source of a backup's rounds: what a slave would get, and more parts. The master must log its changes.
+func (s *Server) Feed(more ...Part) func(all bool) (archive.Round, error) {
+	parts := slices.DeleteFunc(append(s.state.parts(), more...), func(p Part) bool { return p.logged() || p.Export == nil })
+	stamps, restsUntil := make([]string, len(parts)), make([]int64, len(parts))
+	return func(all bool) (archive.Round, error) {
+		r, settled, now := archive.Round{Idle: true}, s.state.Changes.Settled(), s.wireClock.NowMillis()
+		for i := range parts {
+			p := &parts[i]
+			if all || p.Drifts {
+				stamps[i] = ""
+			} else if now < restsUntil[i] {
+				continue
+			}
+			c, err := s.export(p, stamps[i])
+			if err != nil {
+				return r, fmt.Errorf("export %s: %w", p.Name, err)
+			}
+			stamps[i], restsUntil[i] = c.Stamp, now+min(int64(c.Cost/restBytes)*1000, maxRestMs)
+			if c.Body != nil {
+				r.Parts = append(r.Parts, archive.Part{Name: p.Name, Settled: settled, Body: c.Body})
+				r.Idle = r.Idle && p.Drifts
+			}
+		}
+		r.LogEnd = s.state.Store.MaxCommitLogOffset()
+		return r, nil
+	}
+}
+
+// Apply imports a part of a backup into a replica that has the log of the part's round. It skips a part that the log has
+// overtaken, or that only a later release knows.
+func (c *Client) Apply(part archive.Part, more ...Part) error {
+	for _, p := range append(c.opts.parts(), more...) {
+		if p.Name == part.Name {
+			_, err := c.opts.replace(part.Settled, p.kinds, func() error { return p.Import(part.Body) })
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,222 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/bucket"
+)
+
+// Origin is what a restore must know to open the store of a writer.
+type Origin struct {
+	Settings map[string]string `json:"settings"` // the configured keys, without secrets and paths
+	Virtual  bool              `json:"virtualClock,omitempty"`
+}
+
+// A link makes a writer a part of the backup.
+type link struct {
+	Writer     writerName `json:"writer"`
+	Owner      string     `json:"owner"` // see state.Owner
+	TimeMs     int64      `json:"timeMs"`
+	SilenceMs  int64      `json:"silenceMs"` // the writer is gone if it has put nothing for so long
+	StoreEpoch uint64     `json:"storeEpoch,string"`
+	RoleEpoch  int64      `json:"roleEpoch"`
+	Origin
+	Start  position `json:"start"`            // where its first segment begins
+	Before []step   `json:"before,omitempty"` // its ancestors, the oldest first
+}
+
+// A step is what the descendants of a writer use of it.
+type step struct {
+	Writer   writerName `json:"writer"`
+	Segments int64      `json:"segments"`
+	LogEnd   int64      `json:"logEnd"` // below this offset its log is theirs
+	TimeMs   int64      `json:"timeMs"` // of its last segment
+	// Cut means that the successor's segments do not continue these, so that a restore needs a later snapshot.
+	Cut bool `json:"cut,omitempty"`
+}
+
+// lineage returns the ancestors and the writer itself.
+func (l *link) lineage() []step {
+	return append(slices.Clone(l.Before), step{Writer: l.Writer, Segments: math.MaxInt64, LogEnd: math.MaxInt64})
+}
+
+// path returns the end of the lineage through which the segments continue.
+func (l *link) path() []step {
+	steps := l.lineage()
+	for i, s := range slices.Backward(steps) {
+		if s.Cut {
+			return steps[i+1:]
+		}
+	}
+	return steps
+}
+
+// from returns the steps from that of a writer on, or nil.
+func from(steps []step, w writerName) []step {
+	if i := slices.IndexFunc(steps, func(s step) bool { return s.Writer == w }); i >= 0 {
+		return steps[i:]
+	}
+	return nil
+}
+
+// A catalog is the linked writers and the snapshots of an archive at one time.
+type catalog struct {
+	*Archive
+	links     []writerName // lowest first
+	snapshots []snapshot   // by writer, then by segment
+}
+
+func (a *Archive) catalog(ctx context.Context) (c *catalog, err error) {
+	c = &catalog{Archive: a}
+	if c.links, err = a.writers(ctx, linksDir); err != nil {
+		return nil, err
+	}
+	objects, err := a.list(ctx, snapshotsDir, "")
+	for _, o := range objects {
+		c.snapshots = append(c.snapshots, o.snapshot())
+	}
+	return c, err
+}
+
+func (a *Archive) link(ctx context.Context, w writerName) (*link, error) {
+	l, name := new(link), nameOf(linksDir, w)
+	if err := a.getJSON(ctx, name, l); err != nil {
+		return nil, err
+	}
+	if l.Writer != w || slices.ContainsFunc(l.Before, func(s step) bool { return !writerPattern.MatchString(string(s.Writer)) }) {
+		return nil, fmt.Errorf("%w: %s names an invalid writer", ErrDamaged, name)
+	}
+	return l, nil
+}
+
+// head returns the highest link, or nil.
+func (c *catalog) head(ctx context.Context) (*link, error) {
+	if len(c.links) == 0 {
+		return nil, nil
+	}
+	return c.link(ctx, c.links[len(c.links)-1])
+}
+
+// snapshotsOf returns the snapshots from which the segments lead to a writer, the oldest first.
+func (c *catalog) snapshotsOf(l *link) (usable []snapshot) {
+	path := l.path()
+	for _, s := range c.snapshots {
+		if steps := from(path, s.writer); steps != nil && s.through < steps[0].Segments {
+			usable = append(usable, s)
+		}
+	}
+	return usable
+}
+
+// ErrNoState is wrapped if the bucket has nothing to restore for a time.
+var ErrNoState = errors.New("the bucket has no state to restore")
+
+// latest is the time of the newest state.
+const latest = math.MaxInt64
+
+// choose returns the last writer that had begun at a time and can be restored, and its snapshots up to that time.
+func (c *catalog) choose(ctx context.Context, atMs int64) (*link, []snapshot, error) {
+	for _, w := range slices.Backward(c.links) {
+		l, err := c.link(ctx, w)
+		if err != nil {
+			return nil, nil, err
+		}
+		usable := slices.DeleteFunc(c.snapshotsOf(l), func(s snapshot) bool { return s.timeMs > atMs })
+		if l.TimeMs <= atMs && len(usable) > 0 {
+			return l, usable, nil
+		}
+	}
+	if len(c.snapshots) == 0 || atMs == latest {
+		return nil, nil, fmt.Errorf("%w: no snapshot of %s is complete", ErrNoState, c.Broker)
+	}
+	return nil, nil, fmt.Errorf("%w for %s: the earliest is that of %s", ErrNoState, timeText(atMs), timeText(c.snapshots[0].timeMs))
+}
+
+// segments lists the segments of a step from a number up to the first gap. If that gap is a loss, the error says so, and
+// the list is valid nevertheless.
+func (a *Archive) segments(ctx context.Context, s step, first int64) (run []bucket.Object, err error) {
+	after := nameOf(segmentsDir, s.Writer)
+	if first > 0 {
+		after = nameOf(segmentsDir, s.Writer, first-1)
+	}
+	var listed []object
+	if err := retry(ctx, func() (err error) {
+		listed, err = a.list(ctx, segmentsDir, after)
+		return err
+	}); err != nil {
+		return nil, err
+	}
+	listed = slices.DeleteFunc(listed, func(o object) bool { return o.writer != s.Writer || o.numbers[0] >= s.Segments })
+	for len(run) < len(listed) && listed[len(run)].numbers[0] == first+int64(len(run)) {
+		run = append(run, listed[len(run)].Object)
+	}
+	gap := first + int64(len(run))
+	lost := s.Segments != math.MaxInt64 && gap < s.Segments
+	if !lost && len(run) < len(listed) {
+		// Segments arrive out of order, so only a later segment knows whether the bucket has had this one.
+		last, err := a.getSegment(ctx, listed[len(listed)-1].Name)
+		if err != nil {
+			return run, err
+		}
+		lost = last.Stored > gap
+	}
+	if !lost {
+		return run, nil
+	}
+	// A list is not one moment, and may have passed a segment just before that arrived.
+	name := nameOf(segmentsDir, s.Writer, gap)
+	if _, err := a.get(ctx, name); err != nil {
+		return run, err
+	}
+	rest, err := a.segments(ctx, s, gap+1)
+	return slices.Concat(run, []bucket.Object{{Name: name}}, rest), err
+}
+
+// An ending is how far a writer has come.
+type ending struct {
+	step
+	position position
+	closed   bool
+	idle     bool      // its last segment has no log
+	modified time.Time // of its last segment, by the bucket's clock
+	damage   error     // a segment is lost, so that the other fields are uncertain
+}
+
+// ending reads the segments of a writer since its last snapshot, up to the first gap.
+func (c *catalog) ending(ctx context.Context, l *link) (*ending, error) {
+	first := int64(0)
+	for _, s := range c.snapshots {
+		if s.writer == l.Writer {
+			first = s.from
+		}
+	}
+	run, err := c.segments(ctx, step{Writer: l.Writer, Segments: math.MaxInt64}, first)
+	e := &ending{step: step{Writer: l.Writer, Segments: first + int64(len(run)), TimeMs: l.TimeMs}, position: l.Start}
+	if err == nil && e.Segments > 0 {
+		var last *segment
+		if last, err = c.getSegment(ctx, nameOf(segmentsDir, l.Writer, max(e.Segments-1, first))); err == nil {
+			e.position = last.position
+			e.TimeMs = last.TimeMs
+			e.closed = last.Closed
+			e.idle = last.LogFrom == last.LogEnd
+		}
+	}
+	if len(run) > 0 {
+		e.modified = run[len(run)-1].Modified
+	}
+	e.LogEnd = e.position.LogEnd
+	if errors.Is(err, ErrDamaged) {
+		e.damage, err = err, nil
+	}
+	return e, err
+}
+
+func millis(ms int64) time.Duration { return time.Duration(ms) * time.Millisecond }
+
+// timeText writes a time as --at reads it.
+func timeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01-02T15:04:05.000Z") }

@@ -1,0 +1,216 @@
+package archive
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
+
+// A refusal is why a store must not write to the bucket, with the ways out.
+type refusal struct {
+	why       string
+	outranked int64 // if not 0, a store of this generation has replaced this one
+}
+
+func (r *refusal) Error() string { return r.why }
+
+const newPrefix = "or give backupTo a new prefix"
+
+func refuse(format string, args ...any) *refusal { return &refusal{why: fmt.Sprintf(format, args...)} }
+
+var errBeside = refuse("another server still writes this backup: stop that server, start this one without backupTo, " + newPrefix)
+
+// A claim is what a store would write, given the bucket's state.
+type claim struct {
+	link
+	catalog *catalog
+	top     writerName // the highest claim so far
+}
+
+// examine decides whether this store may continue the backup, and from where. It returns a *refusal if not.
+func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
+	o := u.opts
+	claims, err := o.Archive.writers(ctx, claimsDir)
+	if err != nil {
+		return nil, err
+	}
+	c = new(claim)
+	if c.catalog, err = o.Archive.catalog(ctx); err != nil {
+		return nil, err
+	}
+	c.top = slices.Max(slices.Concat(claims, c.catalog.links, []writerName{""}))
+	if generation := c.top.generation(); generation > o.Role.Generation() {
+		r := refuse("a restored store or another site has replaced this store and writes its backup: "+
+			"empty the store and restore it, start it as a slave, %s", newPrefix)
+		r.outranked = generation
+		return nil, r
+	}
+	c.Writer = c.top.successor(o.Role.Generation())
+	return c, u.continueHead(ctx, c)
+}
+
+// continueHead completes the link of a claim from the bucket's highest link.
+func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
+	o, own := u.opts, u.savedState()
+	c.link = link{
+		Writer: c.Writer, Owner: own.Owner, TimeMs: clock.WallMillis(o.Clock), SilenceMs: max(silenceMs, 3*o.IntervalMs),
+		StoreEpoch: o.Store.Epoch(), RoleEpoch: o.Role.Epoch(), Origin: o.Origin,
+	}
+	if c.Start, err = positionIn(o.Store, safeEnd(o.Store)); err != nil {
+		return err
+	}
+	head, err := c.catalog.head(ctx)
+	if errors.Is(err, errUnreadable) {
+		return refuse("%v: use the key and the release that have written it, %s", err, newPrefix)
+	}
+	if err != nil || head == nil {
+		return err
+	}
+	if r := own.Restored; r != nil && r.Raised && len(r.Before) > 0 && c.Writer.generation() > head.Writer.generation() {
+		return u.linkTo(c, slices.Clone(r.Before), r.Position, true)
+	}
+	end, err := c.catalog.ending(ctx, head)
+	if err != nil {
+		return err
+	}
+	if err := u.mayFollow(ctx, own, head, end); err != nil {
+		return err
+	}
+	if end.damage != nil {
+		o.Log.WithError(end.damage).Error("the backup cannot be continued; a snapshot follows")
+	}
+	return u.linkTo(c, append(head.Before, end.step), end.position, end.damage == nil && head.StoreEpoch == c.StoreEpoch)
+}
+
+// mayFollow returns a *refusal unless this store is that of the last writer, or its successor in a group.
+func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *ending) error {
+	o := u.opts
+	differs, err := end.position.differsFrom(o.Store)
+	if err != nil {
+		return err
+	}
+	// Brokers that began behind a RocketMQ master have epochs of their own.
+	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
+	later := o.Role.Generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
+	switch {
+	case own.Promoted && related && (later || (!differs && o.Role.Epoch() == head.RoleEpoch && own.Owner != head.Owner)):
+		return nil
+	case own.Owner != head.Owner:
+		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
+			"restore that backup into an empty store, %s", newPrefix)
+		if u.restored && related { // two restores have started at once
+			r.outranked = o.Role.Generation() + 1
+		}
+		return r
+	case differs:
+		return refuse("this store is an old copy, and lacks messages that backupTo has: restore the backup into an empty store, %s", newPrefix)
+	case own.Writer > head.Writer, own.Writer == head.Writer && (!end.idle || own.Segments >= end.Segments):
+		return nil
+	}
+	// This is a copy of the writer's directory, or a full disk has refused the state.
+	now, err := o.Archive.now(ctx)
+	if err == nil && !end.silent(head, now) {
+		return errBeside
+	}
+	return err
+}
+
+// linkTo makes a claim continue its ancestors' segments at a position if it can. Otherwise its own begin at the log's end.
+func (u *Uploader) linkTo(c *claim, before []step, at position, continues bool) error {
+	s := u.opts.Store
+	differs, err := at.differsFrom(s)
+	if err != nil {
+		return err
+	}
+	if last := &before[len(before)-1]; continues && !differs && at.LogEnd >= s.MinCommitLogOffset() {
+		c.Start = at
+	} else {
+		last.Cut, last.LogEnd = true, min(last.LogEnd, c.Start.LogEnd)
+	}
+	// An ancestor matters while the bucket may have its snapshots or its log.
+	oldestMs := c.TimeMs - u.opts.KeepMs - graceMs
+	for len(before) > 1 && before[0].TimeMs < oldestMs && len(c.catalog.snapshots) > 0 && before[0].Writer < c.catalog.snapshots[0].writer {
+		before = before[1:]
+	}
+	c.Before = before
+	return nil
+}
+
+var errRival = errors.New("another server claims the backup at the same time")
+
+// claim makes this store the writer; see the package comment.
+func (u *Uploader) claim(ctx context.Context) (*claim, error) {
+	a := u.opts.Archive
+	if u.savedState().Owner == "" {
+		if err := u.editState(func(s *state) { s.Owner = rand.Text() }); err != nil {
+			return nil, err
+		}
+	}
+	c, err := u.examine(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := a.putJSON(ctx, nameOf(claimsDir, c.Writer), c.Owner); err != nil {
+		return nil, err
+	}
+	claims, err := a.writers(ctx, claimsDir)
+	switch {
+	case err != nil:
+		return nil, err
+	case !slices.Contains(claims, c.Writer):
+		return nil, errors.New("the bucket does not list an object that it has taken, so two writers would not notice each other")
+	case slices.Max(claims) != c.Writer:
+		return nil, errRival
+	}
+	// The last linked writer has stopped those below itself.
+	stopped := slices.Max(append(slices.Clone(c.catalog.links), ""))
+	for _, lower := range claims[:len(claims)-1] {
+		if lower >= stopped {
+			if err := a.putJSON(ctx, nameOf(stopsDir, lower), lower); err != nil {
+				return nil, err
+			}
+		}
+	}
+	if c.catalog, err = a.catalog(ctx); err != nil {
+		return nil, err
+	}
+	if err := u.continueHead(ctx, c); err != nil {
+		return nil, err
+	}
+	// A state that cannot be saved only makes the next start ask whether this writer is silent.
+	u.warnUnsaved(u.editState(func(s *state) { s.Writer, s.Segments = c.Writer, 0 }))
+	if err := a.putJSON(ctx, nameOf(linksDir, c.Writer), &c.link); err != nil {
+		return nil, err
+	}
+	u.warnUnsaved(u.editState(func(s *state) { s.Promoted, s.Restored = false, nil }))
+	return c, nil
+}
+
+// silenceMs is three heartbeats.
+const silenceMs = 3 * heartbeatMs
+
+// silent reports whether a writer is gone, at a time of the bucket's clock.
+func (e *ending) silent(l *link, now time.Time) bool {
+	return e.closed || now.Sub(e.modified) > millis(l.SilenceMs)
+}
+
+// now reads the bucket's clock, which has timed the writer's segments.
+func (a *Archive) now(ctx context.Context) (time.Time, error) {
+	name := probesDir + rand.Text()
+	if err := a.putJSON(ctx, name, name); err != nil {
+		return time.Time{}, err
+	}
+	listed, err := a.bucket.List(ctx, probesDir, "")
+	_ = a.bucket.Delete(ctx, name) // the writer reports a bucket that forbids this
+	for _, o := range listed {
+		if o.Name == name {
+			return o.Modified, nil
+		}
+	}
+	return time.Time{}, errors.Join(err, errors.New("the bucket does not list an object that it has taken"))
+}

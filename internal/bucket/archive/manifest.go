@@ -1,0 +1,158 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/bucket"
+	"github.com/wheelmq/wheelmq/store/backup"
+)
+
+// A manifest lists the files of a snapshot. Their bytes lie one after the other in pieces, so that the number of requests
+// follows the bytes and not the files. A later manifest names the same pieces for the files that have not changed.
+type manifest struct {
+	backup.Summary
+	Files  []file           `json:"files"`
+	Pieces map[string]piece `json:"pieces"` // by the name of the object
+}
+
+type file struct {
+	backup.File
+	Extents []extent `json:"extents,omitempty"` // the first Length bytes, in order
+}
+
+type extent struct {
+	Piece  string `json:"piece"`
+	At     int64  `json:"at"` // in the piece's content
+	Length int64  `json:"length"`
+}
+
+type piece struct {
+	Size   int64 `json:"size"`   // of the object
+	Length int64 `json:"length"` // of its content
+}
+
+func (a *Archive) getManifest(ctx context.Context, s snapshot) (*manifest, error) {
+	m := new(manifest)
+	if err := a.getJSON(ctx, s.name, m); err != nil {
+		return nil, err
+	}
+	for _, f := range m.Files {
+		length := int64(0)
+		for _, e := range f.Extents {
+			if p, listed := m.Pieces[e.Piece]; listed && e.At >= 0 && e.Length > 0 && e.Length <= p.Length-e.At {
+				length += e.Length
+			} else {
+				return nil, fmt.Errorf("%w: %s puts %q outside its pieces", ErrDamaged, s.name, f.Name)
+			}
+		}
+		if !filepath.IsLocal(f.Name) || length != f.Length || f.Length > f.Size {
+			return nil, fmt.Errorf("%w: the entry %q of %s is invalid", ErrDamaged, f.Name, s.name)
+		}
+	}
+	return m, nil
+}
+
+// objects returns the pieces by name.
+func (m *manifest) objects() (list []bucket.Object) {
+	for _, name := range slices.Sorted(maps.Keys(m.Pieces)) {
+		list = append(list, bucket.Object{Name: name, Size: m.Pieces[name].Size})
+	}
+	return list
+}
+
+func (m *manifest) damaged() (records int) {
+	for _, f := range m.Files {
+		records += f.Damaged
+	}
+	return records
+}
+
+// A placed extent knows where its bytes belong.
+type placed struct {
+	extent
+	file   string
+	offset int64
+}
+
+// placements returns the extents of each piece, in the piece's order.
+func (m *manifest) placements() map[string][]placed {
+	byPiece := make(map[string][]placed)
+	for _, f := range m.Files {
+		offset := int64(0)
+		for _, e := range f.Extents {
+			byPiece[e.Piece] = append(byPiece[e.Piece], placed{e, f.Name, offset})
+			offset += e.Length
+		}
+	}
+	for _, list := range byPiece {
+		slices.SortFunc(list, func(a, b placed) int { return cmp.Compare(a.At, b.At) })
+	}
+	return byPiece
+}
+
+// A store contains passwords.
+const dirMode, fileMode = 0o700, 0o600
+
+// create makes the files of a snapshot, filled with zeros.
+func (m *manifest) create(root string) error {
+	for _, f := range m.Files {
+		path := filepath.Join(root, f.Name)
+		if err := os.MkdirAll(filepath.Dir(path), dirMode); err != nil {
+			return err
+		}
+		if err := errors.Join(os.WriteFile(path, nil, fileMode), os.Truncate(path, f.Size)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// fill writes the extents of one piece into the files of create.
+func fill(root string, extents []placed, content io.Reader) error {
+	buffer, at := make([]byte, len(zeros)), int64(0)
+	for _, e := range extents {
+		if e.At < at {
+			return errLengths
+		}
+		if _, err := io.CopyN(io.Discard, content, e.At-at); err != nil {
+			return err
+		}
+		out, err := os.OpenFile(filepath.Join(root, e.file), os.O_WRONLY, 0)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(e.write(out, content, buffer), out.Close()); err != nil {
+			return err
+		}
+		at = e.At + e.Length
+	}
+	return nil
+}
+
+var zeros [64 << 10]byte
+
+// write leaves holes for zeros.
+func (e placed) write(out io.WriterAt, content io.Reader, buffer []byte) error {
+	for done := int64(0); done < e.Length; done += int64(len(buffer)) {
+		chunk := buffer[:min(int64(len(buffer)), e.Length-done)]
+		if _, err := io.ReadFull(content, chunk); err != nil {
+			return err
+		}
+		if bytes.Equal(chunk, zeros[:len(chunk)]) {
+			continue
+		}
+		if _, err := out.WriteAt(chunk, e.offset+done); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,195 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/disk/stray"
+	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// A Start readies the closed store of a broker that may become the master, if that store is empty or restored.
+type Start struct {
+	Restore
+	Restores bool // backupRestore
+	// Elected means that controllers choose the master, so the broker may be about to join one that runs.
+	Elected bool
+	// Raise gives the store a generation.
+	Raise func(generation int64) error
+	// Step receives what the start waits for.
+	Step func(string)
+}
+
+// Prepare returns when the store may be opened. It waits for a bucket that is away, because only the bucket knows whether
+// such a store would lose something.
+func (s *Start) Prepare(ctx context.Context) error {
+	s.tree = region.OS{Root: s.Dir}
+	var failure tasks.Failure
+	for {
+		err := s.prepare(ctx)
+		if err == nil {
+			return nil
+		}
+		final := isRefusal(err) || errors.Is(err, ErrDamaged) || errors.Is(err, errUnreadable) || errors.Is(err, ErrNoState)
+		if !final && ctx.Err() == nil && failure.Note(err) {
+			s.Log.WithError(err).Error("an empty or restored store needs its backup to start; the server tries again")
+		}
+		s.Step("waiting for the backup: " + err.Error())
+		if final || !tasks.Pause(ctx, millis(lookMs)) {
+			return fmt.Errorf("backup: %w", err)
+		}
+	}
+}
+
+func (s *Start) prepare(ctx context.Context) error {
+	var p progress
+	var own state
+	restoring, err := load(s.tree, progressFile, &p)
+	if err == nil {
+		_, err = load(s.tree, stateFile, &own)
+	}
+	empty := !restoring && isEmpty(s.Dir)
+	switch unfinished := restoring && !p.Finished; {
+	case err != nil:
+		return refuse("%v", err)
+	case empty && s.Elected, unfinished && !s.Restores: // Admit refuses the latter
+		return nil
+	case !empty && !unfinished && (own.Restored == nil || own.Restored.Raised):
+		return nil
+	}
+	s.Step("reading the backup")
+	c, err := s.Archive.catalog(ctx)
+	if err != nil {
+		return err
+	}
+	head, err := c.head(ctx)
+	switch {
+	case err != nil || head == nil:
+		return err
+	case empty && !s.Restores:
+		return refuse("the store is empty, but backupTo holds a backup of %s: set backupRestore=true, run wheelmq restore, "+
+			"start this broker as a slave, %s", s.Archive.Broker, newPrefix)
+	case own.Restored != nil && own.Restored.StoreEpoch != head.StoreEpoch:
+		return nil // the claim refuses it
+	case empty, restoring && (!p.Finished || (p.AtMs == latest && !s.Elected)):
+		s.AtMs = p.AtMs
+		err = s.restoreUntilSilence(ctx)
+	default:
+		err = s.awaitSilence(ctx)
+	}
+	if errors.Is(err, errBeside) && s.Elected {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	return s.raise(ctx)
+}
+
+// isEmpty reports whether no server has opened a directory as its store.
+func isEmpty(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, store.MetaFile))
+	logFiles, _ := stray.ReadDir(filepath.Join(dir, store.CommitLogDir)) // the store reports an unreadable directory
+	return errors.Is(err, os.ErrNotExist) && len(logFiles) == 0
+}
+
+// restoreUntilSilence restores while it waits, and finishes the store only when the last writer can add nothing.
+func (s *Start) restoreUntilSilence(parent context.Context) error {
+	if err := os.MkdirAll(s.Dir, dirMode); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(parent)
+	silent := make(chan struct{})
+	go func() {
+		defer close(silent)
+		if err := s.Archive.awaitSilence(ctx); err != nil {
+			cancel(err)
+		}
+	}()
+	s.Log.Warn("restoring the store from its backup")
+	s.Progress = func(stage string, done, total int64) {
+		s.Step(fmt.Sprintf("restoring the backup: %d %% %s", 100*done/max(total, 1), stage))
+	}
+	s.beforeFinish = func() error {
+		s.Step(waitsForSilence)
+		<-silent
+		return context.Cause(ctx)
+	}
+	done, err := s.run(ctx)
+	if errors.Is(err, errStartOver) {
+		err = refuse("%v: empty the store, and restore it again", err)
+	}
+	if err == nil {
+		err = s.beforeFinish()
+	}
+	cancel(err)
+	<-silent
+	if err != nil {
+		return context.Cause(ctx)
+	}
+	s.Log.WithField("state", timeText(done.TimeMs)).WithField("offset", done.LogEnd).Warn("the store is restored from its backup")
+	return nil
+}
+
+const waitsForSilence = "waiting until the last writer of the backup has been silent long enough"
+
+func (s *Start) awaitSilence(ctx context.Context) error {
+	s.Step(waitsForSilence)
+	return s.Archive.awaitSilence(ctx)
+}
+
+// awaitSilence returns when the last writer is gone, or errBeside.
+func (a *Archive) awaitSilence(ctx context.Context) error {
+	var began time.Time
+	for {
+		now, err := a.now(ctx)
+		if err != nil {
+			return err
+		}
+		if began.IsZero() {
+			began = now
+		}
+		c, err := a.catalog(ctx)
+		if err != nil {
+			return err
+		}
+		head, err := c.head(ctx)
+		if err != nil || head == nil {
+			return err
+		}
+		switch end, err := c.ending(ctx, head); {
+		case err != nil || end.silent(head, now):
+			return err
+		case end.modified.Sub(began) > stopLimit: // an earlier segment may be the last of a server that was stopping
+			return errBeside
+		case !tasks.Pause(ctx, millis(lookMs)):
+			return ctx.Err()
+		}
+	}
+}
+
+// raise puts a restored store above every writer of the backup, so that one which comes back stops.
+func (s *Start) raise(ctx context.Context) error {
+	claims, err := s.Archive.writers(ctx, claimsDir)
+	if err != nil {
+		return err
+	}
+	var own state
+	if _, err := load(s.tree, stateFile, &own); err != nil || own.Restored == nil {
+		return err
+	}
+	for _, ancestor := range own.Restored.Before {
+		claims = append(claims, ancestor.Writer)
+	}
+	if err := s.Raise(slices.Max(append(claims, "")).generation() + 1); err != nil {
+		return err
+	}
+	own.Restored.Raised = true
+	return save(s.tree.WriteFile, stateFile, &own)
+}

@@ -1,0 +1,89 @@
+package archive
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+// The files of a store that concern its backup. No copy of the store has them.
+const (
+	stateFile    = "config/wheelmqBackup.json"
+	progressFile = "wheelmqRestore.json"
+)
+
+// state is stateFile.
+type state struct {
+	// Owner is random, and tells this store from its replicas and its backups.
+	Owner string `json:"owner,omitempty"`
+	// Writer is the store's last one, and Segments how many that had begun when it last wrote one without log. With the
+	// log they tell the store from an old copy of its directory.
+	Writer   writerName `json:"writer,omitempty"`
+	Segments int64      `json:"segments,omitempty"`
+	// Promoted and Restored hold until the next link.
+	Promoted bool      `json:"promoted,omitempty"`
+	Restored *restored `json:"restored,omitempty"`
+}
+
+// restored is where in the backup a restore has ended.
+type restored struct {
+	StoreEpoch uint64   `json:"storeEpoch,string"`
+	Before     []step   `json:"before"`
+	Position   position `json:"position"`
+	Raised     bool     `json:"raised,omitempty"` // the store has a generation above the bucket's
+}
+
+// load reports whether the file exists.
+func load(tree region.FS, name string, v any) (found bool, err error) {
+	text, err := tree.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	if err == nil {
+		err = json.Unmarshal(text, v)
+	}
+	if err != nil {
+		return true, fmt.Errorf("read %s: %w", name, err)
+	}
+	return true, nil
+}
+
+func save(write func(name string, text []byte) error, name string, v any) error {
+	text, err := json.Marshal(v)
+	if err == nil {
+		err = write(name, text)
+	}
+	if err != nil {
+		return fmt.Errorf("save %s: %w", name, err)
+	}
+	return nil
+}
+
+// progress is progressFile, which exists from the beginning of a restore until a server opens the store.
+type progress struct {
+	Snapshot string `json:"snapshot"`
+	AtMs     int64  `json:"atMs"`
+	Pieces   int    `json:"pieces"` // of the snapshot that are durable
+	Unpacked bool   `json:"unpacked"`
+	Damaged  int    `json:"damaged,omitempty"` // records in the snapshot
+	Through  int64  `json:"through"`           // see snapshot; -1 with a later writer
+	Applied  step   `json:"applied"`           // the segments that are durable
+	Finished bool   `json:"finished"`
+	LogEnd   int64  `json:"logEnd,omitempty"` // of the finished store
+}
+
+// Admit runs before a server opens a store. It refuses half a restore, and keeps a restore from continuing in a store that has run.
+func Admit(dir string) error {
+	tree := region.OS{Root: dir}
+	var p progress
+	switch found, err := load(tree, progressFile, &p); {
+	case err != nil || !found:
+		return err
+	case !p.Finished:
+		return errors.New("the restore of this store is not finished: repeat wheelmq restore, or stop the one that follows the backup")
+	}
+	return errors.Join(tree.Remove(progressFile), tree.SyncDir("."))
+}
