@@ -87,7 +87,8 @@ func (f *liveFile) sealRun() error {
 	if !keytable.IsRun(f.Name) {
 		return nil
 	}
-	if f.retain(); f.err != nil {
+	f.retain()
+	if f.err != nil {
 		return f.err
 	}
 	finished, err := keytable.Finished(f.Name, f.handle, f.Size)

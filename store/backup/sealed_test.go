@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -44,6 +45,17 @@ func TestSend_DoesNotOpenAKnownFile(t *testing.T) {
 	l.fails(l.receive(bytes.Replace(stream, []byte(`"length":5,"version":"v"`), []byte(`"length":4,"version":"v"`), 1)), "left it out")
 	l.check(l.receive(stream))
 	l.wantOriginal()
+}
+
+func TestEach_GivesNoVersionToTheLastLogFile(t *testing.T) {
+	l := newLab(t)
+	snapshot := require.Value(l.Snapshot(l, 1))(t)
+	defer snapshot.Close()
+	words := []region.Sealed{{Name: secondLog, Version: "last", Length: 3}, {Name: queueFile, Version: "v", Length: 5}}
+	var offered []string
+	has := func(f File) bool { offered = append(offered, f.Name); return true }
+	l.check(snapshot.Seal(words, words), snapshot.Each(has, func(File, io.Reader) error { return nil }))
+	assert.Equal(t, strings.Join(offered, " "), queueFile+" "+firstLog)
 }
 
 func TestVersions_OfVeryManyFiles_FitARequest(t *testing.T) {

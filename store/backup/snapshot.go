@@ -80,7 +80,8 @@ func (s *Snapshot) Summary() Summary { return s.summary }
 type File = file
 
 // Each is Send for a receiver in this process. It passes the first Length bytes of each file to receive, unless the file has
-// a version and has reports true. The files that may change come first, and the log last.
+// a version and has reports true. The files that may change come first, and the log last. Of the log, only the full files
+// have a version here.
 func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Reader) error) error {
 	rank := func(f *liveFile) int {
 		if strings.HasPrefix(f.Name, store.CommitLogDir+"/") {
@@ -89,6 +90,9 @@ func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Rea
 		return min(len(f.Version), 1)
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(s.files), func(a, b *liveFile) int { return rank(a) - rank(b) }) {
+		if strings.HasPrefix(f.Name, store.CommitLogDir+"/") && f.Length < f.Size {
+			f.Version = ""
+		}
 		if f.Version == "" || !has(f.file) {
 			if err := s.examine(f); err != nil {
 				return err
