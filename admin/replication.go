@@ -30,7 +30,7 @@ type Topology struct {
 	Problems []replica.Problem `json:"problems"`
 	Notes    []replica.Problem `json:"notes,omitempty"`
 
-	foreign []string // the groups of clusters that are not covered
+	foreign []string // the groups on which a controller's word does not count: of other clusters, or see hasNoControllers
 }
 
 // Refusal returns the error of a broker that has not let the user see its state, or nil.
@@ -95,7 +95,8 @@ func (c *Client) Topology(ctx context.Context, controllers []string) (*Topology,
 	return t, err
 }
 
-func (c *Client) topology(ctx context.Context, controllers []string) (*Topology, error) {
+// registeredTopology returns the brokers that the name server lists, before they are asked.
+func (c *Client) registeredTopology(ctx context.Context) (*Topology, error) {
 	registered, err := c.Registered(ctx)
 	if err != nil {
 		return nil, err
@@ -114,10 +115,23 @@ func (c *Client) topology(ctx context.Context, controllers []string) (*Topology,
 			r.BrokerID, r.routed = id, id == masterID
 		}
 	}
-	asked := c.askReplicas(ctx, t)
-	if len(controllers) == 0 {
-		for _, r := range asked {
-			controllers = append(controllers, r.controllers...)
+	return t, nil
+}
+
+func (c *Client) topology(ctx context.Context, controllers []string) (*Topology, error) {
+	t, err := c.registeredTopology(ctx)
+	if err != nil {
+		return nil, err
+	}
+	c.askReplicas(ctx, t)
+	given := len(controllers) > 0
+	for _, g := range t.Groups {
+		if g.hasNoControllers() {
+			t.foreign = append(t.foreign, g.Name)
+		} else if !given {
+			for _, r := range g.Replicas {
+				controllers = append(controllers, r.controllers...)
+			}
 		}
 	}
 	c.askControllers(ctx, t, controllers)
@@ -167,8 +181,9 @@ func (t *Topology) replica(name, addr string) *Replica {
 	return g.Replicas[len(g.Replicas)-1]
 }
 
-// askReplicas asks and returns the brokers that have not been asked yet.
-func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica) {
+// askReplicas asks the brokers that have not been asked yet.
+func (c *Client) askReplicas(ctx context.Context, t *Topology) {
+	var list []*Replica
 	for _, g := range t.Groups {
 		list = append(list, g.Replicas...)
 	}
@@ -184,7 +199,6 @@ func (c *Client) askReplicas(ctx context.Context, t *Topology) (list []*Replica)
 		}
 		return nil
 	})
-	return list
 }
 
 func (c *Client) askReplica(ctx context.Context, r *Replica) error {
@@ -349,7 +363,7 @@ func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change
 	} else if gone, ok := errors.AsType[*UnreachableError](err); ok && errors.Is(gone, context.DeadlineExceeded) {
 		err = fmt.Errorf("%w; the role may still change", err)
 	}
-	if err != nil {
+	if err != nil || (change.Site && change.Force) { // a lost site does not reconnect
 		return status, err
 	}
 	return c.settle(ctx, addr, status), nil
@@ -360,7 +374,8 @@ func (c *Client) settle(ctx context.Context, addr string, status replica.Status)
 	const patience, interval = 5 * time.Second, 100 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
-	for len(status.Problems) > 0 && tasks.Pause(ctx, interval) {
+	mayPass := func(p replica.Problem) bool { return p.What != replica.LeftControllers }
+	for slices.ContainsFunc(status.Problems, mayPass) && tasks.Pause(ctx, interval) {
 		// A demoted broker does not answer while it reopens.
 		if later, err := c.ReplicaStatus(ctx, addr); err == nil {
 			status = later

@@ -122,6 +122,8 @@ func (r *Replica) compareWith(masters []*Replica) {
 	const maxGap = 256 << 20 // the default of haMaxGapNotInSync
 	if len(masters) == 1 && r.Error == "" {
 		r.LagBytes = max(0, masters[0].MaxOffset-r.MaxOffset)
+	} else if r.Standby && r.Upstream != nil {
+		r.LagBytes = r.Upstream.LagBytes
 	}
 	if !r.controlled {
 		r.InSync = r.Role == replica.Master || (r.Upstream != nil && r.Upstream.InSync && r.LagBytes < maxGap)
@@ -136,8 +138,9 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	switch none := g.Name + " has no master that answers"; {
 	case len(routed) > 0 && routed[0].refused(): // the master answers, but tells nothing
 	case len(masters) > 1:
+		lowest := slices.MinFunc(masters, func(a, b *Replica) int { return a.Compare(&b.Status) })
 		t.problem(finding.NoMaster, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
-			"if that lasts, stop the one with the lower epoch")
+			fmt.Sprintf("if that lasts, stop %s, which is only at %s", lowest.Address, lowest.Term()))
 	case len(masters) == 1 && masters[0].controlled && !masters[0].elected:
 		t.problem(finding.NoMaster, fmt.Sprintf("%s acts as master of %s, but the controller has replaced it", masters[0].Address, g.Name),
 			"check its connection to the controllers")
@@ -145,6 +148,10 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 		t.problem(finding.NoMaster, fmt.Sprintf("the name server does not know %s as master of %s", masters[0].Address, g.Name),
 			"check that broker's namesrvAddr")
 	case len(masters) == 1:
+	case g.standsBy() && len(copying) > 0: // the master is at the other site
+	case g.standsBy():
+		t.problem(finding.NoMaster, g.Name+" has only a standby here, which reaches no master",
+			"check the link between the sites; if the other site is lost, run wheelmq promote --site --force")
 	case len(electable) > 0:
 		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
 		if len(answering) == 0 {

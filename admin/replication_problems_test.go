@@ -23,15 +23,19 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 	}
 	copying := b
 	copying.MasterAddress, copying.Upstream = "a:1", &replica.Link{Connected: true}
+	survivor, standby := status("e:1", replica.Master, 0), b
+	survivor.Generation, a.Epoch, standby.Standby = 1, 7, true
 	for want, replicas := range map[string][]*Replica{
-		"b:1 is connected to a:1":        {{Status: copying}, {Status: c}},
-		"promote --force c:1":            {{Status: b}, {Status: c}},
-		"start d:1":                      {{Status: b, controlled: true}, &dead},
-		"controller forget g 1 2 -a":     {stopped(2), stopped(1)},
-		"several masters: a:1 and e:1":   {{Status: a}, {Status: status("e:1", replica.Master, 0)}},
-		"the controller has replaced it": {{Status: a, routed: true, controlled: true}},
-		"namesrvAddr":                    {{Status: a}},
-		"not in sync and 4 bytes behind": {{Status: a, routed: true}, {Status: b, learner: true}, {Status: c}},
+		"b:1 is connected to a:1":            {{Status: copying}, {Status: c}},
+		"promote --force c:1":                {{Status: b}, {Status: c}},
+		"start d:1":                          {{Status: b, controlled: true}, &dead},
+		"controller forget g 1 2 -a":         {stopped(2), stopped(1)},
+		"several masters: a:1 and e:1":       {{Status: a}, {Status: status("e:1", replica.Master, 0)}},
+		"the controller has replaced it":     {{Status: a, routed: true, controlled: true}},
+		"stop a:1, which is only at epoch 7": {{Status: a}, {Status: survivor}},
+		"promote --site --force":             {{Status: standby}},
+		"namesrvAddr":                        {{Status: a}},
+		"not in sync and 4 bytes behind":     {{Status: a, routed: true}, {Status: b, learner: true}, {Status: c}},
 	} {
 		topology := Topology{Groups: []*ReplicaGroup{{Name: "g", Replicas: replicas}}}
 		if topology.assess(); len(topology.Problems) == 0 || !strings.Contains(fmt.Sprint(topology.Problems[0]), want) {

@@ -119,6 +119,17 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	p.m.peers.pool.Retain(slices.Concat(addrs, nameServers))
 	group, refusal := p.m.groupOf(p.m.examineAll(ctx, addrs), named)
 	p.unanswered.Note(refusal)
+	// The sites have their own name servers, so only the brokers can introduce them to each other.
+	for _, other := range group {
+		if _, asked := known[other.MasterAddress]; !asked && (other.Standby || p.m.opts.Config.AsyncLearner) {
+			p.note(other.MasterAddress)
+		}
+		for _, standby := range other.Standbys {
+			if _, asked := known[standby.Address]; !asked && standby.Connected {
+				p.note(standby.Address)
+			}
+		}
+	}
 	return group
 }
 
@@ -152,11 +163,6 @@ func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error 
 		p.m.update(func(v *view) { v.finalOffset = nil })
 	}
 	p.m.follow(upstream{master.addr, master.Epoch}, false)
-	for _, standby := range master.Standbys {
-		if _, known := p.m.saved.Learners[standby.Address]; !known && standby.Connected {
-			p.note(standby.Address) // as the next master, this slave must ask it
-		}
-	}
 	if master.Epoch > p.m.saved.Epoch && p.m.view().follower.connected() {
 		if err := p.save(p.m.saved.BrokerID, master.Epoch, p.m.saved.Generation); err != nil {
 			return err

@@ -17,6 +17,9 @@ import (
 // lagLimitMs is how far a slave may be behind before health reports it.
 const lagLimitMs = 10_000
 
+// LeftControllers is the problem of a group that is back from its standby site. Only an operator ends it.
+const LeftControllers = "the group has left its controllers, so nobody replaces a lost master"
+
 // A problemError is an error that knows its remedy.
 type problemError struct{ Problem }
 
@@ -162,8 +165,7 @@ func (p *manual) describe(s *Status, c *config.Config) {
 	}
 	s.Copies = settings(c, Plain, 0).InSyncReplicas
 	if c.EnableControllerMode && !c.AsyncLearner {
-		s.add(health.Degraded, "see \"Return to the controllers\" in "+siteRunbook,
-			"the group has left its controllers, so nobody replaces a lost master")
+		s.add(health.Degraded, "see \"Return to the controllers\" in "+siteRunbook, LeftControllers)
 	}
 	have := 0
 	if server := p.m.view().server; server != nil {

@@ -75,17 +75,24 @@ func (t *table) topology(cluster *admin.Topology) {
 
 func (t *table) replica(r *admin.Replica) {
 	role, epoch, end, behind := string(r.Role), number(r.Epoch), number(r.MaxOffset), "-"
+	if r.Generation > 0 {
+		epoch += fmt.Sprintf(" in generation %d", r.Generation)
+	}
+	if r.Standby {
+		role = "standby"
+	}
 	switch {
 	case r.Error != "":
 		role = "no answer"
 		epoch = "-"
 		end = "-"
-	case r.Upstream != nil && r.Upstream.LagMs > 0:
+	case r.Standby && (r.Upstream == nil || !r.Upstream.Connected): // a finding has its age
+	case r.Upstream != nil && (r.Upstream.LagMs > 0 || r.Standby):
 		behind = fmt.Sprintf("%d B, %d ms", r.LagBytes, r.Upstream.LagMs)
 	case r.Role == replica.Slave:
 		behind = fmt.Sprintf("%d B", r.LagBytes)
 	}
-	t.row(r.BrokerName, number(r.BrokerID), r.Address, role, epoch, either(r.InSync, "yes", "no"), end, behind)
+	t.row(r.BrokerName, number(r.BrokerID), r.Address, role, epoch, either(r.Standby, "-", either(r.InSync, "yes", "no")), end, behind)
 }
 
 func (t *table) problems(list []replica.Problem) {
@@ -102,7 +109,17 @@ func promoteCommand() *cobra.Command {
 	var change replica.Change
 	cmd := roleCommand("promote", "Make a slave the master of its broker group", remoting.PromoteBroker, &change)
 	cmd.Long = "Make the slave at HOST:PORT the master. A running master first hands over all its messages and becomes a slave.\n" +
-		"With --force, a master stops waiting for its slaves to get the end of its log."
+		"With --force, a master stops waiting for its slaves to get the end of its log.\n\n" +
+		"With --site, move every broker group to its standby at the site whose name servers -n names; with HOST:PORT too, only that one.\n" +
+		"The command may be repeated. It exits with 8 if a broker group has no standby there."
+	cmd.Use, cmd.Flag("namesrv").Hidden = "promote [HOST:PORT]", false
+	cmd.Args = func(cmd *cobra.Command, args []string) error {
+		if change.Site && len(args) == 0 {
+			return nil
+		}
+		return cobra.ExactArgs(1)(cmd, args)
+	}
+	cmd.Flags().BoolVar(&change.Site, "site", false, "move all broker groups to their standbys at another site")
 	cmd.Flags().BoolVar(&change.Force, "force", false, "go on without the master; what only it has is lost")
 	return cmd
 }
@@ -121,6 +138,12 @@ func roleCommand(name, short string, code int32, change *replica.Change) *cobra.
 	f.add(cmd)
 	cmd.Flag("namesrv").Hidden = true
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
+		if change.Site && change.Force {
+			cmd.PrintErrln(forcedSiteWarning)
+		}
+		if len(args) == 0 {
+			return promoteSite(ctx, cmd, c, change.Force)
+		}
 		if _, _, err := net.SplitHostPort(args[0]); err != nil {
 			return fmt.Errorf("%q: want a broker's host:port, as wheelmq cluster shows it", args[0])
 		}
@@ -130,9 +153,13 @@ func roleCommand(name, short string, code int32, change *replica.Change) *cobra.
 		}
 		addContextToRemedies(cmd, s.Problems)
 		return printResult(cmd, s, func(out *table) {
-			out.row(fmt.Sprintf("%s at %s: %s, id %d, epoch %d", s.BrokerName, s.Address, s.Role, s.BrokerID, s.Epoch))
+			out.row(roleLine(&s))
 			out.problems(s.Problems)
 		})
 	})
 	return cmd
+}
+
+func roleLine(s *replica.Status) string {
+	return fmt.Sprintf("%s at %s: %s, id %d, %s", s.BrokerName, s.Address, s.Role, s.BrokerID, s.Term())
 }

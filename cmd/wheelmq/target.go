@@ -21,8 +21,9 @@ func changesServer(cmd *cobra.Command) bool {
 
 // chooseServer is locate for a command that is about to run. Before a change it names a server that the command line does not
 // show. It writes to stderr, because scripts read stdout.
-func chooseServer(cmd *cobra.Command, _ []string) error {
-	typed := addressOf(cmd) != "" || len(changedFlags(cmd, []string{"store", "controller"})) > 0 || cmd.Use == cmd.Name()+" HOST:PORT"
+func chooseServer(cmd *cobra.Command, args []string) error {
+	namesBroker := cmd.Use == cmd.Name()+" HOST:PORT" || (cmd.Name() == "promote" && (len(args) > 0 || flagText(cmd, "site") != "true"))
+	typed := addressOf(cmd) != "" || len(changedFlags(cmd, []string{"store", "controller"})) > 0 || namesBroker
 	if err := locate(cmd); err != nil || cmd.Flag("context") == nil || typed || !changesServer(cmd) {
 		return err
 	}

@@ -113,6 +113,7 @@ var examples = map[string]example{
 	"docs/runbooks/message-missing.md":  {before: withOrders + "wheelmq send orders later --key order-4711 --in 1h", prints: "story:"},
 	"docs/runbooks/no-master.md":        {before: server, prints: "master"},
 	"docs/runbooks/sends-fail.md":       {before: server, prints: "everything answers"},
+	"docs/runbooks/site-lost.md":        {before: server, prints: "master"},
 	"docs/runbooks/server-down.md":      {before: withOrders + "stop"},
 }
 

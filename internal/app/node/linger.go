@@ -22,7 +22,7 @@ func (n *node) linger(ctx context.Context) {
 	if n.member == nil || !n.cfg.lingers() {
 		return
 	}
-	if _, slave := n.member.Master(); slave {
+	if _, slave := n.member.Master(); slave || n.member.Status().Mode != replica.Controlled { // nobody would be elected
 		return
 	}
 	length := time.Duration(n.cfg.StopLingerSeconds) * time.Second

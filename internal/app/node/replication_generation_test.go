@@ -1,0 +1,101 @@
+package node_test
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
+)
+
+func (m *member) outrank(generation int64) {
+	m.Control().Broker().Member().Outrank(generation, "the bucket")
+}
+
+func (m *member) wantOutranked() {
+	m.t.Helper()
+	m.awaitProblem("has gone on in generation 3, according to the bucket")
+	assert.Equal(m.t, m.Health().Parts["replication"].State, health.Down)
+	assert.True(m.t, m.Control().Broker().Standby(), "the due services rest")
+	m.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
+}
+
+func TestGeneration_OutranksALoneBrokerUntilItIsPromoted(t *testing.T) {
+	m := startFirstMember(t)
+	m.outrank(0)
+	m.send("first")
+	m.outrank(3)
+	assert.Error(t, m.Control().Broker().Member().Refusal(), "at once")
+	m.await("a slave", func(s replica.Status) bool { return s.Role == replica.Slave && m.Control().Broker().Standby() })
+	m.wantOutranked()
+	m.Crash()
+	m.start()
+	m.wantOutranked()
+	require.Error(t, m.promote(false))
+	require.NoError(t, m.promote(true))
+	assert.Equal(t, m.status().Generation, 4)
+	m.send("second")
+	m.awaitBodies("first", "second")
+}
+
+func TestGeneration_OutranksAnElectedMaster(t *testing.T) {
+	_, master, slave := startElectedPair(t)
+	slave.stop()
+	master.outrank(3)
+	master.await("no controller", func(s replica.Status) bool { return s.Mode == replica.Plain && master.Control().Broker().Standby() })
+	master.Crash()
+	master.start()
+	master.wantOutranked()
+}
+
+func TestGeneration_OfARestoredStoreReachesItsSlaves(t *testing.T) {
+	master := startFirstMember(t)
+	slave := master.startFollower(1)
+	master.send("first")
+	require.NoError(t, slave.promote(false))
+	master.awaitFollowing(slave)
+	master.stop()
+	slave.stop()
+
+	// The slave has a later epoch than the restored store, which knows no peer.
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2))
+	master.start()
+	assert.Equal(t, master.status().Mode, replica.Alone)
+	master.send("second")
+	slave.start()
+	slave.awaitFollowing(master)
+	master.awaitRoute(master)
+	require.NoError(t, slave.promote(false))
+	assert.Equal(t, slave.Control().Broker().Member().Generation(), 2)
+	slave.awaitBodies("first", "second")
+}
+
+func TestGeneration_OfARestoredSlaveDeposesNobody(t *testing.T) {
+	master := startFirstMember(t)
+	slave := master.startFollower(1)
+	slave.stop()
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: slave.dir}, 2))
+	slave.start()
+	slave.awaitFollowing(master)
+	master.send("first")
+	assert.Equal(t, slave.status().Generation, 0)
+}
+
+func TestLearner_IsNoCopyWithoutAController(t *testing.T) {
+	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=100")
+	master.startFollower(1, "asyncLearner=true")
+	master.awaitProblem("0 slaves are connected")
+	master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "waits")
+	require.ErrorContains(t, master.Control().Broker().Member().CheckCopies(master.Control().Broker().Config(), threeCopies(master)),
+		"the number of brokers in the group is 1")
+}
+
+func threeCopies(m *member) *config.Config {
+	c := *m.Control().Broker().Config()
+	c.InSyncReplicas = 3
+	return &c
+}
