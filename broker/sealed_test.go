@@ -210,7 +210,7 @@ func (w *sealedWorld) step() {
 			w.master.open(0)
 		}},
 		{"fail over", func() {
-			w.sync()
+			w.ship()
 			w.fill() // the slave never gets these
 			w.master.comeToRest()
 			w.record(w.master)
