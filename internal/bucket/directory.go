@@ -127,8 +127,9 @@ func (d *directory) place(written, name string) error {
 
 func (d *directory) Get(_ context.Context, name string, read func(io.Reader, int64) error) error {
 	f, err := os.Open(d.path(name))
-	if failed := d.checkRoot(); err != nil { // also after a success, so that a reader notices an unmount later
-		return cmp.Or(failed, plain(err))
+	away := d.checkRoot() // also for an object that is there, so that a mere reader learns that the root is marked
+	if err != nil {
+		return cmp.Or(away, plain(err))
 	}
 	defer f.Close()
 	info, err := f.Stat()

@@ -1,6 +1,8 @@
 package kubernetes
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -74,4 +76,16 @@ func TestBackup_LeavesNoTraceIfUnset(t *testing.T) {
 		out, err := helmTemplate(values)
 		assert.True(t, err == nil && !strings.Contains(string(out), "backup"), "%q: %v: %s", values, err, out)
 	}
+}
+
+func TestBackup_OneServerOutlivesItsVolume(t *testing.T) {
+	c := install(t, "backup: {restore: true, to: 'file://"+t.TempDir()+"'}"+smallFiles)
+	server := c.pods[0]
+	c.wheelmq("send", "T", "before the volume was lost")
+	server.terminate()
+	server.awaitEnd()
+	require.NoError(t, os.RemoveAll(filepath.Join(server.volumes["data"], "wheelmq-data")))
+	server.start()
+	server.awaitReady()
+	assert.Contains(t, c.wheelmq("tail", "T", "--last", "1"), "before the volume was lost")
 }

@@ -55,7 +55,7 @@ func Parse(text string) (Location, error) {
 		return Location{Scheme: S3, Bucket: host}, nil
 	}
 	if !fs.ValidPath(path) || path == "." {
-		return Location{}, errors.New("the prefix has an empty part, . or ..")
+		return Location{}, errors.New("the prefix has a part that is empty or only dots")
 	}
 	return Location{Scheme: S3, Bucket: host, Path: path + "/"}, nil
 }

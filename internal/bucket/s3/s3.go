@@ -60,10 +60,11 @@ func open(at location.Location, s bucket.Settings, transport http.RoundTripper) 
 	o := &minio.Options{Secure: endpoint.Scheme == "https", Transport: noPages{transport}, MaxRetries: attempts}
 	token := ""
 	if s.AccessKey == "" && s.SecretKey == "" {
-		s.AccessKey, s.SecretKey, token = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY"), os.Getenv("AWS_SESSION_TOKEN")
+		s.AccessKey, s.SecretKey = os.Getenv("AWS_ACCESS_KEY_ID"), os.Getenv("AWS_SECRET_ACCESS_KEY")
+		token = strings.TrimSpace(os.Getenv("AWS_SESSION_TOKEN"))
 	}
 	// A Secret that was made from a file ends in a line break.
-	s.AccessKey, s.SecretKey, token = strings.TrimSpace(s.AccessKey), strings.TrimSpace(s.SecretKey), strings.TrimSpace(token)
+	s.AccessKey, s.SecretKey = strings.TrimSpace(s.AccessKey), strings.TrimSpace(s.SecretKey)
 	switch {
 	case s.AccessKey != "" && s.SecretKey != "":
 		o.Creds = credentials.NewStaticV4(s.AccessKey, s.SecretKey, token)

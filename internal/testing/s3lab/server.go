@@ -193,8 +193,11 @@ func startSeaweedFS(t testing.TB, dir string, port int) {
 	p := serve(t, dir, "weed", args...)
 	// A bucket is a folder of the filer.
 	p.until("SeaweedFS makes the bucket", func() bool { return answers(port+2, "POST", "/buckets/"+Bucket+"/", "") == 201 })
-	// Its master warms up for a quarter of a minute, and holds the first upload meanwhile.
-	p.until("SeaweedFS takes a file", func() bool { return answers(port+2, "PUT", "/warm", "data") == 201 })
+	// Its master warms up for a quarter of a minute, and meanwhile holds every upload but the first.
+	for _, file := range []string{"/warm", "/buckets/" + Bucket + "/warm"} {
+		p.until("SeaweedFS takes a file", func() bool { return answers(port+2, "PUT", file, "data") == 201 })
+		p.until("SeaweedFS deletes a file", func() bool { return answers(port+2, "DELETE", file, "") == 204 })
+	}
 	p.until("SeaweedFS serves S3", func() bool { return answers(port, "GET", "/"+Bucket, "") == 403 })
 }
 
