@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/slavesync"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // The size of a backup's objects follows the memory for clients, within these bounds.
@@ -41,8 +42,8 @@ func (b *Broker) assembleBackup() error {
 	}
 	b.uploader = u
 	o.Health.Register("backup", u.Health)
-	row := service{name: "backup", close: b.closeBackup, pin: u.Pin, promote: func() error {
-		u.Promote()
+	row := service{name: "backup", close: b.closeBackup, pin: u.Pin, findings: b.backupFindings, promote: func() error {
+		u.Start()
 		return u.Register(o.Metrics)
 	}}
 	if !o.Standby {
@@ -51,6 +52,14 @@ func (b *Broker) assembleBackup() error {
 	}
 	b.add(row)
 	return err
+}
+
+func (b *Broker) backupFindings() []finding.Finding {
+	if d := b.directory(); d == nil || len(d.List()) == 0 || b.opts.Config.BackupKeyFile != "" || b.Standby() {
+		return nil
+	}
+	return []finding.Finding{finding.BackupUnencrypted.Found("the backup is not encrypted, and holds the users' passwords",
+		"set backupKeyFile, give backupTo a new prefix, and restart the server")}
 }
 
 func (b *Broker) closeBackup() error {

@@ -45,7 +45,7 @@ func (f *bucketFlags) groups(ctx context.Context, url string) ([]*archive.Archiv
 	for _, assignment := range f.set {
 		if warning, err := c.Set(assignment); err != nil {
 			return nil, err
-		} else if key, _, _ := strings.Cut(assignment, "="); warning != "" && c.Source(key) == config.SourceDefault {
+		} else if warning != "" {
 			return nil, errors.New(warning)
 		}
 	}

@@ -139,6 +139,14 @@ var incidents = map[string]incident{
 		cause: func(l *incidentLab) { require.Value(l.b.Control().AddFault(fault.Rule{FsyncFails: true}))(l) },
 		again: func(l *incidentLab) { l.send("TAGS:other", "x") }},
 
+	"the bucket is gone": {kind: "backup", says: "the backup is .* behind: .*does not exist", realTime: true,
+		cause: func(l *incidentLab) {
+			l.restart("backupTo=file://" + l.store + ".bucket backupKeyFile=" + fixture.File(l, "key", strings.Repeat("k", 32)))
+		},
+		mend: func(l *incidentLab) { require.NoError(l, os.Mkdir(l.store+".bucket", 0o700)) }},
+	"the backup has no key": {kind: "backup-unencrypted", says: "passwords", mend: restarting(""),
+		cause: func(l *incidentLab) { l.restart("backupTo=file://" + l.TempDir()) }},
+
 	"a message is poisoned": {kind: "queue-blocked", says: `queue 0 of orders: host@\* .* offset 0`, paste: true,
 		cause: inOrder(sending(""), joining("*"), pulling("billing"), passing(4)), mend: func(l *incidentLab) {
 			page := l.fetch(l.a, http.MethodGet, "/console/group?group=billing", "")

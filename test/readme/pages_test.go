@@ -82,6 +82,7 @@ var examples = map[string]example{
 	},
 
 	"docs/run/backup.md":      {before: server, after: "wheelmq timers list", prints: `1 +in all`},
+	"docs/run/bucket.md":      {prints: `VERIFIED.*restored:`},
 	"docs/run/bulk.md":        {before: server, prints: `(done: 100 of 100.*){3}`},
 	"docs/run/checklist.md":   {prints: "SYNC_FLUSH"},
 	"docs/run/cluster.md":     {before: withOrders, prints: `can be switched off.*16 +orders`},

@@ -74,6 +74,8 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 		return finding.Damage.Found(evidence, "check the disk, and keep a replica connected, which repairs records; the runbook has the other cases")
 	case "schedule", "timers", "watchdog":
 		return finding.Delays.Found(evidence, "remove the cause, and the overdue messages are delivered at once")
+	case "backup":
+		return finding.Backup.Found(evidence, "remove the cause, and the backup catches up by itself; sends and timers go on meanwhile")
 	case "parked":
 		return finding.Parked.Found(evidence, "create or mend the topics that wheelmq parked list names, then run wheelmq parked redrive --all")
 	}

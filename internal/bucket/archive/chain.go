@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 	"time"
@@ -94,12 +95,20 @@ func (a *Archive) link(ctx context.Context, w writerName) (*link, error) {
 	return l, nil
 }
 
+// last returns the highest linked writer, or "".
+func (c *catalog) last() writerName {
+	if len(c.links) == 0 {
+		return ""
+	}
+	return c.links[len(c.links)-1]
+}
+
 // head returns the highest link, or nil.
 func (c *catalog) head(ctx context.Context) (*link, error) {
 	if len(c.links) == 0 {
 		return nil, nil
 	}
-	return c.link(ctx, c.links[len(c.links)-1])
+	return c.link(ctx, c.last())
 }
 
 // snapshotsOf returns the snapshots from which the segments lead to a writer, the oldest first.
@@ -119,17 +128,25 @@ var ErrNoState = errors.New("the bucket has no state to restore")
 // latest is the time of the newest state.
 const latest = math.MaxInt64
 
-// choose returns the last writer that had begun at a time and can be restored, and its snapshots up to that time.
-func (c *catalog) choose(ctx context.Context, atMs int64) (*link, []snapshot, error) {
+// choose returns the last writer that had begun at a time and can be restored, and its snapshots up to that time. If cleaning
+// has taken all links of that time, a descendant stands in.
+func (c *catalog) choose(ctx context.Context, atMs int64) (chosen *link, snapshots []snapshot, err error) {
 	for _, w := range slices.Backward(c.links) {
 		l, err := c.link(ctx, w)
-		if err != nil {
+		if errors.Is(err, fs.ErrNotExist) { // a cleaning runs
+			break
+		} else if err != nil {
 			return nil, nil, err
 		}
-		usable := slices.DeleteFunc(c.snapshotsOf(l), func(s snapshot) bool { return s.timeMs > atMs })
-		if l.TimeMs <= atMs && len(usable) > 0 {
-			return l, usable, nil
+		if usable := slices.DeleteFunc(c.snapshotsOf(l), func(s snapshot) bool { return s.timeMs > atMs }); len(usable) > 0 {
+			chosen, snapshots = l, usable
 		}
+		if chosen == l && l.TimeMs <= atMs {
+			break
+		}
+	}
+	if chosen != nil {
+		return chosen, snapshots, nil
 	}
 	if len(c.snapshots) == 0 || atMs == latest {
 		return nil, nil, fmt.Errorf("%w: no snapshot of %s is complete", ErrNoState, c.Broker)

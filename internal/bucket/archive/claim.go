@@ -43,15 +43,40 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 	if c.catalog, err = o.Archive.catalog(ctx); err != nil {
 		return nil, err
 	}
-	c.top = slices.Max(slices.Concat(claims, c.catalog.links, []writerName{""}))
+	c.top = slices.Max(append(slices.Clone(claims), c.catalog.last()))
 	if generation := c.top.generation(); generation > o.Role.Generation() {
 		r := refuse("a restored store or another site has replaced this store and writes its backup: "+
 			"empty the store and restore it, start it as a slave, %s", newPrefix)
 		r.outranked = generation
 		return nil, r
 	}
+	if err := u.yieldToClaims(ctx, claims, c.catalog.last()); err != nil {
+		return nil, err
+	}
 	c.Writer = c.top.successor(o.Role.Generation())
 	return c, u.continueHead(ctx, c)
+}
+
+// claimant is the content of a claim.
+type claimant struct {
+	RoleEpoch int64 `json:"roleEpoch"`
+}
+
+// yieldToClaims keeps a replaced master from overtaking its successor between the claim and the link of that.
+func (u *Uploader) yieldToClaims(ctx context.Context, claims []writerName, linked writerName) error {
+	for _, w := range claims {
+		var other claimant
+		if w <= linked || w.generation() != u.opts.Role.Generation() {
+			continue
+		}
+		if err := u.opts.Archive.getJSON(ctx, nameOf(claimsDir, w), &other); err != nil && !errors.Is(err, errUnreadable) {
+			return err
+		}
+		if other.RoleEpoch > u.opts.Role.Epoch() {
+			return refuse("a later master of this group has claimed backupTo: start this broker as its slave, %s", newPrefix)
+		}
+	}
+	return nil
 }
 
 // continueHead completes the link of a claim from the bucket's highest link.
@@ -98,7 +123,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
 	later := o.Role.Generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
 	switch {
-	case own.Promoted && related && (later || (!differs && o.Role.Epoch() == head.RoleEpoch && own.Owner != head.Owner)):
+	case related && later:
 		return nil
 	case own.Owner != head.Owner:
 		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
@@ -155,7 +180,7 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := a.putJSON(ctx, nameOf(claimsDir, c.Writer), c.Owner); err != nil {
+	if err := a.putJSON(ctx, nameOf(claimsDir, c.Writer), claimant{c.RoleEpoch}); err != nil {
 		return nil, err
 	}
 	claims, err := a.writers(ctx, claimsDir)
@@ -167,10 +192,12 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	case slices.Max(claims) != c.Writer:
 		return nil, errRival
 	}
-	// The last linked writer has stopped those below itself.
-	stopped := slices.Max(append(slices.Clone(c.catalog.links), ""))
-	for _, lower := range claims[:len(claims)-1] {
-		if lower >= stopped {
+	claims = claims[:len(claims)-1]
+	if err := u.yieldToClaims(ctx, claims, c.catalog.last()); err != nil {
+		return nil, err
+	}
+	for _, lower := range claims {
+		if lower >= c.catalog.last() { // that one has stopped those below itself
 			if err := a.putJSON(ctx, nameOf(stopsDir, lower), lower); err != nil {
 				return nil, err
 			}
@@ -187,7 +214,7 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	if err := a.putJSON(ctx, nameOf(linksDir, c.Writer), &c.link); err != nil {
 		return nil, err
 	}
-	u.warnUnsaved(u.editState(func(s *state) { s.Promoted, s.Restored = false, nil }))
+	u.warnUnsaved(u.editState(func(s *state) { s.Restored = nil }))
 	return c, nil
 }
 

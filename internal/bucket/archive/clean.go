@@ -57,7 +57,7 @@ func (w *writer) noteCleaning(err error) {
 	}
 }
 
-// clean deletes what no restore needs. A manifest goes before its pieces and segments. The orders to stop stay, because a
+// clean deletes what no restore needs. Links and manifests go before what they name. The orders to stop stay, because a
 // replaced writer may ask at any time.
 func (w *writer) clean(nowMs int64) error {
 	a := w.opts.Archive
@@ -65,7 +65,7 @@ func (w *writer) clean(nowMs int64) error {
 	if err != nil {
 		return err
 	}
-	if len(c.links) == 0 || c.links[len(c.links)-1] != w.Writer {
+	if c.last() != w.Writer {
 		return errStopped
 	}
 	needed, kept, err := c.needs(w.ctx, nowMs-w.opts.RewindMs-graceMs)
@@ -79,7 +79,7 @@ func (w *writer) clean(nowMs int64) error {
 	for name := range w.knownPieces {
 		needed.objects[name] = true
 	}
-	for _, dir := range []string{snapshotsDir, segmentsDir, filesDir, logDir, linksDir, claimsDir} {
+	for _, dir := range []string{linksDir, snapshotsDir, segmentsDir, filesDir, logDir, claimsDir} {
 		objects, err := a.list(w.ctx, dir, "")
 		if err != nil {
 			return err
@@ -101,34 +101,40 @@ func (w *writer) clean(nowMs int64) error {
 // which counts too.
 func (c *catalog) needs(ctx context.Context, sinceMs int64) (n *needs, kept []snapshot, err error) {
 	n = &needs{objects: make(map[string]bool), segments: make(map[writerName]span)}
+	var links []*link
 	for _, name := range slices.Backward(c.links) {
 		l, err := c.link(ctx, name)
 		if err != nil {
 			return nil, nil, err
 		}
-		n.objects[nameOf(linksDir, name)] = true
+		links, n.objects[nameOf(linksDir, name)] = append(links, l), true
 		usable := c.snapshotsOf(l)
-		for len(usable) > 1 && usable[1].timeMs <= sinceMs {
-			usable = usable[1:]
+		for i, s := range usable {
+			if i == len(usable)-1 || usable[i+1].timeMs > sinceMs {
+				n.objects[s.name] = true
+			}
 		}
+		if l.TimeMs <= sinceMs && len(usable) > 0 {
+			break
+		}
+	}
+	// A snapshot that stays for one link must lead to every link whose path has it.
+	for _, l := range links {
+		usable := slices.DeleteFunc(c.snapshotsOf(l), func(s snapshot) bool { return !n.objects[s.name] })
 		if len(usable) == 0 {
-			n.add(name, 0, 0) // its successor reads them
+			n.add(l.Writer, 0, 0) // its successor reads them
 			continue
 		}
 		for _, s := range usable {
-			n.objects[s.name] = true
 			n.add(s.writer, s.from, s.through+1)
 		}
 		for i, s := range from(l.path(), usable[0].writer) {
 			if i > 0 {
 				n.add(s.Writer, 0, 0)
 			}
-			if s.Writer != name {
+			if s.Writer != l.Writer {
 				n.add(s.Writer, s.Segments, s.Segments)
 			}
-		}
-		if l.TimeMs <= sinceMs {
-			break
 		}
 	}
 	return n, slices.DeleteFunc(slices.Clone(c.snapshots), func(s snapshot) bool { return !n.objects[s.name] }), nil

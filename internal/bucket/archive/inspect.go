@@ -3,8 +3,10 @@ package archive
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"slices"
 	"strings"
@@ -62,11 +64,17 @@ func (a *Archive) Check(ctx context.Context, progress func(stage string, done, t
 			return Summary{Cluster: a.Cluster, Broker: a.Broker}, err
 		}
 		s, err := c.check(ctx, progress)
-		// Cleaning deletes a manifest before its objects.
-		if now, failed := a.catalog(ctx); err == nil || failed != nil || len(c.snapshots) == 0 || slices.Contains(now.snapshots, c.snapshots[0]) {
+		if !errors.Is(err, fs.ErrNotExist) || !c.cleanedSince(ctx) {
 			return s, err
 		}
 	}
+}
+
+// cleanedSince reports whether a cleaning has run, which deletes links and manifests before what they name.
+func (c *catalog) cleanedSince(ctx context.Context) bool {
+	now, err := c.catalog(ctx)
+	return err == nil && (slices.ContainsFunc(c.links, func(w writerName) bool { return !slices.Contains(now.links, w) }) ||
+		slices.ContainsFunc(c.snapshots, func(s snapshot) bool { return !slices.Contains(now.snapshots, s) }))
 }
 
 func (c *catalog) check(ctx context.Context, progress func(string, int64, int64)) (Summary, error) {

@@ -117,7 +117,7 @@ func retry(ctx context.Context, request func() error) (err error) {
 		if attempt > 0 && !tasks.Pause(ctx, millis(retryMs<<(attempt-1))) {
 			break
 		}
-		if err = request(); err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errUnreadable) {
+		if err = request(); err == nil || errors.Is(err, fs.ErrNotExist) || errors.Is(err, errUnreadable) || errors.Is(err, errStopped) {
 			break
 		}
 	}
@@ -145,17 +145,11 @@ type missing string
 func (m missing) Error() string        { return fmt.Sprintf("%v: %s is missing", ErrDamaged, string(m)) }
 func (m missing) Is(target error) bool { return target == ErrDamaged || target == fs.ErrNotExist }
 
-var decoders = sync.Pool{New: func() any {
-	decoder, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window)) // the options are valid
-	return decoder
-}}
-
 // unpack lets read consume the content of a body.
 func unpack(name string, body []byte, read func(content io.Reader) error) error {
-	decoder := decoders.Get().(*zstd.Decoder)
-	defer decoders.Put(decoder)
-	err := decoder.Reset(bytes.NewReader(body))
+	decoder, err := zstd.NewReader(bytes.NewReader(body), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(window))
 	if err == nil {
+		defer decoder.Close()
 		err = read(io.LimitReader(decoder, maxContent))
 	}
 	if err != nil {

@@ -256,7 +256,7 @@ func (y *replay) append(ctx context.Context, records []byte) error {
 func recordsUntil(records []byte, atMs int64) (n int, later bool) {
 	for len(records)-n >= message.BlankLength {
 		size := int(binary.BigEndian.Uint32(records[n:]))
-		if store.IsBlank(records[n:]) && size >= message.BlankLength {
+		if binary.BigEndian.Uint32(records[n+4:]) == message.MagicBlank && size >= message.BlankLength {
 			n = min(n+size, len(records))
 			continue
 		}

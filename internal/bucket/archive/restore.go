@@ -145,7 +145,7 @@ func (r *Restore) choose(ctx context.Context) (l *link, usable []snapshot, err e
 	if l, usable, err = c.choose(ctx, r.AtMs); err != nil {
 		return nil, nil, err
 	}
-	if r.AtMs == latest && l.Writer != c.links[len(c.links)-1] {
+	if r.AtMs == latest && l.Writer != c.last() {
 		r.Log.Warn("the last master has not completed its first snapshot, so the restore reaches only the state of an earlier one")
 	}
 	err = r.unusable[usable[len(usable)-1].name]

@@ -117,6 +117,8 @@ func (w *writer) takeSnapshots() error {
 		switch {
 		case w.ctx.Err() != nil:
 			return nil
+		case errors.Is(err, errStopped):
+			return err
 		case err == nil:
 			pauseMs = 0
 			w.snapshotting.Note(nil)
@@ -142,6 +144,9 @@ func (w *writer) takeSnapshot() error {
 	}
 	first := w.next.Load()
 	m, through, err := w.uploadStore()
+	if err == nil {
+		err = retry(w.ctx, w.checkStop) // a successor cleans up the pieces that no manifest names
+	}
 	if err != nil {
 		return err
 	}

@@ -23,8 +23,7 @@ type state struct {
 	// log they tell the store from an old copy of its directory.
 	Writer   writerName `json:"writer,omitempty"`
 	Segments int64      `json:"segments,omitempty"`
-	// Promoted and Restored hold until the next link.
-	Promoted bool      `json:"promoted,omitempty"`
+	// Restored holds until the next link.
 	Restored *restored `json:"restored,omitempty"`
 }
 

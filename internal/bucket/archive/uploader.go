@@ -99,12 +99,6 @@ func (u *Uploader) Check() error {
 	return nil
 }
 
-// Promote is Start for a store that has been a slave's.
-func (u *Uploader) Promote() {
-	u.warnUnsaved(u.editState(func(s *state) { s.Promoted = true }))
-	u.Start()
-}
-
 // Start claims the archive and uploads in the background.
 func (u *Uploader) Start() {
 	now := u.opts.WireClock.NowMillis()

@@ -1,0 +1,98 @@
+package node_test
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/app/node"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+func newBucket(t *testing.T) string { return "backupTo=file://" + t.TempDir() }
+
+func (m *member) syncBackup() {
+	m.t.Helper()
+	require.NoError(m.t, m.Control().Broker().SyncBackup(await.Deadline(m.t)))
+}
+
+// loseDisk stops a server, which spares the next one the wait for its silence.
+func (m *member) loseDisk() {
+	m.stop()
+	require.NoError(m.t, os.RemoveAll(m.dir))
+}
+
+func (m *member) refusal(more ...string) error {
+	_, err := tryGuarded(m.t, node.Config{Test: &node.TestConfig{}}, append(m.set, more...)...)
+	return err
+}
+
+func TestBucket_RestoresAnEmptyServerWithItsUsersAndSettings(t *testing.T) {
+	bucket, key := newBucket(t), "backupKeyFile=" + fixture.File(t, "key", strings.Repeat("k", 32))
+	m := startFirstMember(t, append([]string{bucket, key, "timerMaxDelaySec=5000"}, protection...)...)
+	m.syncBackup()
+	m.addUser("shop", "Topic:T=Pub")
+	m.addUser("gone")
+	m.send("first")
+	m.want(0, "root", remoting.AuthDeleteUser, "username=gone", "")
+	m.want(0, "root", remoting.UpdateBrokerConfig, "", "timerMaxDelaySec=6000")
+	m.loseDisk()
+	assert.ErrorContains(t, m.refusal(), "the store is empty")
+	m.start("backupRestore=true")
+	m.want(0, "shop", remoting.SendMessageV2, sendFields("T"), "second")
+	m.want(remoting.NoPermission, "gone", remoting.GetBrokerRuntimeInfo, "", "")
+	assert.Equal(t, m.Control().Broker().Config().TimerMaxDelaySec, 6000)
+	m.loseDisk()
+	m.start()
+	m.awaitBodies("first", "second")
+	assert.Equal(t, m.status().Generation, 2)
+	assert.Equal(t, m.Health().State, health.Up, fmt.Sprint(m.Health()))
+	assert.Len(t, m.Health().Findings, 0)
+	other := startMember(t)
+	other.stop()
+	assert.ErrorContains(t, other.refusal(bucket, key), "has replaced this store")
+}
+
+func TestBucket_FollowsTheElections(t *testing.T) {
+	t.Parallel()
+	bucket := newBucket(t)
+	controller := startController(t, freeport.Addr(t))
+	master := joinAsMaster(t, controller.ControllerAddr(), bucket)
+	slave := master.addFollower(controller.ControllerAddr(), bucket)
+	var sent []string
+	for n := range 3 {
+		await.Until(t, "a promotion", func() bool { return slave.promote(false) == nil })
+		master, slave = slave, master
+		master.awaitWritable()
+		slave.awaitFollowing(master)
+		sent = append(sent, fmt.Sprint(n))
+		master.send(sent[n])
+		master.syncBackup()
+	}
+	slave.stop()
+	master.stop()
+	startMember(t, bucket, "backupRestore=true").awaitBodies(sent...)
+}
+
+func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {
+	dir := t.TempDir() + "/bucket"
+	require.NoError(t, os.Mkdir(dir, 0o700))
+	m := startFirstMember(t, "backupTo=file://"+dir)
+	m.syncBackup()
+	m.Crash()
+	require.NoError(t, os.Rename(dir, dir+".away"))
+	m.start()
+	m.send("first")
+	require.NoError(t, os.Rename(dir+".away", dir))
+	m.syncBackup()
+	m.loseDisk()
+	m.start("backupRestore=true")
+	m.awaitBodies("first")
+}

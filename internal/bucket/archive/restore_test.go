@@ -1,0 +1,187 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+// seconds sends for a while, and returns the content at the end of each second.
+func (s *server) seconds(count int) (times []int64, contents [][]string) {
+	for range count {
+		s.lab.pass(1000)
+		s.send(1)
+		s.sync()
+		times, contents = append(times, s.lab.wall.NowMillis()), append(contents, s.content())
+	}
+	return times, contents
+}
+
+func TestRestore_NamesALostSegmentAndReachesTheTimeBefore(t *testing.T) {
+	for name, spoil := range map[string]func(b *flakyBucket, name string){
+		"is missing": func(b *flakyBucket, name string) { delete(b.objects, name) },
+		"differs":    func(b *flakyBucket, name string) { b.objects[name].data[10]++ },
+	} {
+		t.Run(name, func(t *testing.T) {
+			withMaster(t, func(l *lab, s *server) {
+				times, contents := s.seconds(2)
+				lost := nameOf(segmentsDir, s.uploader.writer.Load().Writer, len(l.bucket.names(segmentsDir)))
+				s.seconds(3)
+				l.bucket.set(func() { spoil(l.bucket, lost) })
+				_, err := l.archive.Check(context.Background(), nil)
+				assert.ErrorContains(l, err, lost+" "+name)
+				_, err = l.newServer().restore(0).Run(context.Background())
+				assert.ErrorContains(l, err, lost+" "+name+"; --at "+timeText(times[1]))
+				l.wantRestore(times[1], contents[1])
+				l.passHours(1)
+				l.wantRestore(0, s.content())
+			})
+		})
+	}
+}
+
+func TestRestore_TakesAnEarlierSnapshotForADamagedOne(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.send(100)
+		l.passHours(1)
+		s.stop()
+		for _, dir := range []string{logDir, filesDir} {
+			lost := l.bucket.names(dir)[0]
+			l.bucket.set(func() { delete(l.bucket.objects, lost) })
+			_, err := l.archive.Check(context.Background(), nil)
+			assert.ErrorContains(l, err, lost)
+			if dir == logDir {
+				l.wantRestore(0, s.stored())
+			} else {
+				assert.ErrorContains(l, l.newServer().prepare(true), "is missing")
+			}
+		}
+	})
+}
+
+func TestRestore_ReachesAnInstantWithinAnOutage(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		l.goAway()
+		var at int64
+		var want []string
+		for n := range 100 {
+			l.pass(1000)
+			s.send(2)
+			if time.Sleep(time.Second); n == 60 {
+				at, want = l.wall.NowMillis(), s.content()
+			}
+		}
+		l.comeBack()
+		s.stop()
+		next := l.restored(at)
+		require.NoError(l, errors.Join(next.prepare(false), next.start()))
+		got := next.content()
+		assert.EqualSlices(l, got[:len(got)-1], want[:len(want)-1]) // the note is older
+		next.sync()
+		l.wantRestore(0, got)
+	})
+}
+
+func TestRestore_ContinuesAfterAnInterruptionAtAnyTime(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.send(100)
+		l.passHours(1)
+		s.seconds(30)
+		into, interrupted := l.newServer(), 0
+		for limit := 50 * time.Millisecond; ; limit += 50 * time.Millisecond {
+			ctx, cancel := context.WithTimeout(context.Background(), limit)
+			_, err := into.restore(0).Run(ctx)
+			if cancel(); err == nil {
+				break
+			}
+			require.ErrorIs(l, err, context.DeadlineExceeded)
+			if !isEmpty(into.dir) {
+				assert.ErrorContains(l, Admit(into.dir), "not finished")
+				interrupted++
+			}
+		}
+		assert.AtLeast(l, interrupted, 3)
+		assert.EqualSlices(l, into.stored(), s.content())
+	})
+}
+
+func TestRestore_SparesWhatItHasNotWritten(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		times, _ := s.seconds(1)
+		run := func(into *server, atMs int64) error {
+			_, err := into.restore(atMs).Run(context.Background())
+			return err
+		}
+		other := l.newServer()
+		fixture.Write(l, filepath.Join(other.dir, "notes.txt"), "mine")
+		assert.ErrorContains(l, run(other, 0), "holds other files")
+		finished := l.restored(0)
+		assert.NoError(l, run(finished, 0))
+		assert.ErrorContains(l, run(finished, times[0]), "another time")
+		require.NoError(l, finished.open(false)) // as a release that knows no restore
+		finished.send(1)
+		finished.kill()
+		assert.ErrorContains(l, run(finished, 0), "a server has used")
+		require.NoError(l, Admit(finished.dir))
+		assert.ErrorContains(l, run(finished, 0), "holds other files")
+	})
+}
+
+func TestRestore_FollowsFailoversAndRewinds(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		ctx, stop := context.WithCancel(context.Background())
+		into := l.newServer()
+		follower := into.restore(0)
+		follower.Follow = true
+		followed := await.Go(func() error {
+			_, err := follower.Run(ctx)
+			return err
+		})
+		times, _ := s.seconds(10)
+		_, err := (&server{lab: l, dir: into.dir}).restore(0).Run(ctx)
+		assert.ErrorContains(l, err, "another restore is writing")
+		next := s.promoteCopy(s.store.LogEnd())
+		s.kill()
+		next.seconds(5)
+		time.Sleep(time.Minute)
+		next.stop()
+		next = l.restored(times[3])
+		require.NoError(l, errors.Join(next.prepare(false), next.start()))
+		next.seconds(30)
+		time.Sleep(time.Minute)
+		next.seconds(1)
+		stop()
+		require.NoError(l, <-followed)
+		assert.EqualSlices(l, into.stored(), next.content())
+
+		next.seconds(2)
+		next.kill()
+		require.NoError(l, into.prepare(false))
+		assert.EqualSlices(l, into.stored(), next.stored(), "the start has fetched the rest")
+	})
+}
+
+func FuzzSegment(f *testing.F) {
+	f.Add([]byte(`{"logFrom":2,"logEnd":5,"parts":[{"name":"a","length":1}]}` + "\nxlog"))
+	f.Add([]byte(`{"logEnd":8}` + "\n\x00\x00\x00\x00\xcb\xd4\x31\x94"))
+	f.Fuzz(func(t *testing.T, content []byte) {
+		s, err := parseSegment(content)
+		if err != nil {
+			return
+		}
+		assert.Equal(t, int64(len(s.log)), s.LogEnd-s.LogFrom)
+		assert.True(t, strings.HasSuffix(string(content), string(s.log)))
+		assert.False(t, slices.ContainsFunc(s.Parts, func(p Part) bool { return len(p.Body) != p.Length }))
+		n, _ := recordsUntil(s.log, latest)
+		assert.AtMost(t, n, len(s.log))
+	})
+}
