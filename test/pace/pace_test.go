@@ -133,7 +133,6 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 	l := &lab{T: t, brokers: brokers, got: make(map[[2]string][]receipt)}
 	for _, b := range brokers {
 		c := wire.Dial(t, b.BrokerAddr)
-		l.conns = append(l.conns, c)
 		c.MustCreateTopic(t, topic, queues)
 		for _, group := range append([]string{free}, limited...) {
 			c.MustCreateGroup(t, wire.Group{Name: group, RetryMax: 16})
@@ -147,6 +146,9 @@ func newLab(t *testing.T, brokers ...*peer.Target) *lab {
 		return len(route.Queues) == len(brokers)
 	})
 	l.startJava()
+	for _, b := range brokers { // a broker would have closed a connection that was idle while Java compiled
+		l.conns = append(l.conns, wire.Dial(t, b.BrokerAddr))
+	}
 	for _, member := range []string{"one", "two"} {
 		goclient.Consumer(t, brokers[0].NameServerAddr, goPush, topic, func(m *primitive.MessageExt) consumer.ConsumeResult {
 			l.note(goPush, member, time.Now().UnixMilli(), string(m.Body))
