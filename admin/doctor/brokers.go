@@ -54,11 +54,21 @@ func (e *examiner) countMasters(ctx context.Context, c *admin.Client, masters in
 		absent, _ := c.Absent(ctx) // likewise
 		e.report.WithoutMaster = append(e.report.WithoutMaster, absent...)
 	case len(e.report.WithoutMaster) > 0:
-		e.report.fail(NoMaster, e.report.WithoutMaster[0]+" has slaves but no master, so it takes no messages")
+		name := e.report.WithoutMaster[0]
+		e.report.fail(NoMaster, name+whyNoMaster(ctx, c, groups[name].BrokerAddrs))
 	default:
 		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
 			"or its namesrvAddr names another name server")
 	}
+}
+
+func whyNoMaster(ctx context.Context, c *admin.Client, slaves map[int64]string) string {
+	for _, addr := range slaves {
+		if s, err := c.ReplicaStatus(ctx, addr); err == nil && s.Standby { // the findings name a slave that fails
+			return " has only a standby here, so this site takes no messages before wheelmq promote --site"
+		}
+	}
+	return " has slaves but no master, so it takes no messages"
 }
 
 // route asks for the topic's route and returns its brokers.

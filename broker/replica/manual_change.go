@@ -69,7 +69,7 @@ func (p *manual) demote(ctx context.Context, change Change) error {
 	case change.Force:
 	case change.Successor != "" && results[0] != nil:
 		return results[0]
-	case len(complete) == 0:
+	case change.Successor == "" && len(complete) == 0: // which leaves learners out
 		return errors.New("no slave has the whole log; start one, or demote with --force")
 	}
 	id := cmp.Or(change.BrokerID, p.m.saved.freeID(group, change.Successor))

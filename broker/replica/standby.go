@@ -58,6 +58,7 @@ type sighting struct {
 func (p *elected) watch(ctx context.Context) {
 	for {
 		p.lookOut(ctx, p.verdict.Load(), false) // its look at the status also keeps the ages
+		p.m.wake()
 		if !tasks.Pause(ctx, settledInterval) {
 			return
 		}
@@ -81,7 +82,9 @@ func (p *elected) lookOut(ctx context.Context, now *verdict, beforeLeading bool)
 	var seen sighting
 	for _, a := range answers {
 		silent := errors.Is(a.err, context.DeadlineExceeded) || errors.Is(a.err, os.ErrDeadlineExceeded)
-		l.spared.Store(a.addr, silent || (a.err == nil && !a.Learner))
+		if _, learner := v.learners[a.addr]; a.err == nil || silent || learner {
+			l.spared.Store(a.addr, silent || (a.err == nil && !a.Learner))
+		}
 		if _, listed := members[a.addr]; a.err != nil && !listed && now.MasterEpoch > 0 {
 			seen.gone = append(seen.gone, a.addr)
 		}
@@ -91,9 +94,6 @@ func (p *elected) lookOut(ctx context.Context, now *verdict, beforeLeading bool)
 	if other := find(seen.group, func(other peer) bool { return replacesControllers(&other.Status, v.generation) }); other != nil {
 		l.found.Store(other)
 		p.m.Outrank(other.Generation, other.addr)
-	}
-	if len(answers) > 0 {
-		p.m.wake()
 	}
 }
 

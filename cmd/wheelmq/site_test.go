@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -254,6 +255,7 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 	first.expect(0, "", "send orders far --in 72h")
 	second.awaitStandbys(0)
 	first.expect(exitRefused, "no standby is registered here", "promote --site")
+	second.await("doctor", "has only a standby here")
 	second.expect(exitRefused, "promote --site", "promote "+second.brokers[0].addr)
 
 	rounds, generation := 20, int64(0)
@@ -289,6 +291,39 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 		assert.Equal(t, n, 1, "copies of", body)
 	}
 	t.Log(len(copies), "messages")
+	if !testing.Short() {
+		first.rejoin(second)
+		first.wantFencedAfterSilence(second, generation)
+	}
+}
+
+// wantFencedAfterSilence forces a change while the site runs but does not answer.
+func (s *site) wantFencedAfterSilence(standbys *site, generation int64) {
+	signal := func(sig os.Signal) {
+		for _, b := range s.brokers {
+			require.NoError(s, b.cmd.Process.Signal(sig))
+		}
+	}
+	standbys.awaitStandbys(generation)
+	s.until(0, " master ", "cluster")
+	signal(syscall.SIGSTOP)
+	standbys.expect(exitRefused, "promote with --force", "promote --site")
+	standbys.expect(0, fmt.Sprint("master, id 0, generation ", generation+1), "promote --site --force")
+	signal(syscall.SIGCONT)
+	s.awaitStandbys(generation + 1)
+}
+
+func TestSiteChange_NamesOpenTransfers(t *testing.T) {
+	change := &admin.SiteChange{Groups: []*admin.GroupChange{
+		{Status: replica.Status{BrokerName: "broker-a"}, InTransit: 3, Draining: true}, {Status: replica.Status{BrokerName: "broker-b"}},
+	}}
+	var text strings.Builder
+	cmd := promoteCommand()
+	cmd.SetOut(&text)
+	require.NoError(t, cmd.ParseFlags(nil))
+	require.NoError(t, printResult(cmd, change, func(out *table) { out.siteChange(change, true) }))
+	assert.ContainsAll(t, text.String(), "broker-a has an open transfer: 3 pending messages are", "being drained", "lost or doubled")
+	assert.Equal(t, strings.Count(text.String(), "open transfer"), 1)
 }
 
 func TestSite_AfterForceTheReturningSiteServesNothing(t *testing.T) {
@@ -356,7 +391,7 @@ func TestSite_WithoutControllers(t *testing.T) {
 	first.awaitStatus("an HA port", func(s replica.Status) bool { haAddress = s.HAAddress; return haAddress != "" }, master)
 	standby := second.addBroker("broker-a", "brokerRole=SLAVE", "brokerId=2", "asyncLearner=true", "haMasterAddress="+haAddress)
 	first.expect(0, "", "send orders first")
-	first.addBroker("broker-b")
+	other := first.addBroker("broker-b")
 	first.await("cluster", "broker-b")
 	second.awaitStandbys(0)
 	first.awaitStatus("the standby", func(s replica.Status) bool { return len(s.Standbys) == 1 && len(s.Slaves) == 2 }, master)
@@ -373,4 +408,10 @@ func TestSite_WithoutControllers(t *testing.T) {
 	first.expect(0, "master, id 0, generation 2, epoch 3", "promote --site "+master.addr)
 	second.awaitStandbys(2)
 	assert.Equal(t, first.copies()["first"], 1)
+	if !testing.Short() {
+		other.stop(t)
+		first.brokers = []*siteServer{master, slave}
+		first.until(0, "is forgotten", "cluster forget broker-b")
+		first.wantFencedAfterSilence(second, 2)
+	}
 }

@@ -87,11 +87,15 @@ func TestGeneration_OfARestoredSlaveDeposesNobody(t *testing.T) {
 
 func TestLearner_IsNoCopyWithoutAController(t *testing.T) {
 	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=100")
-	master.startFollower(1, "asyncLearner=true")
+	learner := master.startFollower(1, "asyncLearner=true")
 	master.awaitProblem("0 slaves are connected")
 	master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "waits")
 	require.ErrorContains(t, master.Control().Broker().Member().CheckCopies(master.Control().Broker().Config(), threeCopies(master)),
 		"the number of brokers in the group is 1")
+
+	require.NoError(t, learner.promote(false))
+	assert.Equal(t, learner.status().Generation, 1)
+	learner.awaitBodies("waits")
 }
 
 func threeCopies(m *member) *config.Config {
