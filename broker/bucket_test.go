@@ -16,12 +16,16 @@ import (
 // newBackedUpLab returns a lab with its store and its bucket in directories.
 func newBackedUpLab(t *testing.T) *lab {
 	l := newLab(t)
-	l.disk, l.newDir = nil, t.TempDir
+	l.useBucket(t)
 	c := l.config
-	c.StorePathRootDir, c.BackupTo = t.TempDir(), "file://"+t.TempDir()
-	c.DiskSpaceWarningLevelRatio, c.FlushIntervalCommitLog = 100, 5
 	c.MaxMessageSize, c.MappedFileSizeCommitLog, c.MappedFileSizeConsumeQueue = 32<<10, 256<<10, 2000
 	return l
+}
+
+func (l *lab) useBucket(t *testing.T) {
+	l.disk, l.newDir = nil, t.TempDir
+	l.config.StorePathRootDir, l.config.BackupTo = t.TempDir(), "file://"+t.TempDir()
+	l.config.DiskSpaceWarningLevelRatio, l.config.FlushIntervalCommitLog = 100, 5
 }
 
 func (l *lab) syncBackup() {

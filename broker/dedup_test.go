@@ -33,7 +33,7 @@ func TestServices_KeepDedupKeys(t *testing.T) {
 	t.Parallel()
 	for name, event := range events {
 		t.Run(name, func(t *testing.T) {
-			r := parallelTrial(t, name == "backup and restore")
+			r := parallelTrial(t, restores(name))
 			r.setAttributes("+dedup.window=7 days")
 			send := func(kind, body string) *remoting.Command {
 				return r.offer("T", body, append([]string{dedupKey, kind}, keyedKinds[kind]...)...)
@@ -68,7 +68,7 @@ func TestDedup_ATopicMadeAnewHasNoKeys(t *testing.T) {
 	t.Parallel()
 	for name, event := range events {
 		t.Run(name, func(t *testing.T) {
-			r := parallelTrial(t, name == "backup and restore")
+			r := parallelTrial(t, restores(name))
 			r.setQueues("T", 2, 2)
 			r.wantNew(r.offer("T", "old", dedupKey, "k"))
 			r.removeTopic("T")

@@ -264,7 +264,7 @@ func TestExpiry_SurvivesTheEvents(t *testing.T) {
 			continue // it deletes the messages
 		}
 		t.Run(name, func(t *testing.T) {
-			r := parallelTrial(t, name == "backup and restore")
+			r := parallelTrial(t, restores(name))
 			r.keepExpired("G")
 			r.sendTimer("T", "expires", "WMQ_TTL", "1m")
 			r.sendTimer("T", "stays", "WMQ_TTL", "1h")

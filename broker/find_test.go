@@ -187,7 +187,7 @@ func TestFindPending_AgreesWithTheListingThroughEveryEvent(t *testing.T) {
 	t.Parallel()
 	for seed, name := range slices.Sorted(maps.Keys(events)) {
 		t.Run(name, func(t *testing.T) {
-			s := newSearch(t, uint64(seed), name == "backup and restore")
+			s := newSearch(t, uint64(seed), restores(name))
 			s.crowd()
 			s.change(searchDelays[1:]) // a near one would keep retention from deleting anything
 			s.undergo(events[name])

@@ -27,7 +27,7 @@ func TestLite_GoesOnAfterEveryEvent(t *testing.T) {
 	for name, event := range all {
 		trials.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				r := newTrial(t, sample{}, name == "backup and restore")
+				r := newTrial(t, sample{}, restores(name))
 				r.makeParent(",+lite.topic.expiration=60")
 				r.bind("G", exclusive)
 				r.bind("W", wildcard)

@@ -157,7 +157,7 @@ func TestReserve_OutlastsTheEvents(t *testing.T) {
 			continue // passLog does that on both brokers
 		}
 		t.Run(name, func(t *testing.T) {
-			r := newReserveTrial(t, name == "backup and restore")
+			r := newReserveTrial(t, restores(name))
 			r.manyRules()
 			r.editTopic("long", "+reserve.time=2160")
 			r.send("long", 0, "carried", 0)

@@ -259,7 +259,7 @@ func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
 			var trials sync.WaitGroup
 			for name, event := range events {
 				trials.Go(func() {
-					t.Run(name, func(t *testing.T) { run(newTrialFor(t, s, name), event) })
+					t.Run(name, func(t *testing.T) { run(newTrial(t, s, restores(name)), event) })
 				})
 			}
 			trials.Wait()
@@ -267,19 +267,8 @@ func eachTrial(t *testing.T, run func(r *trial, event func(*trial))) {
 	}
 }
 
-// newTrialFor gives the master the disk and the bucket that an event needs.
-func newTrialFor(t *testing.T, s sample, event string) *trial {
-	if !strings.HasPrefix(event, "restore ") {
-		return newTrial(t, s, event == "backup and restore")
-	}
-	r := &trial{lab: newBackedUpLab(t), pair: &pair{t: t}, sample: s}
-	r.config.TransactionTimeOut, r.config.TransactionCheckMax = time.Minute.Milliseconds(), 1000
-	r.openUntilTheEnd()
-	r.syncBackup() // all that follows comes from the segments
-	r.setQueues("T", 1, 1)
-	r.producer = r.produce("P")
-	return r
-}
+// restores reports whether an event needs a master on disk, with a bucket.
+func restores(event string) bool { return strings.Contains(event, "restore") }
 
 func newTrial(t *testing.T, s sample, onDisk bool) *trial {
 	return newTrialWith(t, s, onDisk, func(*lab) {})
@@ -301,11 +290,12 @@ func newTrialWith(t *testing.T, s sample, onDisk bool, configure func(*lab)) *tr
 		l.config.FlushCommitLogThoroughInterval = 5
 	}
 	if onDisk {
-		master.disk = nil
-		master.config.StorePathRootDir = t.TempDir()
-		master.config.DiskSpaceWarningLevelRatio = 100
+		master.useBucket(t)
 	}
 	r := &trial{lab: master, pair: pairOf(t, master, slave), sample: s}
+	if onDisk {
+		r.syncBackup() // all that follows comes from the segments
+	}
 	r.setQueues("T", 1, 1)
 	r.producer = r.produce("P")
 	return r
@@ -407,7 +397,7 @@ func (r *trial) restoreBackup() {
 	rig.Made(saved.Receive(&stream))
 	require.NoError(r.t, saved.Restore(filepath.Join(dir, "store")))
 	r.close()
-	r.config.StorePathRootDir = filepath.Join(dir, "store")
+	r.config.StorePathRootDir, r.config.BackupTo = filepath.Join(dir, "store"), "file://"+r.newDir()
 	r.open(0)
 }
 

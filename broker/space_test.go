@@ -141,7 +141,7 @@ func TestSpace_ALossOutlastsTheEventsUntilItEnds(t *testing.T) {
 		"promotion":          func(l *lab) { require.Equal(l.t, l.broker.AcceptLoss("G"), 2); l.kill() },
 	} {
 		t.Run(event, func(t *testing.T) {
-			r := newReserveTrial(t, event == "backup and restore")
+			r := newReserveTrial(t, restores(event))
 			r.leaveTwoUnread()
 			r.advance(time.Minute)
 			r.editTopic("T", "+reserve.time=30s")

@@ -51,7 +51,7 @@ func TestTransfer_SourceKeepsWhatItOwes(t *testing.T) {
 	for name, event := range events {
 		trials.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				r, target := newTrial(t, sample{pins: true}, name == "backup and restore"), opened(t)
+				r, target := newTrial(t, sample{pins: true}, restores(name)), opened(t)
 				target.setQueues("T", 1, 1)
 				var heard, confirmed atomic.Bool
 				r.sendTimer("T", "m", "TIMER_DELAY_SEC", "36000")

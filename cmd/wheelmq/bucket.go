@@ -43,9 +43,10 @@ func (f *bucketFlags) groups(ctx context.Context, url string) ([]*archive.Archiv
 		}
 	}
 	for _, assignment := range f.set {
-		if warning, err := c.Set(assignment); err != nil {
+		switch warning, err := c.Set(assignment); {
+		case err != nil:
 			return nil, err
-		} else if warning != "" {
+		case warning != "":
 			return nil, errors.New(warning)
 		}
 	}
