@@ -5,11 +5,14 @@ package s3
 import (
 	"cmp"
 	"context"
+	"crypto/md5"
 	"crypto/x509"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"net/http"
 	"os"
 	"regexp"
@@ -46,8 +49,13 @@ var hostStyle = regexp.MustCompile(`^(?:s3\.)?(?:oss-|cos\.|cos-internal\.)([a-z
 
 var leadingWord = regexp.MustCompile(`^\w*`)
 
+// driver holds four methods and not their client, all of whose methods the linker would keep, because templates use reflection.
 type driver struct {
-	client         *minio.Client
+	put    func(context.Context, string, string, io.Reader, int64, string, string, minio.PutObjectOptions) (minio.UploadInfo, error)
+	get    func(context.Context, string, string, minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
+	list   func(context.Context, string, minio.ListObjectsOptions) iter.Seq[minio.ObjectInfo]
+	remove func(context.Context, string, string, minio.RemoveObjectOptions) error
+
 	bucket, prefix string
 	hidden         *strings.Replacer // masks what no error may show
 }
@@ -93,22 +101,29 @@ func open(at location.Location, s bucket.Settings, transport http.RoundTripper) 
 		return nil, fmt.Errorf("the path style is %.20q: want true, false or nothing", s.PathStyle)
 	}
 	d := &driver{bucket: at.Bucket, prefix: at.Path, hidden: masking(s.SecretKey, token, s.AccessKey, endpoint.Hostname(), at.Bucket)}
-	if d.client, err = minio.New(endpoint.Host, o); err != nil {
+	client, err := minio.New(endpoint.Host, o)
+	if err != nil {
 		return nil, d.explain(err)
 	}
-	d.client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.")) // or it bypasses a private endpoint of Amazon
+	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, ".dualstack.")) // or it bypasses a private endpoint of Amazon
+	core := minio.Core{Client: client}                                          // one request for each call, never parts
+	d.put, d.get = core.PutObject, core.GetObject
+	d.list, d.remove = client.ListObjectsIter, client.RemoveObject
 	return d, nil
 }
 
 func (d *driver) Put(ctx context.Context, name string, data *io.SectionReader) error {
-	// One request with a checksum, and no signed chunks, which OSS refuses.
-	options := minio.PutObjectOptions{DisableMultipart: true, DisableContentSha256: true, SendContentMd5: true}
-	_, err := d.client.PutObject(ctx, d.bucket, d.prefix+name, data, data.Size(), options)
+	sum := md5.New()
+	if _, err := io.Copy(sum, io.NewSectionReader(data, 0, data.Size())); err != nil {
+		return err
+	}
+	options := minio.PutObjectOptions{DisableContentSha256: true} // or it sends signed chunks, which OSS refuses
+	_, err := d.put(ctx, d.bucket, d.prefix+name, data, data.Size(), base64.StdEncoding.EncodeToString(sum.Sum(nil)), "", options)
 	return d.explain(err)
 }
 
 func (d *driver) Get(ctx context.Context, name string, read func(io.Reader, int64) error) error {
-	body, info, _, err := minio.Core{Client: d.client}.GetObject(ctx, d.bucket, d.prefix+name, minio.GetObjectOptions{})
+	body, info, _, err := d.get(ctx, d.bucket, d.prefix+name, minio.GetObjectOptions{})
 	if isMissing(err) {
 		return fs.ErrNotExist
 	}
@@ -128,7 +143,7 @@ func (d *driver) List(ctx context.Context, dir, after string, deep bool, found f
 			options.StartAfter = options.Prefix + head[:len(head)-1]
 		}
 	}
-	for o := range d.client.ListObjectsIter(ctx, d.bucket, options) {
+	for o := range d.list(ctx, d.bucket, options) {
 		if o.Err != nil {
 			return d.explain(o.Err)
 		}
@@ -141,7 +156,7 @@ func (d *driver) List(ctx context.Context, dir, after string, deep bool, found f
 }
 
 func (d *driver) Delete(ctx context.Context, name string) error {
-	if err := d.client.RemoveObject(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}); !isMissing(err) {
+	if err := d.remove(ctx, d.bucket, d.prefix+name, minio.RemoveObjectOptions{}); !isMissing(err) {
 		return d.explain(err)
 	}
 	return nil
