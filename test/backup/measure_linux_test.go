@@ -1,0 +1,150 @@
+package backup
+
+import (
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/s3lab"
+	"github.com/wheelmq/wheelmq/test/peer"
+	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/test/wire"
+)
+
+var measure = flag.Bool("measure", false, "print how long a large restore takes, and what a backup costs the sends; needs a quiet machine")
+
+const manyTimers = 1_000_000
+
+// startLarge returns a server with a million timers and 1 GiB of log, half of which does not compress.
+func startLarge(t *testing.T, keys map[string]string) *peer.Target {
+	if !*measure {
+		t.Skip("needs -measure")
+	}
+	s := peer.StartKind(t, peer.Ours, keys)
+	c := wire.Dial(t, s.BrokerAddr)
+	c.MustCreateTopic(t, topic, 1)
+	c.MustCreateTopic(t, "ballast", 1)
+	peer.MustRun(t, "send", topic, "close it", "--in", "24h", "--spread", "24h", "--count", strconv.Itoa(manyTimers), "-n", s.NameServerAddr)
+	random, body := rand.NewChaCha8([32]byte{}), make([]byte, 128<<10)
+	for {
+		_, _ = random.Read(body[:len(body)/2]) // it never fails
+		c.MustSend(t, wire.Send{Topic: "ballast", Body: body})
+		if c.MaxOffset(t, "ballast", 0)*int64(len(body)) >= 1<<30-manyTimers*300 {
+			return s
+		}
+	}
+}
+
+func TestMeasure_Restores(t *testing.T) {
+	if !*measure {
+		t.Skip("needs -measure")
+	}
+	server := s3lab.Start(t)
+	server.Inject(s3lab.Fault{Delay: bucketTime})
+	keys := server.Keys("large")
+	keys["backupRestore"] = "true"
+	s := startLarge(t, keys)
+	awaitAge(t, s, time.Now())
+	for _, from := range []string{"segments", "a snapshot"} {
+		s.Kill()
+		require.NoError(t, os.RemoveAll(s.StoreDir))
+		began := time.Now()
+		s.Launch()
+		wire.Dial(t, s.BrokerAddr).MustSend(t, message(2))
+		t.Logf("from %s, the wiped server takes sends after %v", from, time.Since(began))
+		require.Equal(t, pending(t, s), manyTimers)
+		suite.Eventually(t, await.Patience, "a snapshot", func() bool { return uploaded(t, s) > 300<<20 || from != "segments" })
+		for last := -1.0; uploaded(t, s) > last+1<<20; time.Sleep(3 * time.Second) {
+			last = uploaded(t, s)
+		}
+	}
+	before := time.Now()
+	peer.MustRun(t, "timers", "cancel", "--topic", topic, "--yes", "--http", s.HTTPAddr)
+	require.Equal(t, pending(t, s), 0)
+	awaitAge(t, s, time.Now())
+	s.Stop()
+	require.NoError(t, os.RemoveAll(s.StoreDir))
+	began := time.Now()
+	restore(t, keys, "--to", s.StoreDir, "--at", strconv.FormatInt(before.UnixMilli(), 10))
+	s.Launch()
+	require.Equal(t, pending(t, s), manyTimers)
+	t.Logf("--at has brought the cancelled timers back after %v", time.Since(began))
+}
+
+func uploaded(t *testing.T, s *peer.Target) float64 {
+	bytes, _ := peer.Metric(t, s.HTTPAddr, "wheelmq_backup_uploaded_bytes_total", "")
+	return bytes
+}
+
+func TestMeasure_Costs(t *testing.T) {
+	s, server := startLarge(t, nil), s3lab.Start(t)
+	server.Inject(s3lab.Fault{Delay: bucketTime})
+	restart := func(keys map[string]string) {
+		for key, value := range keys {
+			s.Set(key, value)
+		}
+		s.Restart()
+		time.Sleep(2 * time.Second)
+	}
+	for round := range 3 {
+		restart(map[string]string{"backupTo": ""})
+		t.Log("no backup:", costs(t, s))
+		restart(server.Keys(fmt.Sprint("costs-", round)))
+		t.Log("snapshot: ", costs(t, s), "uploaded MB:", int(uploaded(t, s)/1e6))
+		awaitAge(t, s, time.Now())
+		t.Log("steady:   ", costs(t, s))
+		outage := server.Inject(s3lab.Fault{Hang: true})
+		t.Log("outage:   ", costs(t, s))
+		outage.Remove()
+	}
+}
+
+// costs sends 5,000 messages a second for a while, of which every tenth is a timer.
+func costs(t *testing.T, s *peer.Target) string {
+	const length = 10 * time.Second
+	c, due := wire.Dial(t, s.BrokerAddr), suite.Name(t, "due")
+	c.MustCreateTopic(t, due, 1)
+	ticks := cpuTicks(t, s)
+	stop := load(t, s, 5000, func(number int) wire.Send {
+		m := message(10*number + 2)
+		if number%10 == 0 {
+			at := strconv.FormatInt(time.Now().UnixMilli()+500, 10)
+			m = wire.Send{Topic: due, Body: []byte(at), Properties: wire.Properties("TIMER_DELIVER_MS", at)}
+		}
+		return m
+	})
+	var lateness []time.Duration
+	pull := wire.Pull{Group: "TOOLS_CONSUMER", Topic: due, Suspend: time.Second}
+	for began := time.Now(); time.Since(began) < length; {
+		got := c.MustPull(t, pull)
+		pull.Offset = got.NextBeginOffset
+		for _, m := range got.Messages {
+			lateness = append(lateness, time.Since(time.UnixMilli(require.Value(strconv.ParseInt(string(m.Body), 10, 64))(t))))
+		}
+	}
+	sends := lists.Map(stop(), func(m sent) time.Duration { return m.took })
+	status := fixture.Text(t, fmt.Sprintf("/proc/%d/status", s.PIDs()[0]))
+	return fmt.Sprintf("send p99 %v, lateness p99 %v, CPU %d ticks, memory %s kB", p99(sends), p99(lateness), cpuTicks(t, s)-ticks,
+		regexp.MustCompile(`RssAnon:\s+(\d+)`).FindStringSubmatch(status)[1])
+}
+
+func p99(list []time.Duration) time.Duration {
+	slices.Sort(list)
+	return list[len(list)*99/100].Round(10 * time.Microsecond)
+}
+
+func cpuTicks(t *testing.T, s *peer.Target) int {
+	fields := strings.Fields(fixture.Text(t, fmt.Sprintf("/proc/%d/stat", s.PIDs()[0])))
+	return require.Value(strconv.Atoi(fields[13]))(t) + require.Value(strconv.Atoi(fields[14]))(t)
+}
