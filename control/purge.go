@@ -19,6 +19,8 @@ type Purged struct {
 	Messages int64 `json:"messages"`
 	// Pending counts the delayed messages that are not in the topic yet, and will still arrive.
 	Pending int64 `json:"pending"`
+	// InBackup means that the server has backupTo, where the messages stay readable until their log expires.
+	InBackup bool `json:"inBackup,omitempty"`
 }
 
 // Purge empties a topic without deleting it. Its offsets go on, and the messages do not come back.
@@ -30,7 +32,7 @@ func (c *Control) Purge(_ context.Context, p Purge) (done Purged, err error) {
 	if b.TopicConfig(p.Topic) == nil {
 		return done, fmt.Errorf("topic %q: %w", p.Topic, ErrNotFound)
 	}
-	done.Pending = b.Delayed()[p.Topic]
+	done.Pending, done.InBackup = b.Delayed()[p.Topic], b.Config().BackupTo != ""
 	done.Messages, err = b.Purge(p.Topic, cmp.Or(p.BeforeMs, math.MaxInt64), p.DryRun)
 	return done, refusal(err)
 }

@@ -235,7 +235,7 @@ func (f *askFlags) deleteTopic() *cobra.Command {
 	var sure bool
 	cmd := &cobra.Command{
 		Use: "delete TOPIC", Short: "Delete a topic and all its messages", Args: cobra.ExactArgs(1),
-		Long: "Delete a topic and all its messages.\n\nIts " + pendingAfterDeletion + ".",
+		Long: "Delete a topic and all its messages.\n\nIts " + pendingAfterDeletion + ".\nWith backupTo its messages " + stayInBackup + ".",
 	}
 	cmd.Flags().BoolVar(&sure, "yes", false, "confirm the loss of its messages")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {

@@ -15,6 +15,8 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
+const stayInBackup = "stay readable in the backup until it drops their log files; see wheelmq export --from"
+
 func (f *askFlags) purgeTopic() *cobra.Command {
 	var dryRun, yes bool
 	cmd := &cobra.Command{
@@ -63,6 +65,9 @@ func (t *adminClient) purge(cmd *cobra.Command, topic string, dryRun, yes bool) 
 		}
 		if done.Messages > 0 {
 			out.row("a purge frees no space in the commit log until its files expire; see wheelmq disk")
+		}
+		if done.InBackup {
+			out.row("purged messages " + stayInBackup)
 		}
 	})
 }

@@ -1485,6 +1485,7 @@ components:
       properties:
         messages: {type: integer, format: int64}
         pending: {type: integer, format: int64, description: "Delayed messages that will still arrive"}
+        inBackup: {type: boolean, description: "The messages stay readable in the continuous backup"}
         leftOut: {$ref: "#/components/schemas/LeftOut"}
     LeftOut:
       type: array
