@@ -9,9 +9,11 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
@@ -20,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/internal/disk/spillsort"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/text/instant"
@@ -41,7 +44,8 @@ const (
 
 type exportFlags struct {
 	askFlags
-	only, since, token string
+	only, token, from string
+	bucket            bucketFlags
 }
 
 func exportCommand() *cobra.Command {
@@ -50,15 +54,52 @@ func exportCommand() *cobra.Command {
 		Use: "export TOPIC", Short: "Print all messages of a topic as JSON lines, pending ones too",
 		Args: cobra.ExactArgs(1),
 		Long: "Print the messages of a topic as JSON lines for wheelmq import: first the stored ones, queue after queue,\n" +
-			"then the pending ones with their due times. No consumer group's offset changes.\n\n" + askCodes,
-		Example: "  wheelmq export orders > orders.jsonl\n  wheelmq export %DLQ%billing --since 1d | wheelmq import --topic inspect",
+			"then the pending ones with their due times. No consumer group's offset changes.\n\n" +
+			"With --from it needs no server, and reads the stored messages from a continuous backup, in the order of the log.\n" +
+			"It then exits with 8 if a part of that is missing or damaged.\n\n" + askCodes,
+		Example: "  wheelmq export orders > orders.jsonl\n  wheelmq export %DLQ%billing --since 1d | wheelmq import --topic inspect\n" +
+			"  wheelmq export orders --from s3://my-bucket/mq -c broker.conf --since 2026-03-01 --until 2026-03-02",
 	}
 	f.add(cmd)
 	cmd.Flags().StringVar(&f.only, "only", "", onlyStored+" or "+onlyPending+"; RocketMQ's brokers have only the first")
-	cmd.Flags().StringVar(&f.since, "since", "", "of the stored ones only those since a time, or for a duration such as 10m")
+	cmd.Flags().String("since", "", "of the stored ones only those since a time, or for a duration such as 10m")
+	cmd.Flags().String("until", "", "of the stored ones only those before a time, or older than a duration")
+	cmd.Flags().StringVar(&f.from, "from", "", "read the backup at this URL, the backupTo of a server")
+	cmd.Flags().StringVar(&f.bucket.broker, "broker", "", "with --from only this broker group, as NAME or CLUSTER/NAME")
+	f.bucket.add(cmd)
 	addTokenFlag(cmd, &f.token)
-	cmd.RunE = f.asking(f.run)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		only, needFrom := strings.ToLower(f.only), changedFlags(cmd, append([]string{"broker"}, bucketFlagNames...))
+		switch {
+		case cmd.Flags().Changed("only") && only != onlyStored && only != onlyPending:
+			return fmt.Errorf("--only=%q: want %s or %s", f.only, onlyStored, onlyPending)
+		case lightname.Is(args[0]):
+			return errors.New("a light queue holds the messages of other topics: export those")
+		case cmd.Flags().Changed("from"):
+			return f.fromBucket(cmd, args[0])
+		case len(needFrom) > 0:
+			return fmt.Errorf("--%s needs --from", needFrom[0])
+		}
+		return f.asking(f.run)(cmd, args)
+	}
 	return cmd
+}
+
+// readPeriod reads --since and --until. now returns the present from which a flag's text counts.
+func readPeriod(cmd *cobra.Command, now func(text string) time.Time) (p archive.Period, err error) {
+	read := func(flag string, otherwise int64) (int64, error) {
+		if !cmd.Flags().Changed(flag) {
+			return otherwise, nil
+		}
+		return readInstant(cmd, flag, instant.ParseSince, now(flagText(cmd, flag)))
+	}
+	if p.SinceMs, err = read("since", 0); err != nil {
+		return p, err
+	}
+	if p.UntilMs, err = read("until", math.MaxInt64); err == nil && cmd.Flags().Changed("until") && p.UntilMs <= p.SinceMs {
+		err = fmt.Errorf("--until is %s: want a time after %s", instantText(p.UntilMs), instantText(p.SinceMs))
+	}
+	return p, err
 }
 
 // exporter writes one export.
@@ -69,6 +110,7 @@ type exporter struct {
 	series map[string]bool   // the keys of the first series
 
 	sources map[string]admin.Source // by broker group
+	untilMs int64                   // later stored messages are left out
 
 	written         int64 // lines
 	pending, stored int
@@ -77,37 +119,30 @@ type exporter struct {
 	altered         int   // messages with properties that JSON cannot hold
 	hidden          int64 // messages in the queues that a shrink has taken away
 	gaps            operations.Gaps
+	lost            []error // of a backup
 }
 
 func newExporter(w io.Writer) *exporter {
-	return &exporter{out: plaintext.JSON(w), early: make(map[string]int64), series: make(map[string]bool)}
+	return &exporter{out: plaintext.JSON(w), early: make(map[string]int64), series: make(map[string]bool), untilMs: math.MaxInt64}
 }
 
 func (f *exportFlags) run(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
-	only := strings.ToLower(f.only)
-	if cmd.Flags().Changed("only") && only != onlyStored && only != onlyPending {
-		return fmt.Errorf("--only=%q: want %s or %s", f.only, onlyStored, onlyPending)
+	period, err := readPeriod(cmd, func(text string) time.Time { return brokerNow(ctx, c, text, instant.ParseSince) })
+	if err != nil {
+		return err
 	}
-	t := admin.Tail{Topic: args[0], QueueID: -1, StoredBodies: true}
-	var err error
-	if cmd.Flags().Changed("since") {
-		if t.SinceMs, err = readBrokerInstant(ctx, cmd, c, "since", instant.ParseSince); err != nil {
-			return err
-		}
-	}
-	if lightname.Is(t.Topic) {
-		return errors.New("a light queue holds the messages of other topics: export those")
-	}
+	t := admin.Tail{Topic: args[0], QueueID: -1, SinceMs: period.SinceMs, StoredBodies: true}
 	route, err := c.Route(ctx, t.Topic)
 	if err != nil {
 		return err
 	}
 	buffered := bufio.NewWriter(cmd.OutOrStdout())
 	e := newExporter(buffered)
+	e.untilMs = period.UntilMs
 	if !message.IsDerived(t.Topic) {
 		e.sources = c.Sources(ctx, t.Topic, route)
 	}
-	switch only {
+	switch strings.ToLower(f.only) {
 	case onlyStored:
 		err = e.exportStored(ctx, cmd, c, &t)
 	case onlyPending:
@@ -237,7 +272,7 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 }
 
 func (e *exporter) writeStored(m *admin.Message) error {
-	if due, delayed := m.Due(nil); delayed && e.early[m.MsgID] == due {
+	if due, delayed := m.Due(nil); m.StoreMs >= e.untilMs || (delayed && e.early[m.MsgID] == due) {
 		return nil
 	}
 	e.stored++
@@ -275,7 +310,7 @@ func (e *exporter) report(cmd *cobra.Command, except string) error {
 	if e.orphaned > 0 {
 		cmd.PrintErrf("wheelmq: warning: left out %s of a deleted topic of that name\n", plural.Count(e.orphaned, "pending message"))
 	}
-	var faults []error
+	faults := e.lost
 	if e.hidden > 0 {
 		faults = append(faults, fmt.Errorf("a shrink of the topic hides %s: give it its former number of queues, and export again",
 			plural.Count(e.hidden, "message")))

@@ -69,6 +69,16 @@ func validAt(b []byte, start, at int64) (message.View, error) {
 	return v, err
 }
 
+// NextRecord reads the first valid record of b, the log from an offset on, into v. It returns the number of bytes before it.
+func NextRecord(v *message.View, b []byte, offset int64) (skipped int64, found bool) {
+	var err error
+	if *v, err = validAt(b, offset, 0); err != nil {
+		skipped = nextValid(b, offset, 1)
+		*v, err = validAt(b, offset, skipped)
+	}
+	return skipped, err == nil
+}
+
 // magic is the common prefix of all record magic numbers.
 var magic = []byte{0xDA, 0xA3, 0x20}
 

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"bufio"
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/internal/model/provenance"
+	"github.com/wheelmq/wheelmq/internal/text/plural"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
+)
+
+// fromBucket exports the stored messages that a continuous backup has, one broker group after the other.
+func (f *exportFlags) fromBucket(cmd *cobra.Command, topic string) error {
+	if !isBucket(f.from) {
+		return errors.New("--from wants the backupTo of a server, such as s3://BUCKET/PREFIX or file:///DIRECTORY; --since takes a time")
+	}
+	if strings.EqualFold(f.only, onlyPending) {
+		return errors.New("--from reads only stored messages: for the pending ones, restore the backup and export from that server")
+	}
+	period, err := readPeriod(cmd, func(string) time.Time { return localNow() })
+	if err != nil {
+		return err
+	}
+	groups, err := f.bucket.groups(cmd.Context(), f.from)
+	if err != nil {
+		return err
+	}
+	buffered := bufio.NewWriterSize(cmd.OutOrStdout(), 64<<10)
+	e := newExporter(buffered)
+	for _, group := range groups {
+		if err := cmp.Or(e.exportHistory(cmd, group, topic, period), buffered.Flush()); err != nil {
+			return fmt.Errorf("the export is incomplete after %s: %s: %w", plural.Count(e.written, "message"), group.Broker, err)
+		}
+	}
+	return e.report(cmd, "; --from reads no pending ones")
+}
+
+func (e *exporter) exportHistory(cmd *cobra.Command, group *archive.Archive, topic string, period archive.Period) error {
+	bars := stages{cmd: cmd}
+	report, err := group.History(cmd.Context(), period, bars.show, func(v *message.View) error {
+		if string(v.Topic) != topic || !store.InQueue(v.SysFlag) {
+			return nil
+		}
+		m := admin.StoredMessageOf(v, group.Broker)
+		if provenance.HandedTo(topic, m.Properties) != "" {
+			return nil
+		}
+		return e.writeStored(&m)
+	})
+	bars.end()
+	if period.SinceMs != 0 && period.SinceMs < report.OldestMs {
+		cmd.PrintErrf("wheelmq: warning: the backup of %s begins at %s, after --since\n", group.Broker, instantText(report.OldestMs))
+	}
+	if report.Lost != nil {
+		e.lost = append(e.lost, fmt.Errorf("%s: %w", group.Broker, report.Lost))
+	}
+	if report.Damaged > 0 {
+		e.lost = append(e.lost, fmt.Errorf("%s: skipped %s, of this topic or another", group.Broker, plural.Count(report.Damaged, "damaged record")))
+	}
+	return err
+}
