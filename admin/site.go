@@ -105,7 +105,8 @@ func (c *Client) promoteStandby(ctx context.Context, g *ReplicaGroup, force bool
 			change.knows = c.groupsBeside(ctx, r)
 		}
 		var status replica.Status
-		if status, change.err = c.ChangeRole(ctx, r.Address, remoting.PromoteBroker, replica.Change{Site: true, Force: force}); change.err == nil {
+		status, change.err = c.ChangeRole(ctx, r.Address, remoting.PromoteBroker, replica.Change{Site: true, Force: force})
+		if change.err == nil {
 			change.Status = status
 		}
 	}

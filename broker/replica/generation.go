@@ -85,7 +85,8 @@ func (m *Member) learnGeneration() {
 	}
 	if master := f.agreed.Load(); master != nil && master.Generation > m.saved.Generation && validGeneration(master.Generation) {
 		// The epoch comes with it: one of the former generation could outrank this master.
-		m.saved.Generation, m.saved.Epoch, m.unsaved = master.Generation, master.Epoch, true
+		m.saved.Generation, m.saved.Epoch = master.Generation, master.Epoch
+		m.unsaved = true
 		m.setRole(func(v *view) { v.generation, v.epoch = master.Generation, master.Epoch })
 	}
 }
@@ -115,9 +116,13 @@ func (m *Member) leaveControllers(why string) *manual {
 	if now := m.view(); now.broker != nil && !now.stale {
 		now.broker.Store().SetFence(nil) // left by a failed attempt to lead
 	}
-	m.saved.BrokerID, m.saved.Epoch, m.saved.edited = id, v.epoch, false
+	m.saved.BrokerID, m.saved.Epoch = id, v.epoch
+	m.saved.edited = false
 	m.saved.LeftControllers, m.unsaved = true, true
-	m.update(func(v *view) { v.policy, v.mode, v.epochs = p, Plain, nil })
+	m.update(func(v *view) {
+		v.policy, v.mode = p, Plain
+		v.epochs = nil
+	})
 	m.opts.Log.WithField("why", why).Warn("this broker has left its controllers")
 	return p
 }

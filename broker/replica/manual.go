@@ -38,7 +38,8 @@ func (m *Member) takeSavedRole() {
 			Warn("the broker was promoted or demoted; that overrides brokerId and brokerRole until brokerId is edited")
 	}
 	m.update(func(v *view) {
-		v.id, v.epoch, v.generation = saved.BrokerID, saved.Epoch, saved.Generation
+		v.id, v.epoch = saved.BrokerID, saved.Epoch
+		v.generation = saved.Generation
 		switch {
 		case saved.BrokerID > 0:
 			v.mode, v.role = Plain, Slave

@@ -61,7 +61,8 @@ func (m *Member) load() (err error) {
 		return err
 	}
 	m.update(func(v *view) {
-		v.generation, v.outranked, v.learners = m.saved.Generation, m.saved.Outranked, m.saved.Learners
+		v.generation, v.outranked = m.saved.Generation, m.saved.Outranked
+		v.learners = m.saved.Learners
 	})
 	if !m.saved.LeftControllers {
 		return nil

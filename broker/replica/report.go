@@ -165,7 +165,7 @@ func (p *manual) describe(s *Status, c *config.Config) {
 	}
 	s.Copies = settings(c, Plain, 0).InSyncReplicas
 	if c.EnableControllerMode && !c.AsyncLearner {
-		s.add(health.Degraded, "see \"Return to the controllers\" in "+siteRunbook, LeftControllers)
+		s.add(health.Degraded, "see \"Return to the controllers\" in docs/runbooks/site-lost.md", LeftControllers)
 	}
 	have := 0
 	if server := p.m.view().server; server != nil {
@@ -207,7 +207,7 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	case now.MasterEpoch == 0 && now.living() < p.expected():
 		s.add(health.Down, fmt.Sprintf("start the others, or wait %v at most", firstElectionWait),
 			"the first election waits for brokers that may have messages: %d of %d have joined", now.living(), p.expected())
-	case s.Role == Unknown || p.displaced.Load() || now.MasterEpoch == 0 && c.AsyncLearner:
+	case s.Role == Unknown || p.displaced.Load() || (now.MasterEpoch == 0 && c.AsyncLearner):
 	case now.MasterBrokerID == s.BrokerID && int64(now.MasterEpoch) == p.m.view().resigned:
 		s.add(health.Down, "repeat wheelmq promote --site; to stay at this site, restart this broker",
 			"this broker has handed over to the standby %s, which has not taken over", s.MasterAddress)

@@ -18,8 +18,6 @@ import (
 // A standby is a learner at another site. Only an operator promotes it, and it asks no controller then. The other brokers
 // therefore remember it, and ask it whether it has begun a generation.
 
-const siteRunbook = "docs/runbooks/site-lost.md"
-
 // rememberLearners saves which of the brokers that have answered are learners, and forgets those at the addresses gone.
 func (m *Member) rememberLearners(group []peer, gone []string) error {
 	learners := make(map[string]int64)
@@ -161,7 +159,7 @@ func (a *ages) note(id int64, connected bool, lagMs int64) int64 {
 func (m *Member) describeSites(s *Status, v *view) {
 	link := v.follower.status()
 	if v.isOutranked() && (v.follower == nil || needsOperator(link.Err)) {
-		s.add(health.Down, "see \"The first site returns\" in "+siteRunbook,
+		s.add(health.Down, "see \"The first site returns\" in docs/runbooks/site-lost.md",
 			"this broker takes no sends and delivers nothing: its group has gone on in generation %d, according to %s",
 			v.outranked.Generation, v.outranked.By)
 	}
@@ -169,7 +167,7 @@ func (m *Member) describeSites(s *Status, v *view) {
 		s.Standby = s.Learner || (v.follower != nil && cmp.Or(v.follower.told.Load(), &Status{}).Learner)
 		age := m.ages.note(0, link.Connected, max(link.LagMs, time.Since(time.UnixMilli(link.LastReadMs)).Milliseconds()))
 		if s.Standby && !link.Connected {
-			s.add(health.Degraded, "check the link between the sites; if the other site is lost, see "+siteRunbook,
+			s.add(health.Degraded, "check the link between the sites; if the other site is lost, see docs/runbooks/site-lost.md",
 				"this standby copies nothing, and its data is at least %d s old", age/1000)
 		}
 	}
@@ -184,7 +182,7 @@ func (m *Member) describeSites(s *Status, v *view) {
 		standby.Address, standby.LagMs = addr, m.ages.note(standby.BrokerID, standby.Connected, standby.LagMs)
 		s.Standbys = append(s.Standbys, standby)
 		if !standby.Connected {
-			s.add(health.Degraded, "check it and the link between the sites; to retire it, see "+siteRunbook,
+			s.add(health.Degraded, "check it and the link between the sites; to retire it, see docs/runbooks/site-lost.md",
 				"the standby %s is not connected, and its data is at least %d s old", addr, standby.LagMs/1000)
 		}
 	}
