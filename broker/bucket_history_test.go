@@ -91,14 +91,15 @@ func (c *chronicle) fill(label string) (end int64) {
 func (c *chronicle) pass(d time.Duration, below int64) {
 	c.t.Helper()
 	// A snapshot that is under way gets the new time and may lack the last files. The one after it has them.
-	c.advance(d / 2)
-	await.Until(c.t, "a snapshot", func() bool {
-		c.turnWireClock(1000)
-		return len(c.objects(fmt.Sprintf("snapshots/*_%016d", c.clock.NowMillis()))) > 0
-	})
-	c.advance(d / 2)
+	for range 2 {
+		c.advance(d / 2)
+		await.Until(c.t, "a snapshot", func() bool {
+			c.turnWireClock(1000)
+			return len(c.objects(fmt.Sprintf("snapshots/*_%016d", c.clock.NowMillis()))) > 0
+		})
+	}
 	require.NoError(c.t, c.broker.Save())
-	await.Until(c.t, fmt.Sprint("a snapshot and retention below ", below), func() bool {
+	await.Until(c.t, "retention", func() bool {
 		c.turnWireClock(1000)
 		c.broker.Store().DeleteExpired()
 		return c.broker.Store().MinCommitLogOffset() >= below
@@ -271,4 +272,20 @@ func TestBucketHistory_SkipsAndCountsDamagedRecords(t *testing.T) {
 	got, report, _ := c.read(0, math.MaxInt64)
 	assert.EqualSlices(t, got, c.sent)
 	assert.Equal(t, report, archive.HistoryReport{OldestMs: startMs, Damaged: 1})
+}
+
+// The last link forgets old writers, but the store still has their files, and so have its snapshots.
+func TestBucketHistory_ReadsTheFilesOfForgottenWriters(t *testing.T) {
+	t.Parallel()
+	c := &chronicle{lab: newChronicleLab(t), t: t}
+	c.config.BackupKeep, c.config.BackupRewind, c.config.FileReservedTime = "", "1h", 1000
+	c.openUntilTheEnd()
+	for range 4 {
+		c.upload()
+		c.fill("kept")
+		c.pass(day, 0)
+		c.restart()
+	}
+	c.upload()
+	c.wantWhole()
 }
