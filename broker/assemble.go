@@ -116,9 +116,13 @@ func (b *Broker) followTopics(old, c *config.Config) {
 
 func (b *Broker) assembleOffsets() (err error) {
 	o, c := b.opts, b.opts.Config
+	restored, err := b.restored()
+	if err != nil {
+		return err
+	}
 	b.offsets, err = offset.New(offset.Options{
 		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: b.tables(), FlushMs: c.FlushConsumerOffsetInterval,
-		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound,
+		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound, Restored: restored,
 		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
 		Light: b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
 	})

@@ -97,7 +97,7 @@ func (r *restoring) SetTime(wallMs, wallOffsetMs int64) {
 
 func (r *restoring) Save() error {
 	r.broker.changes.CatchUp()
-	return r.broker.Save()
+	return errors.Join(r.broker.markRestored(), r.broker.Save())
 }
 
 func (r *restoring) Close() error {

@@ -10,6 +10,9 @@
 // Until a group commits, the table keeps the lowest offset that it pulled, so that it resumes there. Pending resets
 // and these start offsets are saved in JSON members that RocketMQ ignores.
 //
+// A restored store uses offsets again, while running clients keep theirs. For an hour the table then notes which offsets
+// it has given to whom, lowers other commits beyond the restored end, and redirects such pulls (restored.go).
+//
 // A replica's table follows its master's. What a client commits on the replica is kept until the master has it, unless
 // the queue was reset there meanwhile.
 package offset

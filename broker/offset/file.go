@@ -61,6 +61,9 @@ func New(opts Options) (*Table, error) {
 		return nil, err
 	}
 	t.clamp()
+	if opts.Restored != nil {
+		t.given.Store(&given{offsets: make(map[Reader]int64)})
+	}
 	if opts.Health != nil {
 		opts.Health.Register("offsets", t.check)
 	}
@@ -79,7 +82,12 @@ func (t *Table) SaveWithin(flushMs int64) {
 }
 
 // Start starts saving in the background.
-func (t *Table) Start() { t.saver.Start() }
+func (t *Table) Start() {
+	t.saver.Start()
+	if t.JustRestored() {
+		t.tasks.Go(t.awaitReturns)
+	}
+}
 
 // Close stops the background saves and saves the file once more.
 func (t *Table) Close() error {

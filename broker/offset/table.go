@@ -52,6 +52,8 @@ type Options struct {
 	// Light, if not nil, keeps the offsets of light queues. IsTopic, if not nil, tells topics with such a name from them.
 	Light   Light
 	IsTopic func(name []byte) bool
+	// Restored is set while clients may bring offsets from before a restore.
+	Restored *Restored
 	// Rewound is set after a test restored the store. Stale commits and those past a queue's end are then ignored.
 	Rewound     *staleoffsets.Table
 	Differences *difference.Set       // may be nil: all on
@@ -70,6 +72,8 @@ type Table struct {
 	// recent is the row that was found last, or nil: one request asks for its row many times. A change needs mu, in
 	// either mode.
 	recent atomic.Pointer[row]
+
+	given atomic.Pointer[given] // nil unless JustRestored
 
 	standby    atomic.Bool
 	anyLocal   atomic.Bool  // a progress may be local

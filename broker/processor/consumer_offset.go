@@ -132,6 +132,9 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	if c.Topics.Get(req.Topic) == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "Topic %s not exist!", req.Topic)
 	}
+	if c.Offsets.JustRestored() {
+		req.CommitOffset = c.Offsets.LowerCommit(ex.Conn.ID(), req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
+	}
 	req.CommitOffset = c.Lanes.Raise(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
 	before := c.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
 	result := c.Offsets.Commit(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)

@@ -220,6 +220,7 @@ func (o *OffsetReset) pushReset(
 	}
 	for _, t := range targets { // also for an offline group, whose offsets mqadmin commits next
 		o.Offsets.EndSkip(req.Group, req.Topic, t.queueID, t.offset)
+		o.Offsets.Give(offset.Reader{Group: req.Group, Topic: req.Topic, QueueID: t.queueID}, t.offset)
 	}
 	online := o.Clients.Group([]byte(req.Group))
 	if online == nil {

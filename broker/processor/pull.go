@@ -165,6 +165,9 @@ type pullPoll struct {
 	holdMs       int64                // how long the broker may hold the pull
 	passingUntil int64                // when the pull stops passing records, on the wire clock; see goesOn
 
+	// proxied is set after a restore for a gRPC client, whose requests come by changing connections.
+	proxied bool
+
 	groupName, topicName []byte // as bytes, which the tables take
 }
 
@@ -184,6 +187,10 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	r := p.newPoll(ex, &req)
 	if err := p.check(ex, &req, r); err != nil {
 		return err
+	}
+	if p.opts.Offsets.JustRestored() {
+		_, r.proxied = ex.Req.Ext.Get("wheelmqProxied")
+		req.CommitOffset = p.opts.Offsets.LowerCommit(r.connID, req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
 	}
 	if req.SysFlag&remoting.PullFlagCommitOffset != 0 {
 		at := p.opts.Lanes.Raise(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
@@ -242,6 +249,9 @@ func (r *pullPoll) slowDown() error {
 // recordPull records how far a group has pulled and, until the first commit, where the group began. Tools and broadcasting groups
 // keep their own offsets.
 func (r *pullPoll) recordPull(next int64) {
+	if r.p.opts.Offsets.JustRestored() && r.got.code != remoting.PullOffsetMoved {
+		r.p.opts.Offsets.Give(r.asReader(), next)
+	}
 	if r.p.opts.Offsets.Pulled(r.groupName, r.topicName, r.queueID, next) || r.group.GroupName == subscription.ToolsGroup {
 		return
 	}

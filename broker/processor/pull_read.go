@@ -6,6 +6,8 @@ import (
 	"math/bits"
 
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
+	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
@@ -37,6 +39,7 @@ func (r *pullPoll) read() wait {
 		r.cold = append(r.cold, r.at(r.queue, got.next))
 		return forDisk
 	case got.leftOut && r.goesOn():
+		r.p.opts.Offsets.Give(r.asReader(), got.next) // the next read would take it for an offset from before a restore
 		r.offset, r.loaded = got.next, nil
 		return forWorker
 	}
@@ -129,7 +132,19 @@ func (r *pullPoll) checkOffset() {
 	}
 	if at, ok := opts.Offsets.TakeReset(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset); ok {
 		got.set(remoting.PullOffsetMoved, "OFFSET_RESET", at)
+	} else if opts.Offsets.JustRestored() && r.group.GroupName != subscription.ToolsGroup {
+		if at, ok := opts.Offsets.MoveBack(r.asReader(), r.offset); ok {
+			got.set(remoting.PullOffsetMoved, "OFFSET_BEFORE_RESTORE", at)
+		}
 	}
+}
+
+func (r *pullPoll) asReader() offset.Reader {
+	reader := offset.Reader{Group: r.group.GroupName, Topic: r.topic.TopicName, QueueID: r.queueID}
+	if !r.proxied {
+		reader.ConnID = r.connID
+	}
+	return reader
 }
 
 // staleOffset reports whether a pull's offset predates a restore of the store.

@@ -3,6 +3,7 @@ package processor
 import (
 	"strings"
 
+	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -11,7 +12,8 @@ import (
 // (29) and GET_EARLIEST_MSG_STORETIME (32). An unknown topic or queue is not an error: it
 // is an empty queue, as with RocketMQ.
 type QueueOffset struct {
-	Store queueSearcher
+	Store   queueSearcher
+	Offsets *offset.Table // may be nil
 }
 
 // Routes returns the request codes and their handlers. Offset by time reads records anywhere in the log, so it
@@ -32,6 +34,7 @@ func (q *QueueOffset) max(ex *remoting.Exchange, req *remoting.GetMaxOffsetReque
 	var resp remoting.GetMaxOffsetResponse
 	if queue := q.Store.Queue(req.Topic, req.QueueID); queue != nil {
 		resp.Offset = queue.Max()
+		q.give(ex, req.Topic, req.QueueID, resp.Offset)
 	}
 	remoting.EncodeHeader(&ex.Reply.Ext, &resp)
 	return nil
@@ -59,10 +62,19 @@ func (q *QueueOffset) earliest(ex *remoting.Exchange, req *remoting.GetEarliestM
 
 func (q *QueueOffset) search(ex *remoting.Exchange, req *remoting.SearchOffsetRequest) error {
 	var resp remoting.SearchOffsetResponse
-	if queue := q.Store.Queue(topicOrLite(&ex.Req.Ext, req.Topic), req.QueueID); queue != nil {
+	name := topicOrLite(&ex.Req.Ext, req.Topic)
+	if queue := q.Store.Queue(name, req.QueueID); queue != nil {
 		upper := strings.EqualFold(req.BoundaryType, "upper")
 		resp.Offset = q.Store.OffsetByTime(queue, req.Timestamp, upper)
+		q.give(ex, name, req.QueueID, resp.Offset)
 	}
 	remoting.EncodeHeader(&ex.Reply.Ext, &resp)
 	return nil
+}
+
+// give keeps a restored store from taking a seek, or a start at the last offset, for an offset from before the restore.
+func (q *QueueOffset) give(ex *remoting.Exchange, topicName []byte, queueID int32, at int64) {
+	if q.Offsets.JustRestored() {
+		q.Offsets.Give(offset.Reader{ConnID: ex.Conn.ID(), Topic: string(topicName), QueueID: queueID}, at)
+	}
 }

@@ -73,6 +73,7 @@ var Files = []File{
 	{"history", "history", NoBackup | NoExport, ""},
 	{"seed", "seed", NoBackup, ""},
 	{"backup", "config/wheelmqBackup.json", NoBackup | NoExport, ""},
+	{"backup", "config/wheelmqRestored.json", NoBackup | NoExport, ""},
 	{"backup", "wheelmqRestore.json", NoBackup | NoExport, ""},
 
 	{"server", "config/wheelmqConfig.json", 0, "the settings that were changed at run time are gone"},

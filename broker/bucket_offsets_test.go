@@ -1,0 +1,173 @@
+package broker_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// restoredLab has lost the offsets 2 to 4 of T and queueA, and has stored other messages there. The group "begun" has
+// committed 1. beforeLoss, if not nil, sees the messages that will be lost.
+func restoredLab(t *testing.T, beforeLoss func(*lab)) *lab {
+	l := newBackedUpLab(t)
+	l.openUntilTheEnd()
+	l.syncBackup()
+	publish := func(bodies string) {
+		for body := range strings.FieldsSeq(bodies) {
+			l.sendTo("T", 0, body, lightname.PropertyNames, queueA)
+		}
+	}
+	publish("a b")
+	l.pullFrom("begun", "T", 0)
+	l.commit("begun", "T", 1)
+	l.syncBackup()
+	l.advance(time.Second)
+	publish("x y z")
+	if beforeLoss != nil {
+		beforeLoss(l)
+	}
+	l.syncBackup()
+	l.restoreFromBucket(startMs + 500)
+	l.advance(2 * time.Second)
+	publish("c d e f")
+	return l
+}
+
+// queueReader is a group's connection to queue 0 of a topic.
+type queueReader struct {
+	*liteClient
+	topic string
+}
+
+func (l *lab) queueReader(group, topic string) queueReader {
+	return queueReader{l.liteClient(group, group), topic}
+}
+
+// wantPull compares the bodies, or the offset of a redirect. Like a push consumer it commits a positive offset.
+func (r queueReader) wantPull(at, commit int64, want string) {
+	r.t.Helper()
+	req := &remoting.PullMessageRequest{
+		ConsumerGroup: []byte(r.group), Topic: []byte(r.topic), QueueOffset: at, CommitOffset: commit, MaxMsgNums: 32,
+		SysFlag: remoting.PullFlagSubscription, Subscription: []byte("*"),
+	}
+	if commit > 0 {
+		req.SysFlag |= remoting.PullFlagCommitOffset
+	}
+	reply := r.do(remoting.PullMessage, req, nil)
+	got := strings.Join(bodiesIn(reply), " ")
+	if reply.Code == remoting.PullOffsetMoved {
+		got = "to " + fieldIn(reply, "nextBeginOffset")
+	}
+	assert.Equal(r.t, got, want, "%s at %d", r.group, at)
+}
+
+func (r queueReader) wantCommit(at int64, want string) {
+	r.t.Helper()
+	r.do(remoting.UpdateConsumerOffset, &remoting.UpdateConsumerOffsetRequest{
+		ConsumerGroup: []byte(r.group), Topic: []byte(r.topic), CommitOffset: at,
+	}, nil)
+	assert.Equal(r.t, r.committedAt(r.group, r.topic), want, "%s commits %d", r.group, at)
+}
+
+func TestRestoredOffsets_MoveRunningConsumersBack(t *testing.T) {
+	t.Parallel()
+	l := restoredLab(t, nil)
+	for _, topic := range []string{"T", queueA} {
+		push := l.queueReader("push", topic)
+		push.wantPull(5, 5, "to 2")
+		push.wantPull(5, 5, "to 2") // the answer was lost
+		push.wantCommit(5, "2")
+		push.wantPull(2, 2, "c d e f")
+		push.wantCommit(6, "6")
+
+		for range 2 {
+			member := l.queueReader("broadcast", topic)
+			member.wantPull(4, 0, "to 2")
+			member.wantPull(2, 0, "c d e f")
+		}
+	}
+	l.queueReader("begun", "T").wantPull(5, 0, "to 1") // it drops "b", which it has pulled and not consumed
+
+	l.mustEditGroup("lite")
+	lite := l.queueReader("lite", "T")
+	lite.wantCommit(9, "2")
+	l.restart()
+	lite.wantPull(9, 0, "to 2")
+	lite.wantPull(2, 0, "c d e f")
+	lite.wantCommit(9, "2") // until the program has polled a new message
+	lite.wantCommit(4, "4")
+	l.queueReader("late", "T").wantPull(5, 5, "to 2")
+	l.queueReader("push", "T").wantPull(6, 6, "")
+}
+
+func TestRestoredOffsets_LeaveCurrentOnesAlone(t *testing.T) {
+	t.Parallel()
+	l := restoredLab(t, nil)
+	l.queueReader(pullGroup, "T").wantPull(5, 0, "f")
+
+	last := l.queueReader("last", "T")
+	last.do(remoting.GetMaxOffset, &remoting.GetMaxOffsetRequest{Topic: []byte("T")}, nil)
+	last.wantPull(6, 0, "")
+	l.queueReader("last", "T").wantPull(6, 0, "")
+
+	byTime := l.queueReader("byTime", "T")
+	search := &remoting.SearchOffsetRequest{Timestamp: 2 * startMs}
+	search.Topic = []byte("T")
+	byTime.do(remoting.SearchOffsetByTimestamp, search, nil)
+	byTime.wantPull(5, 5, "f")
+
+	seeks := l.queueReader("seeks", "T")
+	seeks.wantPull(0, 0, "a b c d e f")
+	seeks.wantPull(4, 0, "e f")
+
+	reset := &remoting.InvokeBrokerToResetOffsetRequest{Topic: "T", Group: "begun", Offset: 4}
+	l.must(remoting.InvokeBrokerToResetOffset, reset)
+	begun := l.queueReader("begun", "T")
+	begun.wantPull(5, 5, "to 4")
+	begun.wantPull(4, 4, "e f")
+
+	l.mustConfigure("useServerSideResetOffset=false")
+	l.mustEditGroup("offline")
+	l.setQueues("T", 1, 1)
+	l.commit("offline", "T", 0)
+	l.request(remoting.InvokeBrokerToResetOffset, &remoting.InvokeBrokerToResetOffsetRequest{Topic: "T", Group: "offline", Timestamp: -1, IsForce: true})
+	l.queueReader("offline", "T").wantCommit(6, "6")
+}
+
+func TestRestoredOffsets_AreTrustedAfterAnHour(t *testing.T) {
+	t.Parallel()
+	l := restoredLab(t, nil)
+	wire := clock.NewVirtual(startMs)
+	l.close()
+	l.wireClock, l.config.BackupTo = wire, ""
+	l.open(0)
+	l.queueReader("early", "T").wantPull(5, 0, "to 2")
+	await.Until(t, "the end of the mark", func() bool {
+		wire.Set(wire.NowMillis() + time.Hour.Milliseconds())
+		_, err := os.Stat(filepath.Join(l.config.StorePathRootDir, "config", "wheelmqRestored.json"))
+		return os.IsNotExist(err)
+	})
+	l.queueReader("late", "T").wantPull(5, 0, "f")
+}
+
+func TestRestoredOffsets_OldReceiptsAcknowledgeNoOtherMessage(t *testing.T) {
+	t.Parallel()
+	var old []receipt
+	l := restoredLab(t, func(l *lab) { old = append(l.receive("free", 32, false), l.receive("ordered", 32, true)...) })
+	require.Len(t, old, 10)
+	for range 2 {
+		l.wantReceived("free", false, "a", "b", "c", "d", "e", "f")
+		l.wantReceived("ordered", true, "a", "b", "c", "d", "e", "f")
+		l.acknowledge(old...)
+		l.advance(2 * time.Minute)
+	}
+}
