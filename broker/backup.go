@@ -57,6 +57,21 @@ func (b *Broker) snapshot() (snapshot *backup.Snapshot, err error) {
 	return snapshot, nil
 }
 
+// freeSnapshots runs before retention deletes a log file. A snapshot keeps the space of that file, so a full disk would go on
+// to take the whole log. The continuous backup gives way, and retention waits for any other reader.
+func (b *Broker) freeSnapshots() error {
+	if space, err := b.store.LogSpace(); b.snapshots == nil || err != nil || space.Ratio() <= b.store.Retention().ForceRatio {
+		return nil
+	}
+	if b.uploader != nil {
+		b.uploader.Yield()
+	}
+	if b.snapshots.HoldsRemovedLog() {
+		return errors.New("a backup or a replica's seed still reads the log file that was deleted last")
+	}
+	return nil
+}
+
 func (b *Broker) sealedFiles() []region.Sealed {
 	return append(b.store.SealedFiles(), b.timer.SealedFiles()...)
 }

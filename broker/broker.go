@@ -108,6 +108,8 @@ type Options struct {
 	ExpireFiles bool
 	// TrackInFlight enables InFlight. A virtual clock implies it.
 	TrackInFlight bool
+	// Started, if set, reports that the server has all its ports. Until then the broker leaves its backup to the last writer.
+	Started func() bool
 	// OnStep receives a description of each start-up step; may be nil.
 	OnStep func(string)
 	// Rewound holds the offsets that clients may still use after a test has reset the store.

@@ -32,7 +32,7 @@ func (b *Broker) assembleBackup() error {
 	}
 	u, err := archive.NewUploader(archive.Options{
 		Archive: to, Store: b.store, Origin: archive.Origin{Settings: settingsOf(b.configured), Virtual: b.virtual != nil},
-		Role: backupRole{o.Member}, Snapshot: b.snapshot,
+		Role: b.backupRole(), Snapshot: b.snapshot,
 		NewFeed:    func() func(bool) (archive.Round, error) { return b.syncServer.Feed(usersPart(b.directory)) },
 		IntervalMs: c.BackupIntervalMs, RewindMs: c.Rewind().Milliseconds(), KeepMs: c.Keep().Milliseconds(), ObjectSize: int(objectSize),
 		Clock: o.Clock, WireClock: o.WireClock, Log: o.Log.WithField("part", "backup"),
@@ -63,7 +63,7 @@ func (b *Broker) backupFindings() []finding.Finding {
 }
 
 func (b *Broker) closeBackup() error {
-	if b.killed.Load() || b.Standby() {
+	if b.killed.Load() || b.Standby() || !b.backupRole().Leads() { // a successor uploads the rest, and may wait for this broker
 		b.uploader.Abort()
 		return nil
 	}
@@ -98,13 +98,18 @@ func settingsOf(c *config.Config) map[string]string {
 }
 
 // backupRole implements archive.Role.
-type backupRole struct{ *replica.Member }
+type backupRole struct {
+	*replica.Member
+	started func() bool // may be nil
+}
+
+func (b *Broker) backupRole() backupRole { return backupRole{b.opts.Member, b.opts.Started} }
 
 func (r backupRole) Epoch() int64 { return r.Registration().Epoch }
 
 func (r backupRole) Leads() bool {
 	_, slave := r.Master()
-	return !slave
+	return !slave && (r.started == nil || r.started())
 }
 
 // usersPart carries the users, whose records in the log only a broker with the group's password can read.

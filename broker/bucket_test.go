@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker"
@@ -10,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -49,4 +51,23 @@ func (l *lab) restoreFromBucket(atMs int64) {
 	}}
 	require.NoError(l.t, start.Prepare(context.Background()))
 	l.open(0)
+}
+
+// The disk stays as full as it was while a snapshot keeps the deleted file open.
+func TestSnapshot_DoesNotLetAFullDiskTakeTheWholeLog(t *testing.T) {
+	t.Parallel()
+	l := newBackedUpLab(t)
+	l.openUntilTheEnd()
+	s, fileSize := l.broker.Store(), l.config.MappedFileSizeCommitLog
+	for s.LogEnd() < 4*fileSize {
+		l.send("T", 0, strings.Repeat("y", int(l.config.MaxMessageSize)), 0)
+	}
+	l.syncBackup()
+	require.NoError(t, l.broker.Save())
+	snapshot := rig.Made(l.broker.Snapshot())
+	s.SetRetention(store.Retention{ReservedMs: day.Milliseconds(), ForceEnabled: true, WarnRatio: 1, IntervalMs: 5})
+	await.Until(t, "retention to wait or to end", func() bool { return s.Stats().Pinned != nil || s.MinCommitLogOffset() > fileSize })
+	require.Equal(t, s.MinCommitLogOffset(), fileSize)
+	snapshot.Close()
+	await.Until(t, "retention to go on", func() bool { return s.MinCommitLogOffset() > fileSize })
 }

@@ -52,6 +52,9 @@ const carriedPart = 4
 
 // beforeDelete saves the parked messages of a log file. An error keeps the file.
 func (b *Broker) beforeDelete(below int64, stop <-chan struct{}) error {
+	if err := b.freeSnapshots(); err != nil {
+		return err
+	}
 	if err := b.park.Carry(below, (below-b.store.MinCommitLogOffset())/carriedPart, stop); err != nil {
 		return err
 	}

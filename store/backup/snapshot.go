@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/wheelmq/wheelmq/store"
@@ -38,6 +39,7 @@ func (s *Snapshot) retain(name string) {
 		}
 		if rest == "" || rest[0] == '/' {
 			f.retain()
+			f.removed.Store(true)
 		}
 	}
 }
@@ -84,13 +86,13 @@ type File = file
 // have a version here.
 func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Reader) error) error {
 	rank := func(f *liveFile) int {
-		if strings.HasPrefix(f.Name, store.CommitLogDir+"/") {
+		if f.inLog() {
 			return 2
 		}
 		return min(len(f.Version), 1)
 	}
 	for _, f := range slices.SortedStableFunc(slices.Values(s.files), func(a, b *liveFile) int { return rank(a) - rank(b) }) {
-		if strings.HasPrefix(f.Name, store.CommitLogDir+"/") && f.Length < f.Size {
+		if f.inLog() && f.Length < f.Size {
 			f.Version = ""
 		}
 		if f.Version == "" || !has(f.file) {
@@ -150,16 +152,21 @@ type liveFile struct {
 	path     string
 	modified time.Time
 
+	removed, released atomic.Bool
+
 	opening sync.Once
 	handle  *os.File
 	err     error // of opening; it fails the backup, never the store
 }
+
+func (f *liveFile) inLog() bool { return strings.HasPrefix(f.Name, store.CommitLogDir+"/") }
 
 func (f *liveFile) retain() { f.opening.Do(func() { f.handle, f.err = os.Open(f.path) }) }
 
 func release(files ...*liveFile) {
 	for _, f := range files {
 		f.opening.Do(func() {})
+		f.released.Store(true)
 		if f.handle != nil {
 			_ = f.handle.Close() // read-only
 			f.handle = nil

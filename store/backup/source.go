@@ -2,6 +2,7 @@ package backup
 
 import (
 	"errors"
+	"slices"
 	"sync"
 
 	"github.com/wheelmq/wheelmq/store/region"
@@ -79,6 +80,15 @@ func (s *Source) Snapshot(log Log, nowMs int64) (*Snapshot, error) {
 	}
 	s.current = snapshot
 	return snapshot, nil
+}
+
+// HoldsRemovedLog reports whether a snapshot has yet to send a log file that the store has removed, and so keeps its space.
+func (s *Source) HoldsRemovedLog() bool {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	return s.current != nil && slices.ContainsFunc(s.current.files, func(f *liveFile) bool {
+		return f.inLog() && f.removed.Load() && !f.released.Load()
+	})
 }
 
 // Close fails a running backup, because the next owner of the store does not retain its files.

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
@@ -35,12 +36,21 @@ func startLarge(t *testing.T, keys map[string]string) *peer.Target {
 	c := wire.Dial(t, s.BrokerAddr)
 	c.MustCreateTopic(t, topic, 1)
 	c.MustCreateTopic(t, "ballast", 1)
-	peer.MustRun(t, "send", topic, "close it", "--in", "24h", "--spread", "24h", "--count", strconv.Itoa(manyTimers), "-n", s.NameServerAddr)
+	const atOnce = 100
+	await.Together(atOnce, func(int) {
+		for n := range manyTimers / atOnce {
+			m := message(n)
+			m.Properties = wire.Properties("TIMER_DELAY_SEC", strconv.Itoa(86400+rand.IntN(86400)))
+			reply, err := c.DoBinary(t.Context(), wire.SendMessageV2, m.Header(), m.Body)
+			assert.True(t, err == nil && reply.Code == wire.Success, "%v, %v", reply, err)
+		}
+	})
+	t.Log("the timers are sent")
 	random, body := rand.NewChaCha8([32]byte{}), make([]byte, 128<<10)
 	for {
 		_, _ = random.Read(body[:len(body)/2]) // it never fails
 		c.MustSend(t, wire.Send{Topic: "ballast", Body: body})
-		if c.MaxOffset(t, "ballast", 0)*int64(len(body)) >= 1<<30-manyTimers*300 {
+		if c.MaxOffset(t, "ballast", 0)*int64(len(body)) >= 1<<30-manyTimers*400 {
 			return s
 		}
 	}

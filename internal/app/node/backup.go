@@ -15,7 +15,7 @@ import (
 // prepareStore restores an empty store if the configuration asks for that, and puts a restored one above the server that it replaces.
 func (n *node) prepareStore(ctx context.Context) error {
 	c := n.cfg.Config
-	if c.BackupTo == "" || n.cfg.WithoutBroker || c.AsyncLearner || (c.BrokerID > 0 && !c.EnableControllerMode) {
+	if c.BackupTo == "" || n.cfg.WithoutBroker {
 		return nil
 	}
 	from, err := archive.Open(c)
@@ -24,7 +24,7 @@ func (n *node) prepareStore(ctx context.Context) error {
 	}
 	start := archive.Start{
 		Restore:  broker.NewRestore(from, c.StorePathRootDir, n.log.WithField("part", "backup")),
-		Restores: c.BackupRestore, Elected: c.EnableControllerMode,
+		Restores: c.BackupRestore, Elected: c.EnableControllerMode, Slave: c.AsyncLearner || (c.BrokerID > 0 && !c.EnableControllerMode),
 		Raise: func(generation int64) error { return replica.RaiseGeneration(n.storeFS(), generation) },
 		Step:  func(step string) { n.step.Store(&step) },
 	}

@@ -99,7 +99,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 		Rights: n.access, Guard: n.access.Guard(),
 		Faults: n.faults, Rewound: n.rewound, Budget: n.budget, TrackInFlight: n.cfg.Test != nil,
 		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles, Operate: n.operate, Findings: n.findings,
-		Route: n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
+		Started: n.started.Load, Route: n.route, Dialer: n.proxyDialer(), QueryQueue: run.queryQueue, OnStep: func(step string) { n.step.Store(&step) },
 	})
 	return run, err
 }

@@ -6,13 +6,16 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/node"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -35,7 +38,7 @@ func (m *member) refusal(more ...string) error {
 }
 
 func TestBucket_RestoresAnEmptyServerWithItsUsersAndSettings(t *testing.T) {
-	bucket, key := newBucket(t), "backupKeyFile=" + fixture.File(t, "key", strings.Repeat("k", 32))
+	bucket, key := newBucket(t), "backupKeyFile="+fixture.File(t, "key", strings.Repeat("k", 32))
 	m := startFirstMember(t, append([]string{bucket, key, "timerMaxDelaySec=5000"}, protection...)...)
 	m.syncBackup()
 	m.addUser("shop", "Topic:T=Pub")
@@ -76,9 +79,16 @@ func TestBucket_FollowsTheElections(t *testing.T) {
 		master.send(sent[n])
 		master.syncBackup()
 	}
+	configured := master.Control().Broker().Config()
 	slave.stop()
 	master.stop()
-	startMember(t, bucket, "backupRestore=true").awaitBodies(sent...)
+	next := startMember(t)
+	next.loseDisk()
+	assert.ErrorContains(t, next.refusal(bucket, "backupRestore=true"), "promote that slave")
+	restore := broker.NewRestore(require.Value(archive.Open(configured))(t), next.dir, testlog.Quiet())
+	require.Value(restore.Run(t.Context()))(t)
+	next.start(bucket)
+	next.awaitBodies(sent...)
 }
 
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {

@@ -65,7 +65,8 @@ type node struct {
 	advertised    advertised
 
 	// step describes the current step of the start.
-	step atomic.Pointer[string]
+	step    atomic.Pointer[string]
+	started atomic.Bool
 }
 
 // start starts the configured parts. When it returns, every port accepts and the broker has a route.
@@ -103,6 +104,7 @@ func (n *node) start(ctx context.Context) error {
 		n.member.Start()
 		n.watchCutOff()
 	}
+	n.started.Store(err == nil)
 	return err
 }
 

@@ -89,7 +89,7 @@ func (a *Archive) link(ctx context.Context, w writerName) (*link, error) {
 	if err := a.getJSON(ctx, name, l); err != nil {
 		return nil, err
 	}
-	if l.Writer != w || slices.ContainsFunc(l.Before, func(s step) bool { return !writerPattern.MatchString(string(s.Writer)) }) {
+	if l.Writer != w || slices.ContainsFunc(l.Before, func(s step) bool { return !s.Writer.valid() }) {
 		return nil, fmt.Errorf("%w: %s names an invalid writer", ErrDamaged, name)
 	}
 	return l, nil
@@ -131,6 +131,7 @@ const latest = math.MaxInt64
 // choose returns the last writer that had begun at a time and can be restored, and its snapshots up to that time. If cleaning
 // has taken all links of that time, a descendant stands in.
 func (c *catalog) choose(ctx context.Context, atMs int64) (chosen *link, snapshots []snapshot, err error) {
+	var later []*link
 	for _, w := range slices.Backward(c.links) {
 		l, err := c.link(ctx, w)
 		if errors.Is(err, fs.ErrNotExist) { // a cleaning runs
@@ -144,8 +145,18 @@ func (c *catalog) choose(ctx context.Context, atMs int64) (chosen *link, snapsho
 		if chosen == l && l.TimeMs <= atMs {
 			break
 		}
+		later = append(later, l)
 	}
 	if chosen != nil {
+		// After an outage of the bucket, a successor has the log of that time.
+		for _, l := range later {
+			if l.Writer.generation() == chosen.Writer.generation() && from(l.path(), chosen.Writer) != nil {
+				usable := slices.DeleteFunc(c.snapshotsOf(l), func(s snapshot) bool { return s.timeMs > atMs })
+				if len(usable) > 0 {
+					return l, usable, nil
+				}
+			}
+		}
 		return chosen, snapshots, nil
 	}
 	if len(c.snapshots) == 0 || atMs == latest {
@@ -199,6 +210,7 @@ type ending struct {
 	step
 	position position
 	closed   bool
+	grouped  bool
 	idle     bool      // its last segment has no log
 	modified time.Time // of its last segment, by the bucket's clock
 	damage   error     // a segment is lost, so that the other fields are uncertain
@@ -219,7 +231,7 @@ func (c *catalog) ending(ctx context.Context, l *link) (*ending, error) {
 		if last, err = c.getSegment(ctx, nameOf(segmentsDir, l.Writer, max(e.Segments-1, first))); err == nil {
 			e.position = last.position
 			e.TimeMs = last.TimeMs
-			e.closed = last.Closed
+			e.closed, e.grouped = last.Closed, last.Grouped
 			e.idle = last.LogFrom == last.LogEnd
 		}
 	}

@@ -32,6 +32,11 @@ type claim struct {
 	top     writerName // the highest claim so far
 }
 
+// generation is the broker's, also if its role file was removed since the store last wrote.
+func (u *Uploader) generation() int64 {
+	return max(u.opts.Role.Generation(), u.savedState().Writer.generation())
+}
+
 // examine decides whether this store may continue the backup, and from where. It returns a *refusal if not.
 func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 	o := u.opts
@@ -44,7 +49,7 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 		return nil, err
 	}
 	c.top = slices.Max(append(slices.Clone(claims), c.catalog.last()))
-	if generation := c.top.generation(); generation > o.Role.Generation() {
+	if generation := c.top.generation(); generation > u.generation() {
 		r := refuse("a restored store or another site has replaced this store and writes its backup: "+
 			"empty the store and restore it, start it as a slave, %s", newPrefix)
 		r.outranked = generation
@@ -53,7 +58,7 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 	if err := u.yieldToClaims(ctx, claims, c.catalog.last()); err != nil {
 		return nil, err
 	}
-	c.Writer = c.top.successor(o.Role.Generation())
+	c.Writer = c.top.successor(u.generation())
 	return c, u.continueHead(ctx, c)
 }
 
@@ -66,7 +71,7 @@ type claimant struct {
 func (u *Uploader) yieldToClaims(ctx context.Context, claims []writerName, linked writerName) error {
 	for _, w := range claims {
 		var other claimant
-		if w <= linked || w.generation() != u.opts.Role.Generation() {
+		if w <= linked || w.generation() != u.generation() {
 			continue
 		}
 		if err := u.opts.Archive.getJSON(ctx, nameOf(claimsDir, w), &other); err != nil && !errors.Is(err, errUnreadable) {
@@ -121,15 +126,15 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	}
 	// Brokers that began behind a RocketMQ master have epochs of their own.
 	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
-	later := o.Role.Generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
+	later := u.generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
 	switch {
 	case related && later:
 		return nil
 	case own.Owner != head.Owner:
 		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
 			"restore that backup into an empty store, %s", newPrefix)
-		if u.restored && related { // two restores have started at once
-			r.outranked = o.Role.Generation() + 1
+		if u.restored && related && head.RoleEpoch <= o.Role.Epoch() { // two restores have started at once
+			r.outranked = u.generation() + 1
 		}
 		return r
 	case differs:
@@ -208,6 +213,10 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	}
 	if err := u.continueHead(ctx, c); err != nil {
 		return nil, err
+	}
+	if len(c.Before) == 0 && u.savedState().Writer != "" {
+		u.opts.Log.Warn("the backup begins anew, because backupTo lacks the one that this store has written; " +
+			"unless that is a new prefix, check that its disk is mounted")
 	}
 	// A state that cannot be saved only makes the next start ask whether this writer is silent.
 	u.warnUnsaved(u.editState(func(s *state) { s.Writer, s.Segments = c.Writer, 0 }))

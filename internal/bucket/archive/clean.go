@@ -61,6 +61,13 @@ func (w *writer) noteCleaning(err error) {
 // replaced writer may ask at any time.
 func (w *writer) clean(nowMs int64) error {
 	a := w.opts.Archive
+	if !w.Virtual { // a wall clock that has jumped ahead must not take the whole rewind
+		now, err := a.now(w.ctx)
+		if err != nil {
+			return err
+		}
+		nowMs = min(nowMs, now.UnixMilli())
+	}
 	c, err := a.catalog(w.ctx)
 	if err != nil {
 		return err

@@ -136,11 +136,12 @@ const (
 // A lab has real stores, whose only part is a note. Its wall clock moves only when the test says so.
 type lab struct {
 	*testing.T
-	bucket  *flakyBucket
-	archive *Archive
-	wall    *clock.Virtual
-	rand    *rand.Rand
-	sent    int
+	bucket    *flakyBucket
+	archive   *Archive
+	wall      *clock.Virtual
+	rand      *rand.Rand
+	sent      int
+	wallJumps bool // the wall clock counts as a real one, which the bucket's does not follow
 }
 
 func inLab(t *testing.T, seed uint64, run func(*lab)) {
@@ -160,6 +161,7 @@ type server struct {
 	store    *store.Store
 	source   *backup.Source
 	uploader *Uploader
+	grouped  bool
 
 	mu                           sync.Mutex // guards the fields below
 	generation, epoch, outranked int64
@@ -210,7 +212,7 @@ func (s *server) start() error {
 func (s *server) assemble() {
 	l, log, source := s.lab, s.store, s.source
 	s.uploader = require.Value(NewUploader(Options{
-		Archive: l.archive, Store: log, Role: s, IntervalMs: 1000, RewindMs: labRewindMs, ObjectSize: 16 << 10,
+		Archive: l.archive, Store: log, Role: s, Origin: Origin{Virtual: !l.wallJumps}, IntervalMs: 1000, RewindMs: labRewindMs, ObjectSize: 16 << 10,
 		Clock: l.wall, WireClock: clock.Real{}, Log: testlog.Quiet(),
 		Snapshot: func() (*backup.Snapshot, error) { return source.Snapshot(log, l.wall.NowMillis()) },
 		NewFeed: func() func(bool) (Round, error) {
@@ -312,6 +314,7 @@ func (s *server) locked(get *int64) int64 {
 }
 
 func (s *server) Leads() bool       { return true }
+func (s *server) Alone() bool       { return !s.grouped }
 func (s *server) Generation() int64 { return s.locked(&s.generation) }
 func (s *server) Epoch() int64      { return s.locked(&s.epoch) }
 

@@ -28,6 +28,8 @@ type writerName string
 
 var writerPattern = regexp.MustCompile(`\d{10}-\d{10}-[0-9a-f]{16}`)
 
+func (w writerName) valid() bool { return w != "" && writerPattern.FindString(string(w)) == string(w) }
+
 // successor returns a new name above w, which may be empty.
 func (w writerName) successor(generation int64) writerName {
 	return writerName(fmt.Sprintf("%010d-%010d-%016x", generation, w.number(1)+1, rand.Uint64()))
@@ -73,7 +75,7 @@ func (a *Archive) list(ctx context.Context, dir, after string) (objects []object
 			if n, err := strconv.ParseUint(field, 10, 63); err == nil {
 				o.numbers = append(o.numbers, int64(n))
 			} else {
-				valid = valid && o.writer == "" && writerPattern.FindString(field) == field
+				valid = valid && o.writer == "" && writerName(field).valid()
 				o.writer = writerName(field)
 			}
 		}

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/sirupsen/logrus"
 	"golang.org/x/sys/unix"
@@ -198,19 +197,19 @@ func (r *Restore) unpack(ctx context.Context, s snapshot) error {
 	return r.syncAndSave()
 }
 
-// clear removes what an earlier attempt has left. It keeps the top directories, which may be links or mount points.
+// clear removes what an earlier attempt has left, and no file of the operator. It keeps the directories, which may be links or
+// mount points.
 func (r *Restore) clear() (err error) {
 	for _, f := range declared.Files {
-		top, _, _ := strings.Cut(f.Name, "/")
 		if f.Handling&declared.NoBackup != 0 {
 			continue
 		}
-		entries, notDir := stray.ReadDir(filepath.Join(r.Dir, top))
+		entries, notDir := stray.ReadDir(filepath.Join(r.Dir, f.Name))
 		if notDir != nil {
-			err = errors.Join(err, r.tree.Remove(top))
+			err = errors.Join(err, r.tree.Remove(f.Name), r.tree.Remove(f.Name+".bak"))
 		}
 		for _, e := range entries {
-			err = errors.Join(err, r.tree.Remove(top+"/"+e.Name()))
+			err = errors.Join(err, r.tree.Remove(f.Name+"/"+e.Name()))
 		}
 	}
 	return err

@@ -170,6 +170,78 @@ func TestRestore_FollowsFailoversAndRewinds(t *testing.T) {
 	})
 }
 
+func TestRestore_ReachesAnInstantThatOnlyASuccessorHasUploaded(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		l.goAway()
+		l.pass(1000)
+		s.send(5)
+		at, want := l.wall.NowMillis(), s.content()[:5]
+		l.pass(1000)
+		s.send(1)
+		s.kill()
+		l.comeBack()
+		require.NoError(l, s.start())
+		s.sync()
+		got := l.restored(at).stored()
+		assert.EqualSlices(l, got[:len(got)-1], want)
+	})
+}
+
+func TestStart_LeavesTheOperatorsFilesAlone(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, func(l *lab) {
+		old, next := l.newServer(), l.newServer()
+		fixture.Write(l, filepath.Join(old.dir, "config", "server.key"), "old")
+		fixture.Write(l, filepath.Join(next.dir, "config", "server.key"), "new")
+		require.NoError(l, old.start())
+		old.stop()
+		require.NoError(l, next.prepare(true))
+		assert.Equal(l, fixture.Text(l, filepath.Join(next.dir, "config", "server.key")), "new")
+	})
+}
+
+func TestStart_DoesNotRestoreOverASlave(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, func(l *lab) {
+		s := l.newServer()
+		s.grouped = true
+		require.NoError(l, s.start())
+		s.stop()
+		assert.ErrorContains(l, l.newServer().prepare(true), "promote that slave")
+		assert.NoError(l, l.restored(0).prepare(true))
+	})
+}
+
+func TestStart_NoticesAWriterThatReturnsDuringTheRestore(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		next := l.newServer()
+		start := Start{Restore: *next.restore(0), Restores: true, Step: func(string) {}}
+		start.Open = func(string, Origin, bool) (Replica, error) {
+			time.Sleep(time.Minute)
+			require.NoError(l, s.start())
+			s.sync()
+			return next, next.open(true)
+		}
+		assert.ErrorIs(l, start.Prepare(context.Background()), errBeside)
+	})
+}
+
+func TestStart_ForgetsTheRestoreOfAReplica(t *testing.T) {
+	withMaster(t, func(l *lab, _ *server) {
+		for _, start := range []Start{{Elected: true}, {Slave: true}} {
+			start.Restore, start.Step = *l.restored(0).restore(0), func(string) {}
+			require.NoError(l, start.Prepare(context.Background()))
+			l.goAway()
+			start.Elected, start.Slave = true, false
+			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+			assert.NoError(l, start.Prepare(ctx))
+			cancel()
+			l.comeBack()
+		}
+	})
+}
+
 func FuzzSegment(f *testing.F) {
 	f.Add([]byte(`{"logFrom":2,"logEnd":5,"parts":[{"name":"a","length":1}]}` + "\nxlog"))
 	f.Add([]byte(`{"logEnd":8}` + "\n\x00\x00\x00\x00\xcb\xd4\x31\x94"))

@@ -92,6 +92,7 @@ type segment struct {
 	Stored       int64  `json:"stored"`                 // the bucket had acknowledged all of the writer's segments below this
 	More         bool   `json:"more,omitempty"`         // the next segment has more of the log up to TimeMs
 	Closed       bool   `json:"closed,omitempty"`       // the writer has stopped
+	Grouped      bool   `json:"grouped,omitempty"`      // the writer has replicas
 	Parts        []Part `json:"parts,omitempty"`
 
 	log []byte

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -30,7 +32,7 @@ const (
 	maxPieceLength = 64 << 20
 )
 
-var errYielded = errors.New("a replica or a command needs a snapshot of the store")
+var errYielded = errors.New("a replica, a command or a full disk needs the snapshot to end")
 
 // snapshots is the part of a writer that the goroutine of takeSnapshots owns.
 type snapshots struct {
@@ -199,7 +201,8 @@ func (w *writer) uploadStore() (m *manifest, through *round, err error) {
 	}
 	defer snapshot.Close()
 	var asked sync.WaitGroup
-	asked.Go(func() { through, _ = w.ask(ctx, request{all: true}) }) // only ctx ends it
+	asked.Go(func() { through, _ = w.ask(ctx, request{all: true}) })                                                    // only ctx ends it
+	snapshot.Keep(backup.Selection{Names: collect.Map(declared.Files, func(f declared.File) string { return f.Name })}) // no key of the operator
 	p := &packing{writer: w, ctx: ctx, manifest: manifest{Summary: snapshot.Summary(), Pieces: make(map[string]piece)}}
 	if err = snapshot.Each(p.reuse, p.add); err == nil {
 		err = p.flush()

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -15,10 +16,11 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// A Start readies the closed store of a broker that may become the master, if that store is empty or restored.
+// A Start readies the closed store of a broker, if that store is empty or restored.
 type Start struct {
 	Restore
 	Restores bool // backupRestore
+	Slave    bool // by its configuration
 	// Elected means that controllers choose the master, so the broker may be about to join one that runs.
 	Elected bool
 	// Raise gives the store a generation.
@@ -56,9 +58,12 @@ func (s *Start) prepare(ctx context.Context) error {
 		_, err = load(s.tree, stateFile, &own)
 	}
 	empty := !restoring && isEmpty(s.Dir)
-	switch unfinished := restoring && !p.Finished; {
+	unfinished := restoring && !p.Finished
+	switch {
 	case err != nil:
 		return refuse("%v", err)
+	case s.Slave:
+		return s.forgetRestore(own)
 	case empty && s.Elected, unfinished && !s.Restores: // Admit refuses the latter
 		return nil
 	case !empty && !unfinished && (own.Restored == nil || own.Restored.Raised):
@@ -71,25 +76,54 @@ func (s *Start) prepare(ctx context.Context) error {
 	}
 	head, err := c.head(ctx)
 	switch {
-	case err != nil || head == nil:
+	case err != nil:
 		return err
+	case head == nil:
+		if empty && s.Restores {
+			s.Log.Warn("the store is empty, and backupTo holds no backup of this broker group to restore")
+		}
+		return nil
 	case empty && !s.Restores:
 		return refuse("the store is empty, but backupTo holds a backup of %s: set backupRestore=true, run wheelmq restore, "+
 			"start this broker as a slave, %s", s.Archive.Broker, newPrefix)
+	case empty:
+		err = s.restoreLoneStore(ctx, c, head)
 	case own.Restored != nil && own.Restored.StoreEpoch != head.StoreEpoch:
 		return nil // the claim refuses it
-	case empty, restoring && (!p.Finished || (p.AtMs == latest && !s.Elected)):
+	case restoring && (!p.Finished || (p.AtMs == latest && !s.Elected)):
 		s.AtMs = p.AtMs
 		err = s.restoreUntilSilence(ctx)
 	default:
 		err = s.awaitSilence(ctx)
 	}
-	if errors.Is(err, errBeside) && s.Elected {
-		return nil
+	if errors.Is(err, errBeside) && s.Elected && !unfinished {
+		return s.forgetRestore(own)
 	} else if err != nil {
 		return err
 	}
 	return s.raise(ctx)
+}
+
+// restoreLoneStore restores only a master without replicas, because the restored store would outrank a slave that has more.
+func (s *Start) restoreLoneStore(ctx context.Context, c *catalog, head *link) error {
+	end, err := c.ending(ctx, head)
+	if err != nil {
+		return err
+	}
+	if end.grouped {
+		return refuse("the store is empty, and a slave of %s may have more than the backup: promote that slave and start this broker "+
+			"as a slave, or run wheelmq restore if the whole group is lost", s.Archive.Broker)
+	}
+	return s.restoreUntilSilence(ctx)
+}
+
+// forgetRestore makes a restored store an ordinary replica.
+func (s *Start) forgetRestore(own state) error {
+	if own.Restored == nil {
+		return nil
+	}
+	own.Restored = nil
+	return save(s.tree.WriteFile, stateFile, &own)
 }
 
 // isEmpty reports whether no server has opened a directory as its store.
@@ -119,14 +153,11 @@ func (s *Start) restoreUntilSilence(parent context.Context) error {
 	s.beforeFinish = func() error {
 		s.Step(waitsForSilence)
 		<-silent
-		return context.Cause(ctx)
+		return cmp.Or(context.Cause(ctx), s.Archive.awaitSilence(ctx)) // the writer may have come back during a long restore
 	}
 	done, err := s.run(ctx)
 	if errors.Is(err, errStartOver) {
 		err = refuse("%v: empty the store, and restore it again", err)
-	}
-	if err == nil {
-		err = s.beforeFinish()
 	}
 	cancel(err)
 	<-silent

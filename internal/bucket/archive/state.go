@@ -82,7 +82,8 @@ func Admit(dir string) error {
 	case err != nil || !found:
 		return err
 	case !p.Finished:
-		return errors.New("the restore of this store is not finished: repeat wheelmq restore, or stop the one that follows the backup")
+		return errors.New("the restore of this store is not finished: repeat wheelmq restore, stop the one that follows the backup, " +
+			"or empty the directory")
 	}
 	return errors.Join(tree.Remove(progressFile), tree.SyncDir("."))
 }

@@ -35,6 +35,7 @@ const (
 // Role is the broker's place in its group.
 type Role interface {
 	Leads() bool
+	Alone() bool
 	Generation() int64
 	Epoch() int64
 	// Outrank ends the sends and the due services.
@@ -81,7 +82,11 @@ type Uploader struct {
 // NewUploader returns an Uploader that does nothing before Start.
 func NewUploader(opts Options) (*Uploader, error) {
 	u := &Uploader{opts: opts, tasks: tasks.New(opts.WireClock)}
-	if _, err := load(opts.Store.FS(), stateFile, &u.state); err != nil {
+	_, err := load(opts.Store.FS(), stateFile, &u.state)
+	if err == nil && u.state.Writer != "" && !u.state.Writer.valid() {
+		err = fmt.Errorf("%s names an invalid writer", stateFile)
+	}
+	if err != nil {
 		return nil, fmt.Errorf("backup: %w: remove the file, and give backupTo a new prefix", err)
 	}
 	u.restored = u.state.Restored != nil
@@ -140,7 +145,7 @@ func isRefusal(err error) bool {
 	return refused
 }
 
-// Sync waits until a restore would have all that the broker has acknowledged so far.
+// Sync waits until a restore would have all that the broker has acknowledged so far, except a large part that rests.
 func (u *Uploader) Sync(ctx context.Context) error { return u.sync(ctx, request{flush: true}) }
 
 func (u *Uploader) sync(ctx context.Context, r request) error {
@@ -163,7 +168,7 @@ func (u *Uploader) sync(ctx context.Context, r request) error {
 func (u *Uploader) Close() {
 	ctx, cancel := calllimit.Context(context.Background(), stopLimit)
 	defer cancel()
-	if err := u.sync(ctx, request{flush: true, closes: true}); err != nil {
+	if err := u.sync(ctx, request{all: true, flush: true, closes: true}); err != nil {
 		u.opts.Log.WithError(cmp.Or(u.putting.Err(), err)).Warn("the backup lacks the last changes until a master of this group runs")
 	}
 	u.Abort()
@@ -175,7 +180,7 @@ func (u *Uploader) Abort() {
 	u.tasks.Stop()
 }
 
-// Yield ends the upload of a snapshot, because a store has only one at a time and a replica needs its seed more.
+// Yield ends the upload of a snapshot, because a store has only one at a time, which keeps the space of deleted files.
 func (u *Uploader) Yield() {
 	if w := u.writer.Load(); w != nil {
 		w.yield()

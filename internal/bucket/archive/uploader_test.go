@@ -2,11 +2,13 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -246,5 +248,37 @@ func TestUploader_WantsTheKeyOfItsPrefix(t *testing.T) {
 			_, err = right.unseal(name+"x", o.data)
 			assert.ErrorIs(l, err, ErrDamaged, name)
 		}
+	})
+}
+
+func TestUploader_OfARestoredStoreIsNotOutrankedByAFailover(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		s = l.newServer()
+		require.NoError(l, errors.Join(s.prepare(true), s.start()))
+		s.sync()
+		s.stop()
+		s.generation = 0 // somebody has removed the role file
+		require.NoError(l, s.start())
+		s.sync()
+		s.stop()
+
+		s = l.newServer()
+		require.NoError(l, errors.Join(s.prepare(true), s.start()))
+		s.sync()
+		s.promoteCopy(s.store.LogEnd()).sync()
+		time.Sleep(time.Minute)
+		s.wantHealth("a later master")
+		assert.Equal(l, s.locked(&s.outranked), 0)
+	})
+}
+
+func TestCleaning_DistrustsAWallClockThatIsAhead(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, func(l *lab) {
+		l.wall, l.wallJumps = clock.NewVirtual(time.Now().UnixMilli()), true
+		l.startServer()
+		l.passHours(8)
+		assert.Len(l, l.bucket.names(snapshotsDir), 9)
 	})
 }
