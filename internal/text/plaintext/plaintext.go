@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -47,6 +48,9 @@ func JSON(w io.Writer) io.Writer { return jsonWriter{w} }
 type jsonWriter struct{ w io.Writer }
 
 func (j jsonWriter) Write(encoded []byte) (int, error) {
+	if !slices.ContainsFunc(encoded, func(b byte) bool { return b >= unicode.MaxASCII }) {
+		return j.w.Write(encoded)
+	}
 	out := make([]byte, 0, len(encoded))
 	for _, r := range string(encoded) {
 		if r < unicode.MaxASCII || unicode.IsGraphic(r) {
