@@ -49,6 +49,12 @@ func send(t *testing.T, c *wire.Conn, topic, body string, properties ...string) 
 // fill gives a server with a virtual clock one of everything that a store holds. The released stores came from it:
 // add new content in a new function.
 func fill(t *testing.T, s *peer.Target) {
+	fillStored(t, s)
+	s.Restart() // saves the offset, which a kill may lose
+	fillPending(t, s)
+}
+
+func fillStored(t *testing.T, s *peer.Target) {
 	c := wire.Dial(t, s.BrokerAddr)
 	defer c.Close()
 	for _, topic := range []string{"plain", "due", "jobs", "paid", "deleted"} {
@@ -66,15 +72,13 @@ func fill(t *testing.T, s *peer.Target) {
 	peer.MustRun(t, "topics", "delete", "deleted", "--yes", "-n", s.NameServerAddr, "--timeout", await.Request.String())
 	send(t, c, "due", "delivered", "TIMER_DELAY_MS", "500")
 	s.Advance(t, 2*time.Second)
-	s.Restart() // saves the offset, which a kill may lose
-	c = wire.Dial(t, s.BrokerAddr)
-	defer c.Close()
-	fillPending(t, s, c)
 }
 
 const updateBrokerConfig = 25
 
-func fillPending(t *testing.T, s *peer.Target, c *wire.Conn) {
+func fillPending(t *testing.T, s *peer.Target) {
+	c := wire.Dial(t, s.BrokerAddr)
+	defer c.Close()
 	send(t, c, "due", "cancelled", "TIMER_DELAY_MS", "30000")
 	page := require.JSON[struct{ Pending []struct{ ID string } }](t, call(t, s, http.MethodGet, "/test/pending"))
 	call(t, s, http.MethodDelete, "/test/pending/"+page.Pending[0].ID)
