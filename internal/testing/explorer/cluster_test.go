@@ -54,6 +54,7 @@ type cluster struct {
 type server struct {
 	*node.Instance
 	name, dir string
+	bucket    string // the directory of its backup, or ""
 	port      int
 	conn      *client.Conn
 }
@@ -105,7 +106,21 @@ func (w *world) run(s *server) {
 		test.ExpireFiles = true
 		own = append(own, "fileReservedTime=1")
 	}
+	if s.bucket != "" {
+		own = append(own, "backupTo=file://"+s.bucket, "backupRestore=true", "backupRewind=9000h")
+	}
 	s.Instance = w.launch(node.Config{WithoutNameServer: true, Test: test}, own...)
+}
+
+// runWithNewBucket awaits the first snapshot, so that all later changes are in segments.
+func (w *world) runWithNewBucket(s *server) {
+	if w.setup.has("bucket") && w.setup.has("disk") {
+		s.bucket = w.newDir()
+	}
+	w.run(s)
+	if s.bucket != "" {
+		w.must(s.Control().Broker().SyncBackup(w.ctx))
+	}
 }
 
 func (w *world) newDir() string {
@@ -115,7 +130,7 @@ func (w *world) newDir() string {
 
 func (w *world) addMaster(name string) {
 	s := &server{name: name, dir: w.newDir(), port: w.port + len(w.masters)*portsOfServer}
-	w.run(s)
+	w.runWithNewBucket(s)
 	w.masters = append(w.masters, s)
 	w.reconnect(s)
 }
@@ -128,6 +143,11 @@ func (w *world) addSlave(port int) {
 	w.run(s)
 	w.slave = s
 	w.awaitSlave()
+	if s.bucket = w.masters[0].bucket; s.bucket != "" { // only now, or the empty store would count as a lost master's
+		w.must(s.Close(w.ctx))
+		w.run(s)
+		w.awaitSlave()
+	}
 }
 
 func (w *world) awaitSlave() {

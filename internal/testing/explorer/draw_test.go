@@ -70,6 +70,7 @@ var consumerFeatures = []feature{
 var eventFeatures = []feature{
 	{start: "disk", once: []action{kill, restart}},
 	{start: "disk", once: []action{kill, restore}},
+	{start: "disk bucket", once: []action{loseDisk, loseDisk}},
 	{start: "disk slave", once: []action{failOver, failOver}},
 	{start: "two"},
 	{start: "two", once: []action{drain, drain}},

@@ -3,11 +3,19 @@ package explorer
 import (
 	"bytes"
 	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
 	"slices"
+	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -39,8 +47,48 @@ func restore(w *world) {
 	saved := result(backup.Create(w.newDir()))
 	_, err := saved.Receive(bytes.NewReader(stream))
 	w.must(errors.Join(err, saved.Restore(s.dir), saved.Close()))
-	w.run(s)
+	w.runWithNewBucket(s) // the old one would refuse a copy of its store
 	w.goOn(s, true)
+}
+
+// loseDisk loses nothing that was acknowledged, because the bucket has caught up. A slave is lost with its master.
+func loseDisk(w *world) {
+	s, fromStart := pick(w, w.masters...), pick(w, false, true)
+	need(s.bucket != "")
+	w.bringKeysHome()
+	w.tell("%s loses its disk and restores itself, from its first snapshot: %t", s.name, fromStart)
+	w.must(s.Control().Broker().SyncBackup(w.ctx))
+	s.crash()
+	withSlave := w.slave != nil && s == w.masters[0]
+	if withSlave {
+		w.slave.crash()
+	}
+	w.must(ageFiles(s.bucket))
+	if fromStart {
+		snapshots := result(filepath.Glob(filepath.Join(s.bucket, "*", "*", "snapshots", "*")))
+		for _, later := range snapshots[1:] {
+			w.must(os.Remove(later))
+		}
+	}
+	s.dir = w.newDir()
+	if withSlave { // the server leaves it to an operator, because the slave might have more
+		c := config.Default()
+		c.BackupTo, c.BrokerName = "file://"+s.bucket, s.name
+		byHand := broker.NewRestore(result(archive.Open(c)), s.dir, testlog.Quiet())
+		result(byHand.Run(w.ctx))
+	}
+	w.run(s)
+	w.goOn(s, false)
+	if withSlave {
+		w.addSlave(w.slave.port)
+	}
+}
+
+// ageFiles spares a restored server the wait for the silence of the lost one.
+func ageFiles(dir string) error {
+	return filepath.WalkDir(dir, func(name string, _ fs.DirEntry, err error) error {
+		return errors.Join(err, os.Chtimes(name, time.Time{}, time.Now().Add(-time.Minute)))
+	})
 }
 
 // failOver loses nothing that was acknowledged, because the slave has caught up.
@@ -81,6 +129,8 @@ func (w *world) goOn(s *server, crashed bool) {
 	}
 	for p, offset := range w.commits {
 		if p.broker == s.name {
+			// A restored broker trusts an offset only after it has told the client one as high.
+			w.call(p.broker, remoting.GetMaxOffset, fields{"topic": p.topic, "queueId": p.queue})
 			w.commitOffset(p, offset)
 		}
 	}

@@ -22,6 +22,7 @@ import (
 var (
 	histories = flag.Uint64("histories", 12, "the number of histories")
 	firstSeed = flag.Uint64("seed", 1, "the seed of the first history; 0 draws one")
+	only      = flag.String("only", "", "play only histories whose start has this `trait`, such as bucket")
 	failures  = flag.Int64("failures", 1, "start no history after this many have failed")
 	attempts  = flag.Int("shrink", 200, "the number of shorter histories to try for each failure")
 	patience  = flag.Duration("patience", await.Patience, "how long to wait for what the model expects")
@@ -37,11 +38,13 @@ const (
 func TestHistories_KeepTheManualsPromises(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(400))
 	calllimit.Raise(await.Request)
+	starts := func(f feature) bool { return traits(strings.Fields(f.start)).has(*only) }
+	require.True(t, *only == "" || slices.ContainsFunc(slices.Concat(sendFeatures, eventFeatures), starts), "no start has the trait %q", *only)
 	first := *firstSeed
 	if first == 0 {
 		first = uint64(rand.Uint32())
 	}
-	var started atomic.Uint64
+	var drawn, started atomic.Uint64
 	var failed atomic.Int64
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -49,7 +52,10 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 		at := newSite(t)
 		running.Go(func() {
 			for n := started.Add(1); n <= *histories && failed.Load() < *failures; n = started.Add(1) {
-				seed := first + n - 1
+				seed := first + drawn.Add(1) - 1
+				for *only != "" && !draw(seed)[0].has(*only) {
+					seed = first + drawn.Add(1) - 1
+				}
 				if got := play(at, draw(seed), *patience); got.promise != "" && failed.Add(1) <= *failures {
 					short := shrink(at, got)
 					t.Errorf("-seed %d -histories 1: not true that %s: %s\n%s", seed, short.promise, short.detail, strings.Join(short.told, "\n"))
