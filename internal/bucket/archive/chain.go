@@ -103,6 +103,19 @@ func (c *catalog) last() writerName {
 	return c.links[len(c.links)-1]
 }
 
+// checkLast returns an error if the bucket has lost the link of a writer above the last one.
+func (c *catalog) checkLast(ctx context.Context) error {
+	var above []object
+	err := retry(ctx, func() (err error) {
+		above, err = c.list(ctx, segmentsDir, segmentsDir+string(c.last())+"~")
+		return err
+	})
+	if err == nil && len(above) > 0 {
+		_, err = c.link(ctx, above[len(above)-1].writer) // it may have come after the list of links
+	}
+	return err
+}
+
 // head returns the highest link, or nil.
 func (c *catalog) head(ctx context.Context) (*link, error) {
 	if len(c.links) == 0 {
@@ -131,6 +144,13 @@ const latest = math.MaxInt64
 // choose returns the last writer that had begun at a time and can be restored, and its snapshots up to that time. If cleaning
 // has taken all links of that time, a descendant stands in.
 func (c *catalog) choose(ctx context.Context, atMs int64) (chosen *link, snapshots []snapshot, err error) {
+	if atMs == latest {
+		if err := c.checkLast(ctx); errors.Is(err, ErrDamaged) {
+			return nil, nil, fmt.Errorf("%w; --at restores an earlier state", err)
+		} else if err != nil {
+			return nil, nil, err
+		}
+	}
 	var later []*link
 	for _, w := range slices.Backward(c.links) {
 		l, err := c.link(ctx, w)

@@ -77,6 +77,10 @@ func (h *history) run(ctx context.Context) error {
 	if err != nil || head == nil {
 		return err
 	}
+	h.Lost = h.checkLast(ctx)
+	if h.Lost != nil && !errors.Is(h.Lost, ErrDamaged) {
+		return h.Lost
+	}
 	lineage, limit := head.lineage(), int64(latest)
 	for _, s := range slices.Backward(lineage) {
 		limit = min(limit, s.LogEnd)

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 // seconds sends for a while, and returns the content at the end of each second.
@@ -47,6 +48,22 @@ func TestRestore_NamesALostSegmentAndReachesTheTimeBefore(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestRestore_NamesALostLink(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		require.NoError(l, s.start())
+		s.seconds(1)
+		lost := l.bucket.names(linksDir)[1]
+		l.bucket.set(func() { delete(l.bucket.objects, lost) })
+		_, err := l.newServer().restore(0).Run(context.Background())
+		assert.ErrorContains(l, err, lost)
+		report, err := l.archive.History(context.Background(), Period{UntilMs: latest}, nil, func(*message.View) error { return nil })
+		assert.ErrorContains(l, errors.Join(err, report.Lost), lost)
+		l.passHours(1)
+		l.wantRestore(0, s.content())
+	})
 }
 
 func TestRestore_TakesAnEarlierSnapshotForADamagedOne(t *testing.T) {
