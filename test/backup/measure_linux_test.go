@@ -1,14 +1,19 @@
 package backup
 
 import (
+	"bufio"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,27 +30,42 @@ import (
 
 var measure = flag.Bool("measure", false, "print how long a large restore takes, and what a backup costs the sends; needs a quiet machine")
 
-const manyTimers = 1_000_000
+const manyTimers, month = 1_000_000, "2678400"
 
-// startLarge returns a server with a million timers and 1 GiB of log, half of which does not compress.
-func startLarge(t *testing.T, keys map[string]string) *peer.Target {
+func needMeasure(t *testing.T) {
 	if !*measure {
 		t.Skip("needs -measure")
 	}
-	s := peer.StartKind(t, peer.Ours, keys)
-	c := wire.Dial(t, s.BrokerAddr)
-	c.MustCreateTopic(t, topic, 1)
-	c.MustCreateTopic(t, "ballast", 1)
+}
+
+// sendMany sends the messages with the numbers below count, a hundred at a time.
+func sendMany(t *testing.T, s *peer.Target, count int, message func(number int) wire.Send) {
 	const atOnce = 100
-	await.Together(atOnce, func(int) {
-		for n := range manyTimers / atOnce {
+	c := wire.Dial(t, s.BrokerAddr)
+	await.Together(atOnce, func(first int) {
+		for n := first; n < count; n += atOnce {
 			m := message(n)
-			m.Properties = wire.Properties("TIMER_DELAY_SEC", strconv.Itoa(86400+rand.IntN(86400)))
 			reply, err := c.DoBinary(t.Context(), wire.SendMessageV2, m.Header(), m.Body)
 			assert.True(t, err == nil && reply.Code == wire.Success, "%v, %v", reply, err)
 		}
 	})
-	t.Log("the timers are sent")
+}
+
+// farTimer is due in three to thirty days.
+func farTimer(number int) wire.Send {
+	m := message(number)
+	m.Properties = wire.Properties("TIMER_DELAY_SEC", strconv.Itoa(3*86400+rand.IntN(27*86400)))
+	return m
+}
+
+// startLarge returns a server with a million timers and 1 GiB of log, much of which does not compress.
+func startLarge(t *testing.T, keys map[string]string) *peer.Target {
+	keys["timerMaxDelaySec"] = month
+	s := peer.StartKind(t, peer.Ours, keys)
+	c := wire.Dial(t, s.BrokerAddr)
+	c.MustCreateTopic(t, topic, 1)
+	c.MustCreateTopic(t, "ballast", 1)
+	sendMany(t, s, manyTimers, farTimer)
 	random, body := rand.NewChaCha8([32]byte{}), make([]byte, 128<<10)
 	for {
 		_, _ = random.Read(body[:len(body)/2]) // it never fails
@@ -57,9 +77,7 @@ func startLarge(t *testing.T, keys map[string]string) *peer.Target {
 }
 
 func TestMeasure_Restores(t *testing.T) {
-	if !*measure {
-		t.Skip("needs -measure")
-	}
+	needMeasure(t)
 	server := s3lab.Start(t)
 	server.Inject(s3lab.Fault{Delay: bucketTime})
 	keys := server.Keys("large")
@@ -92,13 +110,77 @@ func TestMeasure_Restores(t *testing.T) {
 	t.Logf("--at has brought the cancelled timers back after %v", time.Since(began))
 }
 
+func TestMeasure_Follow(t *testing.T) {
+	needMeasure(t)
+	server, spare := s3lab.Start(t), peer.HomeDir(t)
+	server.Inject(s3lab.Fault{Delay: bucketTime})
+	keys := server.Keys("followed")
+	s := startLarge(t, keys)
+	follower := exec.Command(require.Value(peer.Binary())(t), restoreArgs(keys, "--to", filepath.Join(spare, "store"), "--follow")...)
+	log := require.Value(follower.StderrPipe())(t)
+	require.NoError(t, follower.Start())
+	for lines := bufio.NewScanner(log); lines.Scan() && !strings.Contains(lines.Text(), "follows the backup"); {
+	}
+	wire.Dial(t, s.BrokerAddr).MustSend(t, farTimer(0))
+	awaitAge(t, s, time.Now())
+	s.Kill()
+	began := time.Now()
+	require.NoError(t, errors.Join(follower.Process.Signal(syscall.SIGTERM), follower.Wait()))
+	s = peer.StartIn(t, peer.Ours, spare, keys)
+	wire.Dial(t, s.BrokerAddr).MustSend(t, message(2))
+	t.Logf("the follower's store takes sends after %v", time.Since(began))
+	require.Equal(t, pending(t, s), manyTimers+1)
+}
+
+func TestMeasure_Snapshots(t *testing.T) {
+	needMeasure(t)
+	const queues = 100
+	for name, fill := range map[string]func(*testing.T, *peer.Target){
+		"timers": func(t *testing.T, s *peer.Target) { sendMany(t, s, 10*manyTimers, farTimer) },
+		"queues": func(t *testing.T, s *peer.Target) {
+			c := wire.Dial(t, s.BrokerAddr)
+			for n := range 100_000 / queues {
+				c.MustCreateTopic(t, fmt.Sprint(topic, n), queues)
+			}
+			sendMany(t, s, 100_000, func(n int) wire.Send {
+				return wire.Send{Topic: fmt.Sprint(topic, n/queues), QueueID: n % queues, Body: message(n).Body}
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := s3lab.Start(t)
+			keys, watcher := server.Keys("snapshots"), server.Another(t).Keys("snapshots")
+			keys["timerMaxDelaySec"] = month
+			s := peer.StartVirtual(t, peer.HomeDir(t), keys)
+			wire.Dial(t, s.BrokerAddr).MustCreateTopic(t, topic, 1)
+			fill(t, s)
+			for hour := range 2 {
+				wire.Dial(t, s.BrokerAddr).MustSend(t, farTimer(0))
+				awaitAge(t, s, time.Now())
+				server.ResetCounts()
+				s.Advance(t, time.Hour)
+				for snapshots(t, watcher) < hour+2 {
+					time.Sleep(2 * time.Second)
+				}
+				size := require.Value(exec.Command("du", "-sm", s.StoreDir).Output())(t)
+				t.Logf("snapshot %d of %s MiB: %+v", hour+1, strings.Fields(string(size))[0], server.Counts())
+			}
+		})
+	}
+}
+
+func snapshots(t *testing.T, keys map[string]string) int {
+	return require.JSON[struct{ Brokers []struct{ Snapshots int } }](t, peer.MustRun(t, restoreArgs(keys, "--list")...)).Brokers[0].Snapshots
+}
+
 func uploaded(t *testing.T, s *peer.Target) float64 {
 	bytes, _ := peer.Metric(t, s.HTTPAddr, "wheelmq_backup_uploaded_bytes_total", "")
 	return bytes
 }
 
 func TestMeasure_Costs(t *testing.T) {
-	s, server := startLarge(t, nil), s3lab.Start(t)
+	needMeasure(t)
+	s, server := startLarge(t, map[string]string{}), s3lab.Start(t)
 	server.Inject(s3lab.Fault{Delay: bucketTime})
 	restart := func(keys map[string]string) {
 		for key, value := range keys {

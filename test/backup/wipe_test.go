@@ -91,14 +91,18 @@ func load(t *testing.T, s *peer.Target, perSecond int, message func(number int) 
 	}
 }
 
-// restore runs wheelmq restore, and returns the time of the state.
-func restore(t *testing.T, keys map[string]string, more ...string) time.Time {
-	t.Helper()
+func restoreArgs(keys map[string]string, more ...string) []string {
 	args := append([]string{"restore", keys["backupTo"], "--json"}, more...)
 	for key, value := range keys {
 		args = append(args, "--set", key+"="+value)
 	}
-	return time.UnixMilli(require.JSON[struct{ TimeMs int64 }](t, peer.MustRun(t, args...)).TimeMs)
+	return args
+}
+
+// restore runs wheelmq restore, and returns the time of the state.
+func restore(t *testing.T, keys map[string]string, more ...string) time.Time {
+	t.Helper()
+	return time.UnixMilli(require.JSON[struct{ TimeMs int64 }](t, peer.MustRun(t, restoreArgs(keys, more...)...)).TimeMs)
 }
 
 func awaitAge(t *testing.T, s *peer.Target, since time.Time) {
