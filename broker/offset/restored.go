@@ -72,7 +72,8 @@ func (t *Table) stale(g *given, r Reader, offset int64) (end int64, stale bool) 
 // restored messages.
 func (t *Table) LowerCommit(connID uint64, group, topic []byte, queueID int32, offset int64) int64 {
 	g, r := t.given.Load(), Reader{connID, string(group), string(topic), queueID}
-	if g == nil || offset <= g.get(Reader{0, r.Group, r.Topic, queueID}) {
+	// A reset ignores the commit anyway, and would take a lowered one for the client's adoption of its offset.
+	if g == nil || offset <= g.get(Reader{0, r.Group, r.Topic, queueID}) || t.progress(group, topic, queueID).reset != notReset {
 		return offset
 	}
 	if end, stale := t.stale(g, r, offset); stale {

@@ -17,8 +17,10 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-// The client itself pauses for 10 s when it is moved back.
 func TestRestore_ARunningPushConsumerSkipsNothing(t *testing.T) {
+	if testing.Short() {
+		t.Skip("the client pauses for 10 s when it is moved back; make test-all runs this")
+	}
 	t.Parallel()
 	goclient.Quiet()
 	dir, earlier := t.TempDir(), t.TempDir()
