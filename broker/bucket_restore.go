@@ -3,7 +3,9 @@ package broker
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -33,6 +35,32 @@ func errorsOnly(log logrus.FieldLogger) logrus.FieldLogger {
 	return &logrus.Logger{Out: shared.Out, Formatter: shared.Formatter, Hooks: shared.Hooks, Level: min(shared.GetLevel(), logrus.ErrorLevel)}
 }
 
+// restoringConfig returns the master's configuration without the keys that need one of its secrets or addresses. Only a valid
+// configuration takes the changes at run time that the log holds.
+func restoringConfig(settings map[string]string) *config.Config {
+	var taken []string
+	build := func(keys []string) (c *config.Config, err error) {
+		c = config.Default()
+		c.ControllerAddr = "unused:1"
+		for _, key := range keys {
+			_, failed := c.SetFrom("the backup", key, settings[key])
+			err = errors.Join(err, failed)
+		}
+		return c, errors.Join(err, c.Check())
+	}
+	all := slices.Sorted(maps.Keys(settings))
+	if c, err := build(all); err == nil {
+		return c
+	}
+	for _, key := range slices.Concat(all, all) { // a key may need a later one
+		if _, err := build(append(taken, key)); err == nil {
+			taken = append(taken, key)
+		}
+	}
+	c, _ := build(taken) // each key has passed
+	return c
+}
+
 // restoring implements archive.Replica.
 type restoring struct {
 	broker   *Broker
@@ -41,13 +69,8 @@ type restoring struct {
 }
 
 func openRestoring(dir string, origin archive.Origin, expires bool, log logrus.FieldLogger) (_ *restoring, err error) {
-	c := config.Default()
-	for key, value := range origin.Settings {
-		if _, err := c.SetFrom("the backup", key, value); err != nil {
-			return nil, fmt.Errorf("broker: the master's settings: %w", err)
-		}
-	}
-	c.StorePathRootDir, c.BackupTo = dir, ""
+	c := restoringConfig(origin.Settings)
+	c.StorePathRootDir = dir
 	opts := Options{
 		Config: c, Clock: clock.NewVirtual(0), WireClock: clock.Real{}, StoreHost: noHost, Log: log, Standby: true,
 		Metrics: prometheus.NewRegistry(), Health: health.NewRegistry(), restoring: true, keepFiles: !expires,

@@ -50,7 +50,7 @@ func (f *bucketFlags) groups(ctx context.Context, url string) ([]*archive.Archiv
 			return nil, errors.New(warning)
 		}
 	}
-	c.BackupTo = url
+	c.BackupTo = strings.TrimSpace(url)
 	all, err := archive.Groups(ctx, c)
 	if err != nil {
 		return nil, err

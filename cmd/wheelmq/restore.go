@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -81,6 +82,10 @@ func openBackup(path string) (*backup.Dir, error) {
 			below = append(below, dir)
 		}
 	}
+	if links, _ := filepath.Glob(filepath.Join(path, "*", "*", "links")); len(links) > 0 && !backup.Finished(path) {
+		abs, err := filepath.Abs(path)
+		return nil, cmp.Or(err, fmt.Errorf("%s holds a continuous backup: name it as file://%s", path, abs))
+	}
 	if len(below) == 0 || backup.Finished(path) {
 		return backup.Open(path)
 	}
@@ -97,6 +102,16 @@ func (f *restoreFlags) fromBucket(cmd *cobra.Command, url string) error {
 	case at && f.follow:
 		return errors.New("--follow keeps the latest state, and cannot go with --at")
 	}
+	var atMs int64
+	if at {
+		var err error
+		if atMs, err = readInstant(cmd, "at", instant.Parse, localNow()); err != nil {
+			return err
+		}
+		if atMs > localNow().UnixMilli() || atMs <= 0 {
+			return fmt.Errorf("--at reads as %s: want a time in the past, such as -10m or '2030-01-31 09:00'", instantText(atMs))
+		}
+	}
 	groups, err := f.bucket.groups(cmd.Context(), url)
 	if err != nil {
 		return err
@@ -108,15 +123,7 @@ func (f *restoreFlags) fromBucket(cmd *cobra.Command, url string) error {
 		return fmt.Errorf("the bucket holds several broker groups; name one with --broker: %s", groupNames(groups))
 	}
 	r := broker.NewRestore(groups[0], f.to, logTo(cmd.ErrOrStderr(), logrus.InfoLevel))
-	r.Follow = f.follow
-	if at {
-		if r.AtMs, err = readInstant(cmd, "at", instant.ParsePast, localNow()); err != nil {
-			return err
-		}
-		if r.AtMs > localNow().UnixMilli() || r.AtMs <= 0 {
-			return fmt.Errorf("--at is %s: want a time in the past, such as -10m", instantText(r.AtMs))
-		}
-	}
+	r.AtMs, r.Follow = atMs, f.follow
 	return runRestore(cmd, &r)
 }
 

@@ -14,6 +14,8 @@ func TestRestore_RefusesWhatItCannotDo(t *testing.T) {
 		empty + " --list" + store:                   "want one of",
 		empty + " --check --at -1m":                 "need --to",
 		empty + " --follow --at -1m" + store:        "cannot go with",
+		empty + " --at 15:07:05" + store:            "the day is missing",
+		empty + " --at +10m" + store:                "want a time in the past",
 		empty + " --list":                           "there is no backup",
 		empty + "/none --list":                      "does not exist",
 		empty + " --list --set backupKeyFile=/none": "backupKeyFile",

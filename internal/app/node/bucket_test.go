@@ -79,6 +79,8 @@ func TestBucket_FollowsTheElections(t *testing.T) {
 		master.send(sent[n])
 		master.syncBackup()
 	}
+	master.want(0, "", remoting.UpdateBrokerConfig, "", "fileReservedTime=720")
+	master.syncBackup()
 	configured := master.Control().Broker().Config()
 	slave.stop()
 	master.stop()
@@ -89,6 +91,7 @@ func TestBucket_FollowsTheElections(t *testing.T) {
 	require.Value(restore.Run(t.Context()))(t)
 	next.start(bucket)
 	next.awaitBodies(sent...)
+	assert.Equal(t, next.Control().Broker().Config().FileReservedTime, 720)
 }
 
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {
@@ -105,4 +108,13 @@ func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {
 	m.loseDisk()
 	m.start("backupRestore=true")
 	m.awaitBodies("first")
+}
+
+func TestRegistration_ReturnsWhenANamesakeHasLeft(t *testing.T) {
+	m := startFirstMember(t)
+	m.send("first")
+	namesake := startMember(t, "namesrvAddr="+m.NameServerAddr())
+	m.awaitRoute(namesake)
+	namesake.stop()
+	m.awaitRoute(m)
 }

@@ -75,7 +75,7 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	case "schedule", "timers", "watchdog":
 		return finding.Delays.Found(evidence, "remove the cause, and the overdue messages are delivered at once")
 	case "backup":
-		return finding.Backup.Found(evidence, "remove the cause, and the backup catches up by itself; sends and timers go on meanwhile")
+		return finding.Backup.Found(evidence, "remove the cause that the reason names; sends and timers go on meanwhile")
 	case "parked":
 		return finding.Parked.Found(evidence, "create or mend the topics that wheelmq parked list names, then run wheelmq parked redrive --all")
 	}

@@ -132,7 +132,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 		return nil
 	case own.Owner != head.Owner:
 		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
-			"restore that backup into an empty store, %s", newPrefix)
+			"if this broker group has lost its stores, stop it and restore that backup, %s", newPrefix)
 		if u.restored && related && head.RoleEpoch <= o.Role.Epoch() { // two restores have started at once
 			r.outranked = u.generation() + 1
 		}

@@ -216,7 +216,9 @@ func (u *Uploader) Health() health.Result {
 	behind := u.ageMs() > u.opts.IntervalMs+patienceMs
 	switch failure := cmp.Or(u.claiming.Err(), u.putting.Err(), u.snapshotting.Err()); {
 	case !u.running.Load():
-	case isRefusal(failure), behind && failure != nil:
+	case isRefusal(failure):
+		reason = fmt.Sprintf("this server writes no backup: %v", failure)
+	case behind && failure != nil:
 		reason = fmt.Sprintf("the backup is %d s behind: %v", seconds, failure)
 	case behind && w != nil && !w.restorable.Load():
 		reason = fmt.Sprintf("the backup is %d s behind, because its first snapshot is still being uploaded", seconds)
