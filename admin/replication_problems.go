@@ -135,12 +135,16 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
 	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Upstream != nil && r.Upstream.Connected })
 	routed := g.where(func(r *Replica) bool { return r.routed })
+	outranked := g.where(func(r *Replica) bool { return r.Outranked.Generation > 0 })
 	switch none := g.Name + " has no master that answers"; {
 	case len(routed) > 0 && routed[0].refused(): // the master answers, but tells nothing
 	case len(masters) > 1:
 		lowest := slices.MinFunc(masters, func(a, b *Replica) int { return a.Compare(&b.Status) })
-		t.problem(finding.NoMaster, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")),
-			fmt.Sprintf("if that lasts, stop %s, which is only at %s", lowest.Address, lowest.Term()))
+		remedy := fmt.Sprintf("if that lasts, stop %s, which is only at %s", lowest.Address, lowest.Term())
+		if slices.ContainsFunc(masters, func(r *Replica) bool { return r.Cluster != lowest.Cluster }) {
+			remedy = "stop one of them, or give it another brokerName" // the rank of a stranger means nothing
+		}
+		t.problem(finding.NoMaster, fmt.Sprintf("%s has several masters: %s", g.Name, addresses(masters, " and ")), remedy)
 	case len(masters) == 1 && masters[0].controlled && !masters[0].elected:
 		t.problem(finding.NoMaster, fmt.Sprintf("%s acts as master of %s, but the controller has replaced it", masters[0].Address, g.Name),
 			"check its connection to the controllers")
@@ -149,9 +153,12 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 			"check that broker's namesrvAddr")
 	case len(masters) == 1:
 	case g.standsBy() && len(copying) > 0: // the master is at the other site
+	case len(outranked) > 0:
+		t.problem(finding.NoMaster, fmt.Sprintf("%s has gone on elsewhere in generation %d, according to %s",
+			g.Name, outranked[0].Outranked.Generation, outranked[0].Outranked.By), replica.ReturnRemedy)
 	case g.standsBy():
 		t.problem(finding.NoMaster, g.Name+" has only a standby here, which reaches no master",
-			"check the link between the sites; if the other site is lost, run wheelmq promote --site --force")
+			"start the master, or check the link to it; only if its whole site is lost, run wheelmq promote --site --force")
 	case len(electable) > 0:
 		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
 		if len(answering) == 0 {

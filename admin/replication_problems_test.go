@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"testing"
@@ -25,7 +26,11 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 	copying.MasterAddress, copying.Upstream = "a:1", &replica.Link{Connected: true}
 	survivor, standby := status("e:1", replica.Master, 0), b
 	survivor.Generation, a.Epoch, standby.Standby = 1, 7, true
+	outranked := standby
+	outranked.Outranked = replica.Superior{Generation: 2, By: "e:1"}
 	for want, replicas := range map[string][]*Replica{
+		"gone on elsewhere in generation 2":  {{Status: outranked}},
+		"The first site returns":             {{Status: outranked}, {Status: c}},
 		"b:1 is connected to a:1":            {{Status: copying}, {Status: c}},
 		"promote --force c:1":                {{Status: b}, {Status: c}},
 		"start d:1":                          {{Status: b, controlled: true}, &dead},
@@ -34,6 +39,7 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 		"the controller has replaced it":     {{Status: a, routed: true, controlled: true}},
 		"stop a:1, which is only at epoch 7": {{Status: a}, {Status: survivor}},
 		"promote --site --force":             {{Status: standby}},
+		"another brokerName":                 {{Status: a}, {Status: replica.Status{Role: replica.Master, Cluster: "other", Generation: 1}}},
 		"namesrvAddr":                        {{Status: a}},
 		"not in sync and 4 bytes behind":     {{Status: a, routed: true}, {Status: b, learner: true}, {Status: c}},
 	} {
@@ -41,6 +47,20 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 		if topology.assess(); len(topology.Problems) == 0 || !strings.Contains(fmt.Sprint(topology.Problems[0]), want) {
 			t.Errorf("got %v, want %q first", topology.Problems, want)
 		}
+	}
+}
+
+func TestStandby_OfAGroupWithAGeneration(t *testing.T) {
+	restored := replica.Status{Address: "master", Generation: 1, Mode: replica.Plain, Role: replica.Master}
+	slave := replica.Status{Address: "slave", Generation: 1, Mode: replica.Plain, Role: replica.Slave}
+	back := restored
+	back.Standbys = []replica.Link{{}}
+	for want, replicas := range map[string][]*Replica{
+		"":       {{Status: restored}, {Status: slave}},
+		"master": {{Status: back}, {Status: slave}},
+		"slave":  {{Status: slave}},
+	} {
+		assert.Equal(t, cmp.Or((&ReplicaGroup{Replicas: replicas}).standby(), &Replica{}).Address, want)
 	}
 }
 

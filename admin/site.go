@@ -76,12 +76,13 @@ func (c *Client) PromoteSite(ctx context.Context, force bool) (*SiteChange, erro
 
 // standby returns the broker that is to lead a group at this site, or nil.
 func (g *ReplicaGroup) standby() *Replica {
+	leaderless := len(g.where(func(r *Replica) bool { return r.Role == replica.Master })) == 0
 	for _, fits := range []func(*Replica) bool{
 		func(r *Replica) bool { return r.Learner && r.Role == replica.Master },
 		func(r *Replica) bool { return r.Learner },
-		// The way back: these have no asyncLearner.
-		func(r *Replica) bool { return r.Generation > 0 && r.Role == replica.Master },
-		func(r *Replica) bool { return r.Generation > 0 && r.Mode == replica.Plain },
+		// The way back: these have no asyncLearner. A generation alone may come from a restore.
+		func(r *Replica) bool { return r.Generation > 0 && len(r.Standbys) > 0 },
+		func(r *Replica) bool { return r.Generation > 0 && r.Mode == replica.Plain && leaderless },
 		func(r *Replica) bool { return r.Error != "" },
 	} {
 		if list := g.where(fits); len(list) > 0 {

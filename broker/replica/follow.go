@@ -236,9 +236,9 @@ func (m *Member) askHAAddress(ctx context.Context, master *peer) (string, error)
 	case rpc.Code(err) == remoting.RequestCodeNotSupported: // RocketMQ 4
 		err = nil
 	}
-	// Between sites, haMasterAddress names only the first master.
+	// Between sites and after a change of the site, haMasterAddress names only the first master. A restore begins at epoch 0.
 	c := m.opts.Config
-	moved := (c.AsyncLearner || master.Learner) && master.addr != brokerBelow(c.HAMasterAddress)
+	moved := (c.AsyncLearner || (master.Generation > 0 && master.Epoch > 0)) && master.addr != brokerBelow(c.HAMasterAddress)
 	if c.HAMasterAddress != "" && !c.EnableControllerMode && !moved {
 		return c.HAMasterAddress, err
 	}

@@ -15,13 +15,19 @@ const epochBits = 32
 
 func validGeneration(generation int64) bool { return generation >= 0 && generation < 1<<(63-epochBits) }
 
-// A superior is a generation, and who or what has told of it.
-type superior struct {
+// A Superior is a generation, and who or what has told of it.
+type Superior struct {
 	Generation int64  `json:"generation"`
 	By         string `json:"by"`
 }
 
 func (v *view) isOutranked() bool { return v.outranked.Generation > v.generation }
+
+// latest returns the highest generation that a broker knows of.
+func (s *Status) latest() int64 { return max(s.Generation, s.Outranked.Generation) }
+
+// heed takes over what another broker knows of a later generation, with its source.
+func (m *Member) heed(other *peer) { m.Outrank(other.latest(), cmp.Or(other.Outranked.By, other.addr)) }
 
 // Generation returns the generation in which the broker leads or has last followed. It is 0 until one was raised.
 func (m *Member) Generation() int64 { return m.view().generation }
@@ -43,7 +49,7 @@ func (m *Member) Outrank(generation int64, by string) {
 	}
 	m.update(func(v *view) {
 		if generation > v.outranked.Generation {
-			v.outranked = superior{generation, by}
+			v.outranked = Superior{generation, by}
 		}
 	})
 	m.sealIfOutranked()
@@ -96,7 +102,7 @@ func (m *Member) nextGeneration(group []peer, site bool) int64 {
 	v := m.view()
 	highest := max(v.generation, v.outranked.Generation)
 	for _, other := range group {
-		highest = max(highest, other.Generation)
+		highest = max(highest, other.latest())
 	}
 	if site || m.opts.Config.AsyncLearner || highest > v.generation {
 		return highest + 1

@@ -104,7 +104,8 @@ var errNoHAPort = fmt.Errorf("this broker admits no slave (haListenPort=%d)", co
 
 // A finalOffset is the body of CATCH_UP_REPLICA: a master has stopped writing, and its log ends here.
 type finalOffset struct {
-	MaxOffset int64 `json:"maxOffset"`
+	MaxOffset int64  `json:"maxOffset"`
+	master    string // that has sent it
 }
 
 // handOver stops all writes and gives slaves the rest of the log and the tables. It returns the connections that have
@@ -128,7 +129,7 @@ func (m *Member) handOver(ctx context.Context, slaves []string) (complete []ha.R
 	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
 	defer cancel()
 	return complete, tasks.Map(slaves, func(addr string) error {
-		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{v.broker.Store().LogEnd()})
+		_, err := m.peers.command(ctx, addr, remoting.CatchUpReplica, finalOffset{MaxOffset: v.broker.Store().LogEnd()})
 		return err
 	})
 }
@@ -193,6 +194,7 @@ func (m *Member) catchUp(ctx context.Context, last finalOffset) (Status, error) 
 	if err := f.broker.SlaveSync().Sync(ctx); err != nil {
 		return Status{}, fmt.Errorf("copy the master's tables: %w", err)
 	}
+	last.master = f.addr
 	m.update(func(v *view) { v.finalOffset = &last })
 	return m.Status(), nil
 }

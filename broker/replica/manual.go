@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
 	"sync/atomic"
 
@@ -79,10 +80,12 @@ func (p *manual) step(ctx context.Context) error {
 // act carries out the decision about a survey. earlier is the finalOffset from before the survey.
 func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) error {
 	own := p.m.Status()
-	if other := find(group, func(other peer) bool { return supersedes(&other.Status, &own) }); other != nil {
-		p.m.Outrank(other.Generation, other.addr)
-		p.m.giveWay(group)
-		own = p.m.Status()
+	for _, other := range group {
+		if supersedes(&other.Status, &own) && related(&other.Status, &own) {
+			p.m.heed(&other)
+			p.m.giveWay(group)
+			own = p.m.Status()
+		}
 	}
 	switch next, other := nextWithPeers(&own, group); next {
 	case unfollow:
@@ -97,7 +100,7 @@ func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) er
 	case stepDown:
 		p.m.depose(p.m.saved.freeID(group, ""), fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term()))
 	case lead, keepLeading:
-		return p.lead(&own, group)
+		return p.lead(ctx, &own, group)
 	}
 	return nil
 }
@@ -115,10 +118,13 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	known := maps.Clone(named)
 	maps.Copy(known, p.m.saved.Peers)
 	maps.Copy(known, p.m.saved.Learners)
+	if _, _, err := net.SplitHostPort(p.m.saved.Outranked.By); err == nil && p.m.view().isOutranked() {
+		known[p.m.saved.Outranked.By] = 0 // a broker that has just left its controllers may know no other
+	}
 	addrs := slices.Sorted(maps.Keys(known))
 	nameServers, _ := p.m.opts.Host.NameServers()
 	p.m.peers.pool.Retain(slices.Concat(addrs, nameServers))
-	group, refusal := p.m.groupOf(p.m.examineAll(ctx, addrs), named)
+	group, refusal := p.m.groupOf(p.m.examineAll(ctx, addrs, nil), named)
 	p.unanswered.Note(refusal)
 	// The sites have their own name servers, so only the brokers can introduce them to each other.
 	for _, other := range group {
@@ -134,24 +140,30 @@ func (p *manual) survey(ctx context.Context) (group []peer) {
 	return group
 }
 
-// examineAll asks the brokers at some addresses, at once.
-func (m *Member) examineAll(ctx context.Context, addrs []string) []peer {
+// examineAll asks the brokers at some addresses, at once. It waits only a moment for those that are spared.
+func (m *Member) examineAll(ctx context.Context, addrs []string, spared map[string]bool) []peer {
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" || addr == m.opts.Address })
-	return tasks.Map(addrs, func(addr string) peer { return m.peers.examine(ctx, addr) })
+	return tasks.Map(addrs, func(addr string) peer {
+		if !spared[addr] {
+			return m.peers.examine(ctx, addr)
+		}
+		ctx, cancel := context.WithTimeout(ctx, sparedTimeout)
+		defer cancel()
+		return m.peers.examine(ctx, addr)
+	})
 }
 
 // groupOf returns the answers of this group's brokers, the highest rank first, and why one of the named has failed.
 func (m *Member) groupOf(answers []peer, named map[string]int64) (group []peer, refusal error) {
 	own := m.Status()
 	for _, found := range answers {
-		// A remembered address may belong to another installation by now.
 		_, current := named[found.addr]
 		again := slices.ContainsFunc(group, func(other peer) bool { return other.Address == found.Address })
 		switch {
 		case found.err != nil && current:
 			refusal = fmt.Errorf("%s: %w", found.addr, found.err)
 		case found.err != nil || again || found.BrokerName != own.BrokerName || found.Address == own.Address:
-		case current || found.LogID == own.LogID:
+		case current || related(&found.Status, &own):
 			group = append(group, found)
 		}
 	}
@@ -177,11 +189,11 @@ func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error 
 	return nil
 }
 
-func (p *manual) lead(own *Status, group []peer) error {
+func (p *manual) lead(ctx context.Context, own *Status, group []peer) error {
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
 	edited := p.m.saved.edited
 	if edited {
-		if err := p.save(0, p.m.saved.Epoch+1, p.m.nextGeneration(group, false)); err != nil {
+		if err := p.save(0, p.m.saved.Epoch+1, p.m.nextGeneration(nil, false)); err != nil {
 			return err
 		}
 	}
@@ -199,11 +211,16 @@ func (p *manual) lead(own *Status, group []peer) error {
 	if len(own.Slaves) < len(p.slaves) && own.Epoch > 0 {
 		p.m.invite(p.slaves)
 	}
-	if rival := masterOf(group); rival != nil {
-		return failure(health.Degraded, "stop one of them, or give it another brokerName",
-			"%s is a master of %s too", rival.addr, own.BrokerName)
+	rival := masterOf(group)
+	if rival == nil {
+		return nil
 	}
-	return nil
+	var err error
+	if rival.LogID == own.LogID && supersedes(own, &rival.Status) {
+		_, err = p.m.askHAAddress(ctx, rival) // a restored store knows no peer until one asks
+	}
+	return errors.Join(err, failure(health.Degraded, "stop one of them, or give it another brokerName",
+		"%s is a master of %s too", rival.addr, own.BrokerName))
 }
 
 // depose makes the broker a slave, also if the file cannot be written now.

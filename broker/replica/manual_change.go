@@ -9,11 +9,13 @@ import (
 
 func (p *manual) promote(ctx context.Context, change Change) error {
 	group := p.survey(ctx)
-	var err error
-	if master := masterOf(group); master != nil {
+	own := p.m.Status()
+	err := checkGeneration(own, group)
+	if master := masterOf(group); err == nil && master != nil {
 		err = p.m.takeOver(ctx, master, false)
-	} else {
-		err = checkWithoutMaster(p.m.Status(), p.m.view().finalOffset, group, p.m.saved.Peers)
+	} else if err == nil {
+		raises := p.m.nextGeneration(group, change.Site) > own.Generation
+		err = checkWithoutMaster(own, p.m.view().finalOffset, group, p.m.saved.Peers, raises)
 	}
 	if err := p.m.override(ctx, change, err); err != nil {
 		return err

@@ -26,7 +26,7 @@ type savedRole struct {
 	Peers        map[string]int64 `json:"peers"` // broker ids by address
 
 	Generation int64            `json:"generation,omitempty"`
-	Outranked  superior         `json:"outranked,omitzero"`
+	Outranked  Superior         `json:"outranked,omitzero"`
 	Learners   map[string]int64 `json:"learners,omitempty"` // broker ids by address
 	// LeftControllers overrides enableControllerMode while the store has identityFile.
 	LeftControllers bool `json:"leftControllers,omitempty"`

@@ -41,6 +41,11 @@ func masterOf(group []peer) *peer { return find(group, func(p peer) bool { retur
 // supersedes reports whether a master, running or starting, must give way after hearing from another broker.
 func supersedes(other, own *Status) bool {
 	sameLog := other.LogID == own.LogID
+	// A restored master believes only its bucket: the loser of two restores at once names a generation that nobody has.
+	restored := own.Role != Slave && own.Generation > 0 && own.Epoch == 0
+	if other.Outranked.Generation > own.Generation && related(other, own) && !restored {
+		return true
+	}
 	if order := other.Compare(own); order != 0 {
 		return order > 0 && (sameLog || other.Role == Master)
 	}
@@ -48,11 +53,21 @@ func supersedes(other, own *Status) bool {
 	return sameLog && other.Role == Master && (own.Role != Master || (own.Epoch > 0 && other.Address < own.Address))
 }
 
+// related reports whether the broker at a remembered address belongs to the group; another installation may have taken
+// the address. An empty log has no ID of the group yet, and must still hear of a generation.
+func related(other, own *Status) bool {
+	if other.latest() == 0 {
+		return other.LogID == own.LogID
+	}
+	return other.Cluster == own.Cluster && (other.LogID == own.LogID || (own.LogID != "" && own.MaxOffset == 0))
+}
+
 // replacesControllers reports whether the group of a broker with controllers has gone on without them. Within one
 // generation that happens if only some of its brokers have returned to the controllers.
-func replacesControllers(other *Status, generation int64) bool {
+func replacesControllers(other, own *Status) bool {
 	serves := other.Role == Master || (other.Upstream != nil && other.Upstream.Connected)
-	return other.Mode != Controlled && (other.Generation > generation || (generation > 0 && other.Generation == generation && serves))
+	goesOn := other.Generation > own.Generation || (own.Generation > 0 && other.Generation == own.Generation && serves)
+	return related(other, own) && (other.Outranked.Generation > own.Generation || (other.Mode != Controlled && goesOn))
 }
 
 func slavesOf(group []peer) (addrs []string) {
@@ -64,9 +79,23 @@ func slavesOf(group []peer) (addrs []string) {
 	return addrs
 }
 
-// checkWithoutMaster returns nil if no master answers because the last one has left this slave everything.
-func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered map[string]int64) error {
-	answered := 0
+// checkGeneration returns nil unless a promotion would depose a later generation whose master cannot be asked.
+func checkGeneration(own Status, group []peer) error {
+	latest := own.latest()
+	for _, other := range group {
+		latest = max(latest, other.latest())
+	}
+	if master := masterOf(group); latest == own.Generation || (master != nil && master.Generation == latest) {
+		return nil
+	}
+	return fmt.Errorf("the group has gone on in generation %d, and --force would depose its master and give up its messages; %s",
+		latest, ReturnRemedy)
+}
+
+// checkWithoutMaster returns nil if no master answers because the last one has left this slave everything. A promotion that
+// raises the generation needs the word of that master, because its site may have gone on unseen since the hand-over.
+func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered map[string]int64, raises bool) error {
+	answered, complete := 0, last != nil && last.MaxOffset == own.MaxOffset
 	for _, other := range group {
 		if other.Upstream != nil && other.Upstream.Connected {
 			return fmt.Errorf("the slave %s is still connected to the master %s", other.addr, other.MasterAddress)
@@ -78,7 +107,11 @@ func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered 
 			answered++
 		}
 	}
-	if (last != nil && last.MaxOffset == own.MaxOffset) || (answered > 0 && answered == len(remembered)) {
+	resigned := complete && slices.ContainsFunc(group, func(other peer) bool {
+		idle := other.Role == Slave && cmp.Or(other.MasterAddress, own.Address) == own.Address
+		return other.addr == last.master && idle && other.MaxOffset == last.MaxOffset
+	})
+	if resigned || (!raises && (complete || (answered > 0 && answered == len(remembered)))) {
 		return nil
 	}
 	return errNoMasterAnswers

@@ -106,7 +106,7 @@ type view struct {
 
 	standing
 	generation int64            // see generation.go
-	outranked  superior         // the highest generation that is known elsewhere
+	outranked  Superior         // the highest generation that is known elsewhere
 	learners   map[string]int64 // the ids of the group's other brokers with asyncLearner, by address
 
 	policy policy

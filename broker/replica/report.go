@@ -50,6 +50,9 @@ func (m *Member) Status() Status {
 		Mode: v.mode, Role: v.role, Epoch: v.epoch, MasterAddress: v.master, MaxOffset: v.logEnd(),
 		Generation: v.generation, Learner: c.AsyncLearner,
 	}
+	if v.isOutranked() {
+		s.Outranked = v.outranked
+	}
 	s.addError(v.trouble, "see the broker's log")
 	if v.broker == nil {
 		s.add(health.Down, "wait", "%v", errReopening)
@@ -69,6 +72,11 @@ func (m *Member) Status() Status {
 	}
 	m.describeSites(&s, v)
 	v.policy.describe(&s, v.broker.Config())
+	for i, p := range s.Problems {
+		if v.isOutranked() && strings.Contains(p.Remedy, "promote") {
+			s.Problems[i].Remedy = ReturnRemedy
+		}
+	}
 	// Down sorts after Degraded.
 	slices.SortStableFunc(s.Problems, func(a, b Problem) int { return cmp.Compare(b.State, a.State) })
 	return s
@@ -129,6 +137,8 @@ func describeSlave(s *Status, v *view) {
 	case total > 0:
 		s.Upstream.LagBytes = total - done
 		s.add(health.Degraded, "wait", "copying the master's store: %d of %d MiB", done>>20, total>>20)
+	case v.isOutranked() && errors.Is(link.Err, ha.ErrDiverged): // whose text advises a promotion
+		s.add(health.Down, ReturnRemedy, "this broker has records that the master %s lacks", v.master)
 	case needsOperator(v.follower.failure()) && !link.Connected:
 		remedy := "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
 		if v.mode == Controlled {

@@ -96,6 +96,9 @@ func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
 			TimeoutMillis: c.ControllerHeartBeatTimeoutMills, ElectionPriority: int32(c.BrokerElectionPriority),
 			KeepsSetFrom: keepsSetFrom(v.broker.Config()),
 		}
+		if next.KeepsSetFrom > 1 {
+			next.KeepsSetFrom += int32(len(v.learners)) // the controller counts them
+		}
 		if next.Epoch == 0 {
 			next.Topics = int32(v.broker.Topics().Len())
 		}
@@ -234,6 +237,7 @@ func (s *session) poll(ctx context.Context) error {
 		return err
 	}
 	next, holder := newVerdict(state, group, v.id, s.m.opts.Address)
+	next.learners = v.learners
 	s.displaced.Store(holder != s.m.opts.Address)
 	s.verdict.Store(next)
 	if s.displaced.Load() {

@@ -43,8 +43,11 @@ func (m *Member) rememberLearners(group []peer, gone []string) error {
 type lookout struct {
 	found  atomic.Pointer[peer] // a broker that has gone on without the controllers
 	last   atomic.Pointer[sighting]
-	spared sync.Map // by address: true if an election does not wait for it, because it is silent or no learner
+	spared sync.Map // by address: true if an election hardly waits for it, because it is silent or no learner
 }
+
+// sparedTimeout is long enough for a broker of the same site, and adds little to the failover from a frozen master.
+const sparedTimeout = 250 * time.Millisecond
 
 // A sighting is the outcome of one round of questions.
 type sighting struct {
@@ -63,20 +66,23 @@ func (p *elected) watch(ctx context.Context) {
 	}
 }
 
-// lookOut asks the remembered learners, and the brokers that may be learners.
+// lookOut asks the remembered learners, and the brokers that may be learners. While nobody leads it asks all, because
+// any of them may know of a generation.
 func (p *elected) lookOut(ctx context.Context, now *verdict, beforeLeading bool) {
 	l, v := &p.lookout, p.m.view()
 	members, suspects := make(map[string]int64), make(map[string]int64)
 	maps.Copy(suspects, v.learners)
 	for _, r := range now.members {
-		if members[r.BrokerAddress] = r.BrokerID; !now.inSync(r.BrokerID) {
+		if members[r.BrokerAddress] = r.BrokerID; beforeLeading || now.MasterBrokerID == 0 || !now.inSync(r.BrokerID) {
 			suspects[r.BrokerAddress] = r.BrokerID
 		}
 	}
-	answers := p.m.examineAll(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(suspects)), func(addr string) bool {
-		spared, _ := l.spared.Load(addr)
-		return beforeLeading && spared == true
-	}))
+	spared := make(map[string]bool)
+	for addr := range suspects {
+		mark, _ := l.spared.Load(addr)
+		spared[addr] = beforeLeading && mark == true
+	}
+	answers := p.m.examineAll(ctx, slices.Sorted(maps.Keys(suspects)), spared)
 	var seen sighting
 	for _, a := range answers {
 		silent := errors.Is(a.err, context.DeadlineExceeded) || errors.Is(a.err, os.ErrDeadlineExceeded)
@@ -87,11 +93,13 @@ func (p *elected) lookOut(ctx context.Context, now *verdict, beforeLeading bool)
 			seen.gone = append(seen.gone, a.addr)
 		}
 	}
-	seen.group, _ = p.m.groupOf(answers, members) // health names a standby that is away
+	own := p.m.Status()
+	group, _ := p.m.groupOf(answers, members) // health names a standby that is away
+	seen.group = slices.DeleteFunc(group, func(other peer) bool { return other.Cluster != own.Cluster })
 	l.last.Store(&seen)
-	if other := find(seen.group, func(other peer) bool { return replacesControllers(&other.Status, v.generation) }); other != nil {
+	if other := find(seen.group, func(other peer) bool { return replacesControllers(&other.Status, &own) }); other != nil {
+		p.m.heed(other)
 		l.found.Store(other)
-		p.m.Outrank(other.Generation, other.addr)
 	}
 }
 
@@ -159,7 +167,7 @@ func (a *ages) note(id int64, connected bool, lagMs int64) int64 {
 func (m *Member) describeSites(s *Status, v *view) {
 	link := v.follower.status()
 	if v.isOutranked() && (v.follower == nil || needsOperator(link.Err)) {
-		s.add(health.Down, "see \"The first site returns\" in docs/runbooks/site-lost.md",
+		s.add(health.Down, ReturnRemedy,
 			"this broker takes no sends and delivers nothing: its group has gone on in generation %d, according to %s",
 			v.outranked.Generation, v.outranked.By)
 	}

@@ -41,9 +41,11 @@ type Status struct {
 	// Epoch grows with every change of the master.
 	Epoch int64 `json:"epoch"`
 	// Generation grows with every change of the site and every restore, and outranks Epoch.
-	Generation    int64  `json:"generation,omitempty"`
-	MasterAddress string `json:"masterAddress,omitempty"`
-	Controller    string `json:"controller,omitempty"` // the leader, while it answers
+	Generation int64 `json:"generation,omitempty"`
+	// Outranked is set while the broker knows that its group has gone on elsewhere, in a later generation.
+	Outranked     Superior `json:"outranked,omitzero"`
+	MasterAddress string   `json:"masterAddress,omitempty"`
+	Controller    string   `json:"controller,omitempty"` // the leader, while it answers
 
 	// LogID is equal on the brokers that share a log.
 	LogID         string `json:"logId,omitempty"`
@@ -65,6 +67,9 @@ type Status struct {
 
 	Problems []Problem `json:"problems,omitempty"` // the worst first
 }
+
+// ReturnRemedy is the only advice for an outranked broker: to promote it would depose the master that serves.
+const ReturnRemedy = "see \"The first site returns\" in docs/runbooks/site-lost.md"
 
 // Compare orders two brokers by generation, and then by epoch.
 func (s *Status) Compare(other *Status) int {

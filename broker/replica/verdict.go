@@ -34,13 +34,14 @@ const (
 // A verdict is the controller's last word on the group.
 type verdict struct {
 	controller.State
-	members []remoting.ReplicaIdentity
+	members  []remoting.ReplicaIdentity
+	learners map[string]int64 // by address; the controller cannot tell them from the other members
 }
 
 // newVerdict also returns the address that the controller has for id. If that is not the broker's own, whatever the
 // controller says about the id is meant for another broker.
 func newVerdict(state controller.State, group remoting.ReplicasInfo, id int64, own string) (v *verdict, holder string) {
-	v = &verdict{state, slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
+	v = &verdict{State: state, members: slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
 	holder = cmp.Or(member(v.members, id).BrokerAddress, own)
 	if id == v.MasterBrokerID {
 		holder = cmp.Or(v.MasterAddress, own)
@@ -87,7 +88,7 @@ func (v *verdict) callsForElection(id int64, expected int) bool {
 
 func (v *verdict) living() (n int) {
 	for _, r := range v.members {
-		if r.Alive {
+		if _, learner := v.learners[r.BrokerAddress]; r.Alive && !learner {
 			n++
 		}
 	}
@@ -125,11 +126,13 @@ func replaceable(group remoting.ReplicasInfo, id int64) bool {
 
 func (v *verdict) inSync(id int64) bool { return slices.Contains(v.SyncStateSet, id) }
 
-// size counts the brokers. One that has returned with an empty disk has two ids.
+// size counts the brokers but the learners. One that has returned with an empty disk has two ids.
 func (v *verdict) size() int {
 	addrs := make(map[string]bool)
 	for _, r := range v.members {
-		addrs[r.BrokerAddress] = true
+		if _, learner := v.learners[r.BrokerAddress]; !learner {
+			addrs[r.BrokerAddress] = true
+		}
 	}
 	return len(addrs)
 }

@@ -104,7 +104,7 @@ func (s *site) addBroker(name string, settings ...string) *siteServer {
 // addElected starts a broker whose timeouts a slow machine does not reach.
 func (s *site) addElected(name string, settings ...string) *siteServer {
 	return s.addBroker(name, append(settings, "enableControllerMode=true", "controllerAddr="+s.controller, "brokerHeartbeatInterval=100",
-		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000", "minInSyncReplicas=1")...)
+		"controllerHeartBeatTimeoutMills=30000", "haMaxTimeSlaveNotCatchup=30000")...)
 }
 
 func (s *site) kill() {
@@ -347,7 +347,7 @@ func TestSite_AfterForceTheReturningSiteServesNothing(t *testing.T) {
 	first.kill()
 	second.run(standby)
 
-	second.until(exitDown, "if the other site is lost, run wheelmq promote --site --force", "cluster")
+	second.until(exitDown, "only if its whole site is lost, run wheelmq promote --site --force", "cluster")
 	second.await("doctor", "this standby copies nothing, and its data is at least")
 	second.expect(exitRefused, "not promoted: ", "promote --site")
 	second.expect(0, "both sites take sends", "promote --site --force")

@@ -1314,6 +1314,12 @@ components:
         role: {type: string, enum: [master, slave, none]}
         epoch: {type: integer}
         generation: {type: integer, description: "Grows with every change of the site and every restore; outranks the epoch"}
+        outranked:
+          type: object
+          description: A later generation in which the broker group has gone on elsewhere, and who has told of it
+          properties:
+            generation: {type: integer}
+            by: {type: string}
         masterAddress: {type: string}
         controller: {type: string}
         logId: {type: string}

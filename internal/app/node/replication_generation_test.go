@@ -1,12 +1,14 @@
 package node_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,6 +22,7 @@ func (m *member) wantOutranked() {
 	m.t.Helper()
 	m.awaitProblem("has gone on in generation 3, according to the bucket")
 	assert.Equal(m.t, m.Health().Parts["replication"].State, health.Down)
+	assert.False(m.t, strings.Contains(m.Health().Parts["replication"].Reason, "promote"), "health advises a promotion")
 	assert.True(m.t, m.Control().Broker().Standby(), "the due services rest")
 	m.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
 }
@@ -33,9 +36,12 @@ func TestGeneration_OutranksALoneBrokerUntilItIsPromoted(t *testing.T) {
 	m.await("a slave", func(s replica.Status) bool { return s.Role == replica.Slave && m.Control().Broker().Standby() })
 	m.wantOutranked()
 	m.Crash()
-	m.start()
+	m.start("brokerId=1", "brokerRole=SLAVE")
 	m.wantOutranked()
-	require.Error(t, m.promote(false))
+	m.stop()
+	m.start("brokerId=0", "brokerRole=ASYNC_MASTER") // which promotes any other slave
+	m.wantOutranked()
+	require.ErrorContains(t, m.promote(false), "has gone on in generation 3")
 	require.NoError(t, m.promote(true))
 	assert.Equal(t, m.status().Generation, 4)
 	m.send("second")
@@ -50,6 +56,48 @@ func TestGeneration_OutranksAnElectedMaster(t *testing.T) {
 	master.Crash()
 	master.start()
 	master.wantOutranked()
+
+	slave.start()
+	slave.await("no controller", func(s replica.Status) bool { return s.Mode == replica.Plain && slave.Control().Broker().Standby() })
+	slave.wantOutranked()
+}
+
+func TestGeneration_AnEmptyBrokerWithControllersFollowsTheStandby(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	master := joinAsMaster(t, controller)
+	master.send("first")
+	standby := join(t, controller, "asyncLearner=true")
+	standby.awaitBodies("first")
+	master.Crash()
+	require.Value(standby.Control().Promote(t.Context(), replica.Change{Site: true, Force: true}))(t)
+	join(t, controller).awaitFollowing(standby)
+}
+
+func TestGeneration_ARestoredMasterGivesWayToTheStandby(t *testing.T) {
+	master := startFirstMember(t)
+	standby := master.startFollower(1, "asyncLearner=true")
+	master.stop()
+	require.ErrorContains(t, standby.promote(false), "--force", "the other site may have gone on since the stop")
+	require.NoError(t, standby.promote(true))
+	standby.stop()
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 1))
+	master.start()
+	master.send("restored")
+	standby.start("namesrvAddr=")
+	master.awaitProblem("records that its master lacks")
+	standby.send("second")
+}
+
+func TestGeneration_EndsHAMasterAddressAfterTheWayBack(t *testing.T) {
+	first := startFirstMember(t)
+	standby := first.startFollower(2, "asyncLearner=true")
+	require.NoError(t, standby.promote(false))
+	second := first.startSlave(3, "haMasterAddress="+standby.haAddr)
+	first.awaitFollowing(standby)
+	second.awaitFollowing(standby)
+	require.Value(first.Control().Promote(t.Context(), replica.Change{Site: true}))(t)
+	second.awaitFollowing(first)
 }
 
 func TestGeneration_OfARestoredStoreReachesItsSlaves(t *testing.T) {
