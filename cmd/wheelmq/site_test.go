@@ -175,15 +175,17 @@ func (s *site) rejoin(standbys *site) {
 	}
 	ids := make(map[string]string) // by group
 	for _, b := range all {
-		b.stop(s.T)
 		identity := strings.Split(string(require.Value(os.ReadFile(filepath.Join(b.store, "brokerIdentity")))(s)), "#")
 		ids[identity[1]] += " " + identity[2]
-		require.NoError(s, os.Remove(filepath.Join(b.store, "brokerIdentity")))
-		require.NoError(s, os.Remove(filepath.Join(b.store, "epochFileCheckpoint")))
 	}
 	_, credentials, _ := strings.Cut(s.at, s.names.addr)
 	for group, list := range ids {
 		expect(s.T, 0, "forgot", "controller forget "+group+list+" -a "+s.controller+credentials)
+	}
+	for _, b := range all {
+		b.stop(s.T)
+		require.NoError(s, os.Remove(filepath.Join(b.store, "brokerIdentity")))
+		require.NoError(s, os.Remove(filepath.Join(b.store, "epochFileCheckpoint")))
 	}
 	s.run(all...)
 }
