@@ -14,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
@@ -234,6 +235,8 @@ type packing struct {
 	buffer []byte
 	open   string // the name of the piece in packer, or ""
 	sealed bool   // that piece has files which later snapshots may use
+
+	copied, logEnd, busyUntilMs int64 // see pace
 }
 
 // reuse lists a file that the bucket has, and reports whether it has.
@@ -312,7 +315,28 @@ func (p *packing) copy(content io.Reader, n int64) error {
 	if _, err := p.packer.Write(chunk[:n]); err != nil {
 		return err
 	}
+	p.pace(n)
 	return context.Cause(p.ctx)
+}
+
+// While the log grows, a snapshot pauses for paceMs after each paceBytes, which makes about 25 MB a second.
+const paceBytes, paceMs, busyMs = 256 << 10, 8, 1000
+
+// pace leaves the CPU to the sends and the timers. It never keeps a snapshot below twice the speed of the log.
+func (p *packing) pace(n int64) {
+	before := p.copied
+	p.copied += n
+	if p.copied/paceBytes == before/paceBytes {
+		return
+	}
+	o := p.writer.opts
+	end, now := o.Store.LogEnd(), o.WireClock.NowMillis()
+	if end > max(p.logEnd, p.manifest.LogEnd) {
+		p.logEnd, p.busyUntilMs = end, now+busyMs
+	}
+	if now < p.busyUntilMs && p.copied > 2*(end-p.manifest.LogEnd) {
+		tasks.Pause(p.ctx, millis(paceMs))
+	}
 }
 
 // flush uploads the open piece.
