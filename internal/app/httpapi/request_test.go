@@ -39,7 +39,7 @@ func TestWhatMakesNoSense_IsRefused(t *testing.T) {
 		{"POST", "clock/advance?duration=2h&timeout=2h", "", "is more than 1h"},
 		{"POST", "clock/advance?duration=%", "", "% is written %25"},
 		{"POST", "clock/advance?duration=2h", `{"ms":5}`, "beside a body"},
-		{"POST", "promote", `{"x":1}`, "known are brokerId, force, successor"},
+		{"POST", "promote", `{"x":1}`, "known are brokerId, force, site, successor"},
 		{"POST", "clock/advance", `{"druation":"2h"}`, `unknown member "druation": did you mean duration?`},
 		{"POST", "clock/advance", `{"nonsense":"2h"}`, `known are duration, ms`},
 		{"POST", "clock/advance", `{"duration":true}`, "is not a duration"},
