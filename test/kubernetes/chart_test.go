@@ -52,7 +52,13 @@ func TestGroups_ServeThroughARollingUpdate(t *testing.T) {
 	}
 	var acknowledged []string
 	send := func(addr, body string) {
-		wire.Dial(t, addr).MustSend(t, wire.Send{Topic: "T", Body: []byte(body)})
+		conn, m := wire.Dial(t, addr), wire.Send{Topic: "T", Body: []byte(body)}
+		// A new master is in the route before its slaves have connected. It holds a send until then, and asks for it again.
+		if reply := conn.Send(t, m); strings.Contains(reply.Remark, "send again") {
+			conn.MustSend(t, m)
+		} else {
+			reply.Must(t)
+		}
 		acknowledged = append(acknowledged, body)
 	}
 	for _, p := range slices.Backward(c.pods) {
