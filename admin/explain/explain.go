@@ -164,6 +164,11 @@ func (x *explainer) explain(ctx context.Context) error {
 			return err
 		}
 	}
+	if h.hasOnlyAHandOver() { // the base gets no copy whose original has left the topic
+		if told, err := x.hidden(ctx, h.topic, 0); told || err != nil {
+			return err
+		}
+	}
 	switch cancels := asCancel(cmp.Or(h.waiting, &h.records[0])); {
 	case cancels != "":
 		x.e.State, x.e.Sentence = Cancelled, cancels

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -50,6 +51,15 @@ func (h *history) remover() *admin.Message {
 		return h.recall
 	}
 	return h.ending
+}
+
+// hasOnlyAHandOver reports whether all that is left of the message is a closed lane's copy of its first record in the topic.
+func (h *history) hasOnlyAHandOver() bool {
+	if h.visible == nil || len(h.retries)+len(h.dead)+len(h.failed) > 0 {
+		return false
+	}
+	source := strings.Fields(h.visible.Properties[lane.PropertyLeft])
+	return h.visible.Properties[message.PropertyFor] != "" && len(source) > 1 && source[1] == h.visible.Topic
 }
 
 // historyOf classifies records, which must be in store order.

@@ -108,3 +108,6 @@ func (s *Status) Warning() string {
 	return fmt.Sprintf("the base %s of the lane %s does not exist, so no group leaves these messages to %s: check its attribute %s",
 		s.Base, s.Name, s.Group, AttributeOf)
 }
+
+// PropertyLeft names the original of a hand-over's copy: group, topic, queue and log offset, with spaces between them.
+const PropertyLeft = "__WMQ_LEFT"

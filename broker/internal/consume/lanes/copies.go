@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"strconv"
 
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -13,7 +14,7 @@ func (s *Service) outlivesSource(v *message.View) bool {
 	if message.Addressee(v.Properties) == nil {
 		return false
 	}
-	from, _ := message.PropertyGet(v.Properties, propertyFrom)
+	from, _ := message.PropertyGet(v.Properties, lane.PropertyLeft)
 	src, ok := parseSource(from)
 	if !ok || !bytes.Equal(src.topic, v.Topic) {
 		return false // the copy of a retry may outlive the retry
@@ -26,7 +27,7 @@ func (s *Service) outlivesSource(v *message.View) bool {
 	return s.opts.Store.Hidden(v.Topic, src.at)
 }
 
-// A source is a value of propertyFrom.
+// A source is a value of lane.PropertyLeft.
 type source struct {
 	group, topic []byte
 	queueID      int32

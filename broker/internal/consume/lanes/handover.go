@@ -13,14 +13,12 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/admit/unverified"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/copies"
 	"github.com/wheelmq/wheelmq/broker/internal/state/logstate"
+	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/ttl"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
-
-// propertyFrom names the source of a copy: "<lane's group> <stored topic> <queue ID> <log offset>".
-const propertyFrom = "__WMQ_LEFT"
 
 // One lane's share of a pass ends after so many records were read, or so many bytes were copied.
 const (
@@ -176,7 +174,7 @@ func (m *move) copy(sp *span, k queueKey, v *message.View) error {
 	// The topic cannot take the copy. Park it for the base's retry topic, so that a redrive reaches only the base.
 	props := copies.Properties(nil, v.Properties, property.HandOver)
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, rec.Topic)
-	if named := message.PropertyAppend(props, propertyFrom, m.source(k, v)); len(named) <= message.MaxPropertiesLength {
+	if named := message.PropertyAppend(props, lane.PropertyLeft, m.source(k, v)); len(named) <= message.MaxPropertiesLength {
 		props = named
 	}
 	defer func() { m.s.written = m.s.opts.Store.LogEnd() }() // recoverCopies must see the record
@@ -184,7 +182,7 @@ func (m *move) copy(sp *span, k queueKey, v *message.View) error {
 	return m.s.opts.Park.Park(&parked, "lanes", reason)
 }
 
-// source returns the value of propertyFrom for a copy of v.
+// source returns the value of lane.PropertyLeft for a copy of v.
 func (m *move) source(k queueKey, v *message.View) string {
 	return fmt.Sprintf("%s %s %d %d", m.group.name, k.Topic, k.ID, v.CommitLogOffset)
 }
@@ -218,7 +216,7 @@ func (m *move) record(sp *span, k queueKey, v *message.View) (rec message.Record
 		return rec, fmt.Sprintf("neither the lane %s nor its base has read the topic %q", sp.Name, rec.Topic)
 	}
 	props := message.PropertyAppend(m.props[:0], message.PropertyFor, sp.Base)
-	props = message.PropertyAppend(props, propertyFrom, m.source(k, v))
+	props = message.PropertyAppend(props, lane.PropertyLeft, m.source(k, v))
 	rec = copies.Into(m.s.opts.Store, config, v, property.HandOver, props)
 	m.props = rec.Properties
 	if !ttl.Started(m.props) { // the topic may get a message.ttl later
@@ -265,7 +263,7 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 	err := s.opts.Store.Scan(r.at, func(v *message.View) error {
 		parked := string(v.Topic) == message.TopicParked
 		if parked || (message.Addressee(v.Properties) != nil && !message.IsDerived(string(v.Topic))) {
-			from, _ := message.PropertyGet(v.Properties, propertyFrom)
+			from, _ := message.PropertyGet(v.Properties, lane.PropertyLeft)
 			if r.account(from) && !parked {
 				r.HandedOver++
 			}
@@ -283,7 +281,7 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 	return nil
 }
 
-// account records the progress that a copy's propertyFrom shows, and reports whether the copy is of this lane.
+// account records the progress that a copy's lane.PropertyLeft shows, and reports whether the copy is of this lane.
 func (r *row) account(value []byte) bool {
 	src, ok := parseSource(value)
 	if !ok || string(src.group) != r.Group {
