@@ -143,7 +143,13 @@ var incidents = map[string]incident{
 		cause: func(l *incidentLab) {
 			l.restart("backupTo=file://" + l.store + ".bucket backupKeyFile=" + fixture.File(l, "key", strings.Repeat("k", 32)))
 		},
-		mend: func(l *incidentLab) { require.NoError(l, os.Mkdir(l.store+".bucket", 0o700)) }},
+		mend: func(l *incidentLab) {
+			require.NoError(l, os.Mkdir(l.store+".bucket", 0o700))
+			l.Cleanup(func() {
+				l.stop(l.b) // or the server would write there again
+				assert.NoError(l, os.RemoveAll(l.store+".bucket"))
+			})
+		}},
 	"the backup has no key": {kind: "backup-unencrypted", says: "passwords", mend: restarting(""),
 		cause: func(l *incidentLab) { l.restart("backupTo=file://" + l.TempDir()) }},
 

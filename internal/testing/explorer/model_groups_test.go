@@ -110,7 +110,7 @@ func (d *model) returnDebts() {
 }
 
 func (d *model) handOver(b *debt) {
-	if b.stale {
+	if b.stale && !d.expired(b) { // an expired message is left out, not parked
 		b.state = setAside
 		return
 	}
