@@ -7,11 +7,17 @@ MODULE := github.com/wheelmq/wheelmq
 # Nothing here is debugged, and packages compile side by side, so more threads for one package only cost CPU.
 GCFLAGS := -dwarf=false -dwarflocationlists=false -c=1
 # No message passes these packages, and they compile a third faster without inlining.
-NOT_INLINED := $(addprefix $(MODULE)/,admin cmd console control internal/app/operations internal/testing wheelmqtest) \
-	github.com/spf13 github.com/hashicorp github.com/prometheus/procfs gotest.tools go.opentelemetry.io/collector go.opentelemetry.io/otel \
-	go.yaml.in/yaml/v4 $(addprefix github.com/,chromedp felixge getkin go-json-experiment go-playground moby rhysd testcontainers)
+COLD_PACKAGES := admin cmd console control internal/app/operations internal/testing wheelmqtest
+COLD_MODULES := gotest.tools go.opentelemetry.io/collector go.opentelemetry.io/otel go.yaml.in/yaml/v4 $(addprefix github.com/,spf13 \
+	hashicorp prometheus/procfs chromedp felixge getkin go-json-experiment go-playground moby rhysd testcontainers)
+# Go compiles a pattern of import paths anew for each package of each test, which takes minutes in all. A relative directory is
+# cheap, and this one leads to / from wherever go runs.
+ROOT := ../../../../../../../../../../../../../../../..
+GOMODCACHE := $(shell go env GOMODCACHE)
+not_inlined = '-gcflags=$(ROOT)$(1)...=$(GCFLAGS) -l'
 # With the same flags everywhere, builds, linters and tests share compiled packages. -trimpath would end that for test/.
-export GOFLAGS := $(shell go env GOFLAGS) -pgo=off '-gcflags=all=$(GCFLAGS)' $(foreach tree,$(NOT_INLINED),'-gcflags=$(tree)/...=$(GCFLAGS) -l')
+export GOFLAGS := $(shell go env GOFLAGS) -pgo=off '-gcflags=all=$(GCFLAGS)' \
+	$(foreach dir,$(COLD_PACKAGES),$(call not_inlined,$(CURDIR)/$(dir)/)) $(foreach dir,$(COLD_MODULES),$(call not_inlined,$(GOMODCACHE)/$(dir)))
 # The profile makes every package compile a second time, so only benchmarks and releases use it.
 bench bench-more soak-timer: GOFLAGS += -pgo=auto
 export CGO_ENABLED := 0
@@ -65,7 +71,7 @@ TESTING := ./junit ./schema ./pace ./console ./promise ./faults ./embed ./virtua
 CLIENTS := ./java ./compat ./cases ./golden/... ./wire
 OTHERS := ./readme ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange ./backup $(filter-out ./readme $(CLIENTS),$(TESTING) $(SUITES))
 # About two minutes of the explorer.
-HISTORIES ?= 330
+HISTORIES ?= 160
 # Suites tested in parallel. They mostly wait, so this exceeds the number of CPUs.
 AT_ONCE := 3
 

@@ -23,6 +23,8 @@ jobs:
       - uses: actions/checkout@v4
         with: {fetch-depth: 0, persist-credentials: false}
       - run: git config --global --add safe.directory "$PWD"
+      - uses: mamba-org/setup-micromamba@v2.0.7 # installs the S3 server and Helm for the tests
+        with: {micromamba-version: 2.0.5-0, init-shell: none}
       - run: bash .ci/run
         if: github.event_name != 'schedule'
       - run: make test-all
