@@ -55,7 +55,7 @@ func (b *Broker) assembleBackup() error {
 }
 
 func (b *Broker) backupFindings() []finding.Finding {
-	if d := b.directory(); d == nil || len(d.List()) == 0 || b.opts.Config.BackupKeyFile != "" || b.Standby() {
+	if d := b.directory(); d == nil || d.Len() == 0 || b.opts.Config.BackupKeyFile != "" || b.Standby() {
 		return nil
 	}
 	return []finding.Finding{finding.BackupUnencrypted.Found("the backup is not encrypted, and holds the users' passwords",

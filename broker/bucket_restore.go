@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -80,7 +81,7 @@ func openRestoring(dir string, origin archive.Origin, expires bool, log logrus.F
 	}
 	r := new(restoring)
 	if !origin.Virtual {
-		r.timeline = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, "config", "wheelmqClock.json"), Log: log})
+		r.timeline = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, declared.ClockFile), Log: log})
 		opts.Clock = r.timeline
 	}
 	if r.users, err = users.Open(region.OS{Root: dir}, func(*auth.Accounts) {}); err != nil {

@@ -91,7 +91,7 @@ type exporter struct {
 }
 
 func (e *exporter) run(dir string, fileSize int64) (done timer.Exported, err error) {
-	e.clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, "config", "wheelmqClock.json"), Log: e.log})
+	e.clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, declared.ClockFile), Log: e.log})
 	e.store, err = store.Open(store.Options{
 		Dir: dir, CommitLogFileSize: int(fileSize), MaxMessageSize: int(fileSize) - exportOverhead, Clock: e.clock, WireClock: clock.Real{},
 		TagsCode: schedule.TagsCode, Retention: store.Retention{Keep: true}, StoreHost: noHost, Log: e.log,

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -30,7 +31,7 @@ func OpenStopped(dir string, log logrus.FieldLogger) (*Stopped, error) {
 	if err != nil {
 		return nil, err
 	}
-	var now clock.Clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, "config", "wheelmqClock.json"), Log: log})
+	var now clock.Clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(dir, declared.ClockFile), Log: log})
 	if report.VirtualNow != 0 {
 		now = clock.NewVirtual(report.VirtualNow)
 	}

@@ -61,6 +61,13 @@ func (d *Directory) Get(name string) (User, bool) {
 	return u, ok
 }
 
+// Len returns the number of users.
+func (d *Directory) Len() int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return len(d.users)
+}
+
 // List returns all users, sorted by name.
 func (d *Directory) List() []User {
 	d.mu.Lock()

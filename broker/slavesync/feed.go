@@ -7,8 +7,8 @@ import (
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 )
 
-// In a backup a part rests a second for every restBytes of its size, which are about 20 kB when compressed.
-const restBytes, maxRestMs = 100_000, 10_000
+// backupRoundMs is the usual interval of a backup. A shorter one must not upload the large parts more often.
+const backupRoundMs = 1000
 
 // Feed returns the source of a backup's rounds: what a slave would get, and more parts. The master must log its changes.
 func (s *Server) Feed(more ...Part) func(all bool) (archive.Round, error) {
@@ -27,7 +27,8 @@ func (s *Server) Feed(more ...Part) func(all bool) (archive.Round, error) {
 			if err != nil {
 				return r, fmt.Errorf("export %s: %w", p.Name, err)
 			}
-			stamps[i], restsUntil[i] = c.Stamp, now+min(int64(c.Cost/restBytes)*1000, maxRestMs)
+			stamps[i] = c.Stamp
+			restsUntil[i] = now + int64(restRounds(c.Cost, backupRoundMs))*backupRoundMs
 			if c.Body != nil {
 				r.Parts = append(r.Parts, archive.Part{Name: p.Name, Settled: settled, Body: c.Body})
 				r.Idle = r.Idle && p.Drifts

@@ -17,12 +17,15 @@ const (
 	roundMs = 100 // between requests to a WheelMQ master
 	// slowRounds is the interval of RocketMQ's parts and of the users.
 	slowRounds = 10
-	// A part rests one round for every bytesPerRound of its size: about 1 MB a second, but at least every 10 s.
-	bytesPerRound = 100_000
-	maxRestRounds = 100
 
 	callTimeout = 10 * time.Second
 )
+
+// restRounds returns how many rounds a part of a size skips, because each export costs the master CPU.
+func restRounds(size, roundMs int) int {
+	const bytesPerRound, maxRestMs = 100_000, 10_000
+	return min(size/bytesPerRound, maxRestMs/roundMs)
+}
 
 // session copies from one master. Its goroutine owns the fields from round on.
 type session struct {
@@ -231,7 +234,7 @@ func (s *session) fetch(ctx context.Context, wanted map[string]string) (*answer,
 func (s *session) receive(p *replicaPart, a *answer) {
 	c, known := a.Parts[p.Name]
 	p.settled = cmp.Or(a.Settled, a.LogEnd)
-	p.next = s.round + min(c.Cost/bytesPerRound, maxRestRounds)
+	p.next = s.round + restRounds(c.Cost, roundMs)
 	if s.rocketMQ != nil {
 		p.next = max(p.next, s.round+slowRounds)
 	}

@@ -35,7 +35,7 @@ func (s *session) copyUsers(ctx context.Context, logEnd int64) {
 	if u.missing() {
 		return // the next round asks again
 	}
-	u.next = s.round + min(slowRounds+(len(u.users)+len(u.acls))/bytesPerRound, maxRestRounds)
+	u.next = s.round + max(slowRounds, restRounds(len(u.users)+len(u.acls), roundMs))
 }
 
 // missing reports whether the first copy is still to come.

@@ -168,7 +168,7 @@ func (d *Dir) Receive(stream io.Reader) (copied int64, err error) {
 	if d.manifest.Files != nil && d.manifest.Epoch != next.Epoch {
 		return 0, fmt.Errorf("%s holds the backup of another store: name a new directory", d.path)
 	}
-	if err := errors.Join(next.check(), os.MkdirAll(d.content(""), dirMode)); err != nil {
+	if err := errors.Join(next.check(), MakeDir(d.content(""))); err != nil {
 		return 0, err
 	}
 	if copied, err = d.receiveFiles(r, &next); err != nil {
@@ -270,24 +270,44 @@ func (d *Dir) prune() error {
 
 // writeSparse writes length bytes of r to a file of the given size and returns their SHA-256. Zeros become holes.
 func writeSparse(path string, r io.Reader, length, size int64) (sum string, err error) {
-	out, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, fileMode)
-	if err != nil {
+	if err := MakeSparse(path, size); err != nil {
 		return "", err
 	}
+	hash := sha256.New()
+	err = FillSparse(path, io.TeeReader(r, hash), 0, length)
+	return hex.EncodeToString(hash.Sum(nil)), err
+}
+
+// MakeDir creates a directory of a store, with its parents.
+func MakeDir(path string) error { return os.MkdirAll(path, dirMode) }
+
+// MakeSparse creates a file of a store as one hole.
+func MakeSparse(path string, size int64) error {
+	if err := MakeDir(filepath.Dir(path)); err != nil {
+		return err
+	}
+	return errors.Join(os.WriteFile(path, nil, fileMode), os.Truncate(path, size))
+}
+
+// FillSparse writes length bytes of r into a file of MakeSparse, from an offset on. Zeros stay holes.
+func FillSparse(path string, r io.Reader, offset, length int64) (err error) {
+	out, err := os.OpenFile(path, os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
 	defer func() { err = errors.Join(err, out.Close()) }()
-	hash, buffer := sha256.New(), make([]byte, chunkSize)
+	buffer := make([]byte, min(chunkSize, max(length, 0)))
 	for at := int64(0); at < length; at += chunkSize {
 		chunk := buffer[:min(chunkSize, length-at)]
 		if _, err := io.ReadFull(r, chunk); err != nil {
-			return "", err
+			return err
 		}
-		hash.Write(chunk)
 		if bytes.Equal(chunk, zeros[:len(chunk)]) {
 			continue
 		}
-		if _, err := out.WriteAt(chunk, at); err != nil {
-			return "", err
+		if _, err := out.WriteAt(chunk, offset+at); err != nil {
+			return err
 		}
 	}
-	return hex.EncodeToString(hash.Sum(nil)), out.Truncate(size)
+	return nil
 }

@@ -40,9 +40,6 @@ func (d *Dir) Restore(to string) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(staging)) }()
 	err = d.each(func(f file) error {
 		path := filepath.Join(staging, f.Name)
-		if err := os.MkdirAll(filepath.Dir(path), dirMode); err != nil {
-			return err
-		}
 		return d.read(f, func(r io.Reader) (string, error) { return writeSparse(path, r, f.Length, f.Size) })
 	})
 	target := region.OS{Root: to}
@@ -99,7 +96,7 @@ func (d *Dir) read(f file, consume func(io.Reader) (string, error)) error {
 
 // MakeEmpty creates a directory or checks that it holds only empty directories, such as a volume for the log.
 func MakeEmpty(dir string) error {
-	if err := os.MkdirAll(dir, dirMode); err != nil {
+	if err := MakeDir(dir); err != nil {
 		return err
 	}
 	entries, err := stray.ReadDir(dir)

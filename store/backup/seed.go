@@ -87,11 +87,7 @@ func stage(root string, selection Selection, r *bufio.Reader, progress func(done
 		if !e.valid() || e.Known || path.Clean(e.Name) != e.Name || !selection.has(e.Name) {
 			return errors.New("it does not belong to the seed")
 		}
-		to := filepath.Join(root, seedFiles, e.Name)
-		if err := os.MkdirAll(filepath.Dir(to), dirMode); err != nil {
-			return err
-		}
-		_, err := writeSparse(to, r, e.Length, e.Size)
+		_, err := writeSparse(filepath.Join(root, seedFiles, e.Name), r, e.Length, e.Size)
 		return err
 	})
 	if err != nil {
@@ -188,7 +184,7 @@ func clearForSeed(root string, rename func(from, to string) error) error {
 
 // move renames a file, or copies it to another file system.
 func move(f *liveFile, to string, rename func(from, to string) error) error {
-	if err := os.MkdirAll(filepath.Dir(to), dirMode); err != nil {
+	if err := MakeDir(filepath.Dir(to)); err != nil {
 		return err
 	}
 	if err := rename(f.path, to); !errors.Is(err, syscall.EXDEV) {

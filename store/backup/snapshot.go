@@ -48,29 +48,25 @@ func (s *Snapshot) retain(name string) {
 func (s *Snapshot) Send(w io.Writer, versions []string) error {
 	known := make(map[string]bool, len(versions))
 	for _, version := range versions {
-		known[version] = version != ""
+		known[version] = true
 	}
 	lines := json.NewEncoder(w)
 	if err := lines.Encode(s.summary); err != nil {
 		return err
 	}
-	for _, f := range s.files {
-		if !known[f.Version] { // a file with a version has its Length already
-			if err := s.examine(f); err != nil {
-				return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
-			}
-		}
-		err := lines.Encode(entry{file: f.file, Known: known[f.Version]})
-		if err == nil && !known[f.Version] {
-			_, err = io.CopyN(w, f.handle, f.Length)
+	has := func(f File) bool { return known[f.Version] }
+	err := s.pass(s.files, has, func(e entry, content io.Reader) error {
+		err := lines.Encode(e)
+		if err == nil && !e.Known {
+			_, err = io.CopyN(w, content, e.Length)
 		}
 		if err != nil {
-			return fmt.Errorf("send %s: %w", f.Name, err)
+			return fmt.Errorf("send %s: %w", e.Name, err)
 		}
-		release(f)
-		if err := s.source.err(); err != nil {
-			return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
-		}
+		return nil
+	})
+	if err != nil {
+		return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
 	}
 	return lines.Encode(entry{End: true})
 }
@@ -91,17 +87,33 @@ func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Rea
 		}
 		return min(len(f.Version), 1)
 	}
-	for _, f := range slices.SortedStableFunc(slices.Values(s.files), func(a, b *liveFile) int { return rank(a) - rank(b) }) {
+	files := slices.SortedStableFunc(slices.Values(s.files), func(a, b *liveFile) int { return rank(a) - rank(b) })
+	for _, f := range files {
 		if f.inLog() && f.Length < f.Size {
 			f.Version = ""
 		}
-		if f.Version == "" || !has(f.file) {
+	}
+	return s.pass(files, has, func(e entry, content io.Reader) error {
+		if e.Known {
+			return nil
+		}
+		return receive(e.file, content)
+	})
+}
+
+// pass gives each file to receive, and then frees it. It opens only those that the receiver lacks.
+func (s *Snapshot) pass(files []*liveFile, has func(File) bool, receive func(e entry, content io.Reader) error) error {
+	for _, f := range files {
+		known := f.Version != "" && has(f.file)
+		var content io.Reader
+		if !known { // a file with a version has its Length already
 			if err := s.examine(f); err != nil {
 				return err
 			}
-			if err := receive(f.file, f.handle); err != nil {
-				return err
-			}
+			content = f.handle
+		}
+		if err := receive(entry{file: f.file, Known: known}, content); err != nil {
+			return err
 		}
 		release(f)
 		if err := s.source.err(); err != nil {
@@ -111,16 +123,11 @@ func (s *Snapshot) Each(has func(File) bool, receive func(f File, content io.Rea
 	return nil
 }
 
-// examine opens a file and completes its description.
+// examine opens a file, measures it, and counts the damaged records of a log file.
 func (s *Snapshot) examine(f *liveFile) error {
 	if err := f.measure(); err != nil {
 		return err
 	}
-	return s.check(f)
-}
-
-// check counts the damaged records of a log file.
-func (s *Snapshot) check(f *liveFile) error {
 	name, inLog := strings.CutPrefix(f.Name, store.CommitLogDir+"/")
 	if !inLog || s.log == nil {
 		return nil

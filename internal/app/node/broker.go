@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/pages"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -141,7 +142,7 @@ func (n *node) labelled(registry *scrape.Registry) *scrape.Registry {
 func (n *node) timeline() clock.TimelineOptions {
 	opts := clock.TimelineOptions{Log: n.log.WithField("part", "clock"), Wall: n.cfg.wall}
 	if n.memory == nil {
-		opts.File = filepath.Join(n.cfg.StorePathRootDir, "config", "wheelmqClock.json")
+		opts.File = filepath.Join(n.cfg.StorePathRootDir, declared.ClockFile)
 	}
 	return opts
 }

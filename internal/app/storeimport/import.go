@@ -19,6 +19,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -216,7 +217,7 @@ func (j *job) convertState() error {
 }
 
 func (j *job) openStore() (err error) {
-	j.clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(j.to.Root, "config", "wheelmqClock.json"), Log: j.Log})
+	j.clock = clock.OpenTimeline(clock.TimelineOptions{File: filepath.Join(j.to.Root, declared.ClockFile), Log: j.Log})
 	j.store, err = store.Open(store.Options{
 		Dir: j.to.Root, CommitLogFileSize: int(j.logFileSize), MaxMessageSize: max(0, int(j.logFileSize)-recordOverhead),
 		Clock: j.clock, WireClock: clock.Real{}, TagsCode: schedule.TagsCode, StoredTagsCode: j.tagsCode,

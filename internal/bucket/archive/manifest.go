@@ -1,14 +1,11 @@
 package archive
 
 import (
-	"bytes"
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -99,17 +96,10 @@ func (m *manifest) placements() map[string][]placed {
 	return byPiece
 }
 
-// A store contains passwords.
-const dirMode, fileMode = 0o700, 0o600
-
 // create makes the files of a snapshot, filled with zeros.
 func (m *manifest) create(root string) error {
 	for _, f := range m.Files {
-		path := filepath.Join(root, f.Name)
-		if err := os.MkdirAll(filepath.Dir(path), dirMode); err != nil {
-			return err
-		}
-		if err := errors.Join(os.WriteFile(path, nil, fileMode), os.Truncate(path, f.Size)); err != nil {
+		if err := backup.MakeSparse(filepath.Join(root, f.Name), f.Size); err != nil {
 			return err
 		}
 	}
@@ -118,7 +108,7 @@ func (m *manifest) create(root string) error {
 
 // fill writes the extents of one piece into the files of create.
 func fill(root string, extents []placed, content io.Reader) error {
-	buffer, at := make([]byte, len(zeros)), int64(0)
+	at := int64(0)
 	for _, e := range extents {
 		if e.At < at {
 			return errLengths
@@ -126,11 +116,7 @@ func fill(root string, extents []placed, content io.Reader) error {
 		if _, err := io.CopyN(io.Discard, content, e.At-at); err != nil {
 			return err
 		}
-		out, err := os.OpenFile(filepath.Join(root, e.file), os.O_WRONLY, 0)
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(e.write(out, content, buffer), out.Close()); err != nil {
+		if err := backup.FillSparse(filepath.Join(root, e.file), content, e.offset, e.Length); err != nil {
 			return err
 		}
 		at = e.At + e.Length
@@ -139,20 +125,3 @@ func fill(root string, extents []placed, content io.Reader) error {
 }
 
 var zeros [64 << 10]byte
-
-// write leaves holes for zeros.
-func (e placed) write(out io.WriterAt, content io.Reader, buffer []byte) error {
-	for done := int64(0); done < e.Length; done += int64(len(buffer)) {
-		chunk := buffer[:min(int64(len(buffer)), e.Length-done)]
-		if _, err := io.ReadFull(content, chunk); err != nil {
-			return err
-		}
-		if bytes.Equal(chunk, zeros[:len(chunk)]) {
-			continue
-		}
-		if _, err := out.WriteAt(chunk, e.offset+done); err != nil {
-			return err
-		}
-	}
-	return nil
-}

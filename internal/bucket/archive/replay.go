@@ -131,7 +131,7 @@ func (y *replay) catchUp(ctx context.Context) error {
 			}
 		}
 		run, lost := y.Archive.segments(ctx, s, p.Applied.Segments)
-		meter := y.meter("applied", run)
+		meter := newMeter(y.Progress, "applied", run)
 		err := y.Archive.each(ctx, run, func(i int, body []byte) error {
 			return y.apply(ctx, run[i].Name, body, meter.add(run[i].Size))
 		})
@@ -313,10 +313,6 @@ type meter struct {
 	report             func(stage string, done, total int64)
 	stage              string
 	done, total, saved int64
-}
-
-func (r *Restore) meter(stage string, objects []bucket.Object) *meter {
-	return newMeter(r.Progress, stage, objects)
 }
 
 func newMeter(report func(string, int64, int64), stage string, objects []bucket.Object) *meter {

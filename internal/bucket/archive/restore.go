@@ -178,7 +178,7 @@ func (r *Restore) unpack(ctx context.Context, s snapshot) error {
 	}
 	objects, extents := m.objects(), m.placements()
 	objects = objects[min(p.Pieces, len(objects)):]
-	first, meter := p.Pieces, r.meter("unpacked", objects)
+	first, meter := p.Pieces, newMeter(r.Progress, "unpacked", objects)
 	err = r.Archive.each(ctx, objects, func(i int, body []byte) error {
 		name := objects[i].Name
 		if err := unpack(name, body, func(content io.Reader) error { return fill(r.Dir, extents[name], content) }); err != nil {

@@ -26,6 +26,9 @@ type File struct {
 	Loss     string // what the loss of the file means, if no start can rebuild it in full
 }
 
+// ClockFile carries the message clock across restarts.
+const ClockFile = "config/wheelmqClock.json"
+
 // Files has all that a server writes into its store.
 var Files = []File{
 	{"store", "commitlog", 0, ""}, // a seed takes the log from an offset on
@@ -77,7 +80,7 @@ var Files = []File{
 	{"backup", "wheelmqRestore.json", NoBackup | NoExport, ""},
 
 	{"server", "config/wheelmqConfig.json", 0, "the settings that were changed at run time are gone"},
-	{"server", "config/wheelmqClock.json", 0, "pending delays have moved if the wall clock was ever stepped"},
+	{"server", ClockFile, 0, "pending delays have moved if the wall clock was ever stepped"},
 	{"server", "config/users", 0, "the stored users are gone"},
 	{"server", "config/acls", 0, "the stored permissions are gone"},
 	{"server", "namesrv/kvConfig.json", 0, "the KV configuration is empty"},
