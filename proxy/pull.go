@@ -117,7 +117,7 @@ func (p *pull) serve(ctx context.Context, client *session.Session) error {
 		header.SysFlag |= pullSuspend
 	}
 	header.Encode(&r.Header)
-	r.Header.Bool("wheelmqProxied", true) // a restored broker must not judge this pull by its connection
+	r.Header.Bool(remoting.FieldProxied, true)
 	nameReader(r, r.Topic, p.userOf(ctx))
 	// RocketMQ's broker ends held pulls up to 5 s late.
 	ctx, cancel := context.WithTimeout(ctx, max(r.Poll+deadlineMargin/2, p.limitPoll(ctx, defaultRequestTimeout)))

@@ -16,6 +16,10 @@ type PullMessageRequest struct {
 	MaxMsgBytes          int32
 }
 
+// FieldProxied marks a pull that a proxy makes for a client, so that a restored broker does not judge it by its connection.
+// RocketMQ lacks it.
+const FieldProxied = "wheelmqProxied"
+
 // Bits of PullMessageRequest.SysFlag.
 const (
 	PullFlagCommitOffset int32 = 1 << iota

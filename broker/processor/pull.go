@@ -189,7 +189,7 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		return err
 	}
 	if p.opts.Offsets.JustRestored() {
-		_, r.proxied = ex.Req.Ext.Get("wheelmqProxied")
+		_, r.proxied = ex.Req.Ext.Get(remoting.FieldProxied)
 		req.CommitOffset = p.opts.Offsets.LowerCommit(r.connID, req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
 	}
 	if req.SysFlag&remoting.PullFlagCommitOffset != 0 {
