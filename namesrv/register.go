@@ -70,6 +70,7 @@ func (s *Server) OnOrderTopics(f func()) { s.kv.onOrderPut.Store(&f) }
 func (s *Server) unregister(ex *remoting.Exchange, req *remoting.UnregisterBrokerRequest) error {
 	removed := s.table.Unregister(*req, ex.Conn.ID())
 	s.opts.Log.WithFields(logrus.Fields{"broker": req.BrokerName, "addr": req.BrokerAddr, "removed": removed}).Info("a broker unregistered")
+	s.wake()
 	return nil
 }
 

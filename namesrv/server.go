@@ -2,6 +2,7 @@ package namesrv
 
 import (
 	"errors"
+	"sync/atomic"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
@@ -55,6 +56,8 @@ type Server struct {
 	early  earlyQueries
 	kick   tasks.Signal
 	tasks  *tasks.Group
+
+	onBrokers atomic.Pointer[func()]
 }
 
 // New returns a Server.
@@ -132,6 +135,9 @@ func (s *Server) Close() (err error) {
 func (s *Server) expire() (nextMs int64) {
 	next, gone := s.table.Expire(s.opts.WireClock.NowMillis())
 	s.report(gone, "broker registration expired")
+	if changed := s.onBrokers.Load(); changed != nil {
+		(*changed)()
+	}
 	return min(next, s.reviewDoubt(), s.releaseEarly(), s.doubt.endPartings(s.opts.WireClock.NowMillis()))
 }
 
@@ -142,6 +148,7 @@ func (s *Server) report(gone []remoting.BrokerIdentity, why string) {
 	for _, id := range gone {
 		s.opts.Log.WithFields(logrus.Fields{"broker": id.BrokerName, "brokerId": id.BrokerID,
 			"addr": id.BrokerAddr, "cluster": id.ClusterName}).Warn(why)
+		s.wake()
 	}
 }
 
@@ -150,6 +157,10 @@ func (s *Server) RegisterLocal(r Registration) {
 	s.table.Register(r, s.opts.WireClock.NowMillis(), func(r *Registration) string { return r.BrokerAddr })
 	s.wake()
 }
+
+// OnBrokersChanged sets a function that runs in the background when a broker may have come or gone. The local broker needs
+// it because it does not register periodically.
+func (s *Server) OnBrokersChanged(f func()) { s.onBrokers.Store(&f) }
 
 // UnregisterLocal removes the broker of this process.
 func (s *Server) UnregisterLocal(id remoting.BrokerIdentity) { s.table.Unregister(id, 0) }

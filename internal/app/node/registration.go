@@ -12,7 +12,6 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
-	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/namesrv"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -54,22 +53,16 @@ func (n *node) register(run *brokerRun) {
 	})
 	l.setRole(n.member.Registration())
 	run.local = l
-	renewals := tasks.New(clock.Real{})
-	renewals.Every(renewMs, l.renew)
-	run.onStop("registration", func() {
-		renewals.Stop()
-		l.setRole(registration.Role{Hidden: true})
-	})
+	n.namesrv.OnBrokersChanged(l.renew)
+	run.onStop("registration", func() { l.setRole(registration.Role{Hidden: true}) })
 }
-
-const renewMs = 3000
 
 // renew registers again after another broker of the same name has taken this one's place, and has left.
 func (l *localRegistration) renew() {
 	l.mu.Lock()
-	_, listed := l.namesrv.Group(l.entry.BrokerName)[l.role.BrokerID]
+	missing := !l.role.Hidden && l.namesrv.Group(l.entry.BrokerName)[l.role.BrokerID] == ""
 	l.mu.Unlock()
-	if !listed {
+	if missing {
 		l.publish(l.broker.Topics().Wrapper)
 	}
 }
