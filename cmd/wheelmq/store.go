@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/offline"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -61,6 +62,9 @@ func withStore(dir string, read func(*offline.Dir) error) (err error) {
 	}
 	if !info.IsDir() {
 		return &exitError{exitNoStore, fmt.Errorf("%s is a file, want the directory of a store", dir)}
+	}
+	if err := archive.CheckFinished(dir); err != nil {
+		return &exitError{exitNoStore, fmt.Errorf("%s: %w", dir, err)}
 	}
 	unlock, err := store.LockShared(dir)
 	if err != nil {

@@ -59,6 +59,7 @@ func TestStore_ExitCodes(t *testing.T) {
 			change(t, filepath.Join(dir, "commitlog", strings.Repeat("0", 20)), "garbage")
 		}, 0, 1, "the store is damaged"},
 		"unsupported": {func(t *testing.T, dir string) { change(t, filepath.Join(dir, "dledger-n0", "x"), "x") }, 2, 2, "a DLedger log"},
+		"restoring":   {func(t *testing.T, dir string) { change(t, filepath.Join(dir, "wheelmqRestore.json"), "{}") }, 2, 2, "is not finished"},
 		"not a store": {func(t *testing.T, dir string) { remove(t, dir, "commitlog", "consumequeue", "checkpoint") }, 2, 2, "not a store"},
 		"missing":     {func(t *testing.T, dir string) { remove(t, dir, "") }, 2, 2, "no such file"},
 		"a file":      {func(t *testing.T, dir string) { remove(t, dir, ""); change(t, dir, "x") }, 2, 2, "is a file, want the directory of a store"},

@@ -71,6 +71,11 @@ func (y *replay) run(ctx context.Context) error {
 		if y.AtMs != latest {
 			return nil
 		}
+		if y.awaitWriter != nil { // a start that is refused or stopped meanwhile leaves the store finished
+			if err := y.awaitWriter(); err != nil {
+				return err
+			}
+		}
 		p.Finished = false
 		if err := y.saveProgress(); err != nil {
 			return err
@@ -82,10 +87,10 @@ func (y *replay) run(ctx context.Context) error {
 	switch {
 	case y.Follow:
 		return y.follow(ctx)
-	case y.beforeFinish == nil:
+	case y.awaitWriter == nil:
 		return nil
 	}
-	if err := y.beforeFinish(); err != nil {
+	if err := y.awaitWriter(); err != nil {
 		return err
 	}
 	return y.refresh(ctx)

@@ -45,7 +45,7 @@ type Restore struct {
 	Progress func(stage string, done, total int64)
 	Log      logrus.FieldLogger
 
-	beforeFinish func() error // may be nil
+	awaitWriter func() error // returns when the last writer can add nothing; may be nil
 
 	tree     region.OS
 	progress progress
@@ -64,7 +64,7 @@ var errStartOver = errors.New("the backup has taken another course since this re
 
 // Run restores into a missing or empty directory, or continues there.
 func (r *Restore) Run(ctx context.Context) (Restored, error) {
-	if _, err := os.Stat(filepath.Join(r.Dir, progressFile)); err != nil {
+	if !hasProgress(r.Dir) {
 		if err := backup.MakeEmpty(r.Dir); err != nil {
 			return Restored{}, err
 		}
@@ -80,6 +80,8 @@ func (r *Restore) run(ctx context.Context) (done Restored, err error) {
 	defer dir.Close()
 	if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
 		return done, fmt.Errorf("another restore is writing %s", r.Dir)
+	} else if err != nil {
+		return done, fmt.Errorf("lock %s: %w", r.Dir, err)
 	}
 	r.tree = region.OS{Root: r.Dir}
 	r.AtMs = cmp.Or(r.AtMs, latest)

@@ -27,6 +27,11 @@ func (s *server) seconds(count int) (times []int64, contents [][]string) {
 	return times, contents
 }
 
+func (s *server) nextSegment() string {
+	w := s.uploader.writer.Load()
+	return nameOf(segmentsDir, w.Writer, w.next.Load())
+}
+
 func TestRestore_NamesALostSegmentAndReachesTheTimeBefore(t *testing.T) {
 	for name, spoil := range map[string]func(b *flakyBucket, name string){
 		"is missing": func(b *flakyBucket, name string) { delete(b.objects, name) },
@@ -35,7 +40,7 @@ func TestRestore_NamesALostSegmentAndReachesTheTimeBefore(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			withMaster(t, func(l *lab, s *server) {
 				times, contents := s.seconds(2)
-				lost := nameOf(segmentsDir, s.uploader.writer.Load().Writer, len(l.bucket.names(segmentsDir)))
+				lost := s.nextSegment()
 				s.seconds(3)
 				l.bucket.set(func() { spoil(l.bucket, lost) })
 				_, err := l.archive.Check(context.Background(), nil)
@@ -43,6 +48,7 @@ func TestRestore_NamesALostSegmentAndReachesTheTimeBefore(t *testing.T) {
 				_, err = l.newServer().restore(0).Run(context.Background())
 				assert.ErrorContains(l, err, lost+" "+name+"; --at "+timeText(times[1]))
 				l.wantRestore(times[1], contents[1])
+				assert.ErrorIs(l, l.restored(times[1]).prepare(false), errBeside)
 				l.passHours(1)
 				l.wantRestore(0, s.content())
 			})
@@ -63,6 +69,11 @@ func TestRestore_NamesALostLink(t *testing.T) {
 		assert.ErrorContains(l, errors.Join(err, report.Lost), lost)
 		l.passHours(1)
 		l.wantRestore(0, s.content())
+		s.stop()
+		for _, lost = range l.bucket.names(linksDir) {
+			delete(l.bucket.objects, lost)
+		}
+		assert.ErrorContains(l, l.newServer().prepare(true), lost)
 	})
 }
 
@@ -214,6 +225,19 @@ func TestStart_LeavesTheOperatorsFilesAlone(t *testing.T) {
 		old.stop()
 		require.NoError(l, next.prepare(true))
 		assert.Equal(l, fixture.Text(l, filepath.Join(next.dir, "config", "server.key")), "new")
+	})
+}
+
+func TestStart_OfARestoredStoreOutlastsAnOutage(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		next := l.restored(0)
+		unread := s.nextSegment()
+		s.seconds(2)
+		s.stop()
+		l.refuse("GET", unread)
+		time.AfterFunc(time.Minute, l.comeBack)
+		require.NoError(l, errors.Join(next.prepare(false), next.start()))
+		assert.EqualSlices(l, next.content(), s.stored())
 	})
 }
 

@@ -65,8 +65,10 @@ func (s *Start) prepare(ctx context.Context) error {
 		return refuse("%v", err)
 	case s.Slave:
 		return s.forgetRestore(own)
-	case empty && s.Elected, unfinished && !s.Restores: // Admit refuses the latter
+	case empty && s.Elected:
 		return nil
+	case unfinished && !s.Restores && own.Restored == nil:
+		return nil // Admit refuses it; a store that was finished once goes on below
 	case !empty && !unfinished && (own.Restored == nil || own.Restored.Raised):
 		return nil
 	}
@@ -79,10 +81,9 @@ func (s *Start) prepare(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return err
+	case head == nil && empty:
+		return s.beginEmpty(ctx, c)
 	case head == nil:
-		if empty && s.Restores {
-			s.Log.Warn("the store is empty, and backupTo holds no backup of this broker group to restore")
-		}
 		return nil
 	case empty && !s.Restores:
 		return refuse("the store is empty, but backupTo holds a backup of %s: set backupRestore=true, run wheelmq restore, "+
@@ -103,6 +104,18 @@ func (s *Start) prepare(ctx context.Context) error {
 		return err
 	}
 	return s.raise(ctx)
+}
+
+// beginEmpty refuses a backup that has lost its links, because the first cleaning would delete the rest.
+func (s *Start) beginEmpty(ctx context.Context, c *catalog) error {
+	err := c.checkLast(ctx)
+	if errors.Is(err, ErrDamaged) {
+		return refuse("%v: bring that object back, %s", err, newPrefix)
+	}
+	if err == nil && s.Restores {
+		s.Log.Warn("the store is empty, and backupTo holds no backup of this broker group to restore")
+	}
+	return err
 }
 
 // restoreLoneStore restores only a master without replicas, because the restored store would outrank a slave that has more.
@@ -151,7 +164,7 @@ func (s *Start) restoreUntilSilence(parent context.Context) error {
 	s.Progress = func(stage string, done, total int64) {
 		s.Step(fmt.Sprintf("restoring the backup: %d %% %s", 100*done/max(total, 1), stage))
 	}
-	s.beforeFinish = func() error {
+	s.awaitWriter = func() error {
 		s.Step(waitsForSilence)
 		<-silent
 		return cmp.Or(context.Cause(ctx), s.Archive.awaitSilence(ctx)) // the writer may have come back during a long restore

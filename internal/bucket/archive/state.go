@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
+	"path/filepath"
 
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -74,16 +76,26 @@ type progress struct {
 	LogEnd   int64  `json:"logEnd,omitempty"` // of the finished store
 }
 
+// CheckFinished returns an error if a directory holds half a restore.
+func CheckFinished(dir string) error {
+	var p progress
+	if found, err := load(region.OS{Root: dir}, progressFile, &p); err != nil || !found || p.Finished {
+		return err
+	}
+	return errors.New("the restore of this store is not finished: repeat wheelmq restore, stop the one that follows the backup, " +
+		"or empty the directory")
+}
+
 // Admit runs before a server opens a store. It refuses half a restore, and keeps a restore from continuing in a store that has run.
 func Admit(dir string) error {
-	tree := region.OS{Root: dir}
-	var p progress
-	switch found, err := load(tree, progressFile, &p); {
-	case err != nil || !found:
+	if err := CheckFinished(dir); err != nil || !hasProgress(dir) {
 		return err
-	case !p.Finished:
-		return errors.New("the restore of this store is not finished: repeat wheelmq restore, stop the one that follows the backup, " +
-			"or empty the directory")
 	}
+	tree := region.OS{Root: dir}
 	return errors.Join(tree.Remove(progressFile), tree.SyncDir("."))
+}
+
+func hasProgress(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, progressFile))
+	return err == nil
 }
