@@ -3,7 +3,7 @@ package broker
 import (
 	"errors"
 	"fmt"
-	"maps"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -26,39 +26,44 @@ import (
 // NewRestore returns a restore of an archive's latest state into a directory.
 func NewRestore(from *archive.Archive, dir string, log logrus.FieldLogger) archive.Restore {
 	return archive.Restore{Archive: from, Dir: dir, Log: log, Open: func(dir string, origin archive.Origin, expires bool) (archive.Replica, error) {
-		return openRestoring(dir, origin, expires, errorsOnly(log))
+		return openRestoring(dir, origin, expires, log)
 	}}
 }
 
 // errorsOnly returns a log without the warnings of a recovery, which each snapshot causes.
 func errorsOnly(log logrus.FieldLogger) logrus.FieldLogger {
-	shared := log.WithFields(nil).Logger
-	return &logrus.Logger{Out: shared.Out, Formatter: shared.Formatter, Hooks: shared.Hooks, Level: min(shared.GetLevel(), logrus.ErrorLevel)}
+	quiet := logrus.New()
+	quiet.SetOutput(io.Discard)
+	quiet.AddHook(errorsTo{log})
+	return quiet
 }
 
-// restoringConfig returns the master's configuration without the keys that need one of its secrets or addresses. Only a valid
-// configuration takes the changes at run time that the log holds.
-func restoringConfig(settings map[string]string) *config.Config {
-	var taken []string
-	build := func(keys []string) (c *config.Config, err error) {
-		c = config.Default()
-		c.ControllerAddr = "unused:1"
-		for _, key := range keys {
-			_, failed := c.SetFrom("the backup", key, settings[key])
-			err = errors.Join(err, failed)
+// errorsTo implements logrus.Hook.
+type errorsTo struct{ log logrus.FieldLogger }
+
+func (errorsTo) Levels() []logrus.Level { return []logrus.Level{logrus.ErrorLevel} }
+
+func (h errorsTo) Fire(e *logrus.Entry) error {
+	h.log.WithFields(e.Data).Error(e.Message)
+	return nil
+}
+
+// roleKeys place a machine in its group. A restore has no group, and lacks the addresses that their checks ask for.
+var roleKeys = []string{"enableControllerMode", "brokerRole", "brokerId"}
+
+// restoringConfig returns the master's configuration without its role. A setting of another release must not prevent a restore.
+func restoringConfig(settings map[string]string, log logrus.FieldLogger) *config.Config {
+	c := config.Default()
+	for key, value := range settings {
+		if slices.Contains(roleKeys, key) {
+			continue
 		}
-		return c, errors.Join(err, c.Check())
-	}
-	all := slices.Sorted(maps.Keys(settings))
-	if c, err := build(all); err == nil {
-		return c
-	}
-	for _, key := range slices.Concat(all, all) { // a key may need a later one
-		if _, err := build(append(taken, key)); err == nil {
-			taken = append(taken, key)
+		if warning, err := c.SetFrom("the backup", key, value); err != nil {
+			log.WithError(err).Warn("the restore ignores a setting of the master")
+		} else if warning != "" {
+			log.Warn(warning)
 		}
 	}
-	c, _ := build(taken) // each key has passed
 	return c
 }
 
@@ -70,8 +75,9 @@ type restoring struct {
 }
 
 func openRestoring(dir string, origin archive.Origin, expires bool, log logrus.FieldLogger) (_ *restoring, err error) {
-	c := restoringConfig(origin.Settings)
+	c := restoringConfig(origin.Settings, log)
 	c.StorePathRootDir = dir
+	log = errorsOnly(log)
 	opts := Options{
 		Config: c, Clock: clock.NewVirtual(0), WireClock: clock.Real{}, StoreHost: noHost, Log: log, Standby: true,
 		Metrics: prometheus.NewRegistry(), Health: health.NewRegistry(), restoring: true, keepFiles: !expires,

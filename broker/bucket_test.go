@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	logtest "github.com/sirupsen/logrus/hooks/test"
+
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
@@ -70,4 +72,14 @@ func TestSnapshot_DoesNotLetAFullDiskTakeTheWholeLog(t *testing.T) {
 	require.Equal(t, s.MinCommitLogOffset(), fileSize)
 	snapshot.Close()
 	await.Until(t, "retention to go on", func() bool { return s.MinCommitLogOffset() > fileSize })
+}
+
+func TestRestore_NamesTheSettingsThatItCannotTake(t *testing.T) {
+	t.Parallel()
+	log, lines := logtest.NewNullLogger()
+	settings := map[string]string{"enableControllerMode": "true", "brokerId": "-1", "flushDiskType": "OF_A_LATER_RELEASE"}
+	opened := rig.Made(broker.NewRestore(nil, "", log).Open(t.TempDir(), archive.Origin{Settings: settings}, false))
+	require.NoError(t, opened.Close())
+	require.Len(t, lines.AllEntries(), 1)
+	require.Contains(t, rig.Made(lines.LastEntry().String()), "flushDiskType")
 }

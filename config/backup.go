@@ -90,6 +90,9 @@ func (c *Config) checkBackupDirectory(dir string) error {
 
 // backupGaps names the keys that are set although nothing reads them.
 func (c *Config) backupGaps() (lines []string) {
+	if c.BackupRestore && c.EnableControllerMode {
+		return []string{"backupRestore has no effect with enableControllerMode: restore a lost group with wheelmq restore"}
+	}
 	if c.BackupTo != "" {
 		return nil
 	}

@@ -64,6 +64,13 @@ func TestBackup_TakesItsKeys(t *testing.T) {
 	}
 }
 
+func TestBackup_SaysThatControllersRestoreNothing(t *testing.T) {
+	t.Parallel()
+	_, warnings, err := load(t, "backupTo=s3://bucket\nbackupRestore=true\nenableControllerMode=true\ncontrollerAddr=host:1")
+	require.NoError(t, err)
+	assert.Contains(t, fmt.Sprint(warnings), "backupRestore has no effect")
+}
+
 func TestBackup_KeepsItsPlacesToItself(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"backupTo", "objectStoreEndpoint", "objectStoreAccessKey", "objectStoreSecretKey", "backupKeyFile"} {

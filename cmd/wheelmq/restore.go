@@ -135,9 +135,12 @@ func runRestore(cmd *cobra.Command, r *archive.Restore) error {
 	rewinds := r.AtMs != 0
 	done, err := r.Run(ctx)
 	bars.end()
-	if errors.Is(err, context.Canceled) {
+	switch stopped := errors.Is(err, context.Canceled); {
+	case stopped && rewinds: // -10m would mean a later time, perhaps one after the mistake
+		return fmt.Errorf("the restore is not finished; the same command with --at %s continues it", instantText(r.AtMs))
+	case stopped:
 		return errors.New("the restore is not finished; the same command continues it")
-	} else if err != nil {
+	case err != nil:
 		return err
 	}
 	if rewinds {

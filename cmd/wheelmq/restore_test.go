@@ -1,8 +1,13 @@
 package main
 
 import (
+	"context"
 	"path/filepath"
 	"testing"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/bucket/archive"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestRestore_RefusesWhatItCannotDo(t *testing.T) {
@@ -25,4 +30,15 @@ func TestRestore_RefusesWhatItCannotDo(t *testing.T) {
 	} {
 		expect(t, 1, says, line)
 	}
+}
+
+func TestRestore_NamesTheTimeThatContinuesIt(t *testing.T) {
+	t.Parallel()
+	c, cmd := config.Default(), restoreCommand()
+	c.BackupTo = "file://" + t.TempDir()
+	ctx, interrupt := context.WithCancel(t.Context())
+	interrupt()
+	cmd.SetContext(ctx)
+	r := archive.Restore{Archive: require.Value(archive.Open(c))(t), Dir: t.TempDir(), AtMs: 1000}
+	require.ErrorContains(t, runRestore(cmd, &r), "--at 1970-01-01T00:00:01.000Z")
 }
