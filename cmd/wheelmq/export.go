@@ -8,9 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -272,17 +270,29 @@ func (e *exporter) writePending(ctx context.Context, view *operations.View, p *c
 }
 
 func (e *exporter) writeStored(m *admin.Message) error {
-	if due, delayed := m.Due(nil); m.StoreMs >= e.untilMs || (delayed && e.early[m.MsgID] == due) {
+	if m.StoreMs >= e.untilMs || e.wasPending(m) {
 		return nil
 	}
 	e.stored++
-	return e.write(messageline.Of(m))
+	return e.write(messageline.Line{Message: *m})
+}
+
+// wasPending reports whether the export has a delivered message among its pending ones.
+func (e *exporter) wasPending(m *admin.Message) bool {
+	listedDue, listed := e.early[m.MsgID]
+	if !listed {
+		return false
+	}
+	due, delayed := m.Due(nil)
+	return delayed && due == listedDue
 }
 
 func (e *exporter) write(line messageline.Line) error {
-	texts := slices.AppendSeq(slices.Collect(maps.Keys(line.Properties)), maps.Values(line.Properties))
-	if slices.ContainsFunc(texts, func(text string) bool { return !utf8.ValidString(text) }) {
-		e.altered++
+	for name, value := range line.Properties {
+		if !utf8.ValidString(name) || !utf8.ValidString(value) {
+			e.altered++
+			break
+		}
 	}
 	if e.held == nil {
 		return e.print(line)

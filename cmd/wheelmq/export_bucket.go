@@ -45,7 +45,7 @@ func (f *exportFlags) fromBucket(cmd *cobra.Command, topic string) error {
 }
 
 func (e *exporter) exportHistory(cmd *cobra.Command, group *archive.Archive, topic string, period archive.Period) error {
-	bars := stages{cmd: cmd}
+	bars, printer := stages{cmd: cmd}, startPrinter(e.writeStored)
 	report, err := group.History(cmd.Context(), period, bars.show, func(v *message.View) error {
 		if string(v.Topic) != topic || !store.InQueue(v.SysFlag) {
 			return nil
@@ -54,8 +54,9 @@ func (e *exporter) exportHistory(cmd *cobra.Command, group *archive.Archive, top
 		if provenance.HandedTo(topic, m.Properties) != "" {
 			return nil
 		}
-		return e.writeStored(&m)
+		return printer.add(m, int(v.Size))
 	})
+	err = cmp.Or(printer.close(), err)
 	bars.end()
 	if period.SinceMs != 0 && period.SinceMs < report.OldestMs {
 		cmd.PrintErrf("wheelmq: warning: the backup of %s begins at %s, after --since\n", group.Broker, instantText(report.OldestMs))
@@ -67,4 +68,57 @@ func (e *exporter) exportHistory(cmd *cobra.Command, group *archive.Archive, top
 		e.lost = append(e.lost, fmt.Errorf("%s: skipped %s, of this topic or another", group.Broker, plural.Count(report.Damaged, "damaged record")))
 	}
 	return err
+}
+
+// A printer encodes messages on a second CPU, because that takes longer than reading the log.
+type printer struct {
+	batch   []admin.Message
+	size    int // of the batch's records
+	batches chan []admin.Message
+	ended   chan struct{}
+	err     error // valid once ended is closed
+}
+
+const printerBatchBytes, printerBatches = 256 << 10, 4
+
+func startPrinter(write func(*admin.Message) error) *printer {
+	p := &printer{batches: make(chan []admin.Message, printerBatches), ended: make(chan struct{})}
+	go func() {
+		defer close(p.ended)
+		for batch := range p.batches {
+			for i := range batch {
+				p.err = write(&batch[i])
+				if p.err != nil {
+					return
+				}
+			}
+		}
+	}()
+	return p
+}
+
+func (p *printer) add(m admin.Message, size int) error {
+	p.batch = append(p.batch, m)
+	p.size += size
+	if p.size < printerBatchBytes {
+		return nil
+	}
+	return p.flush()
+}
+
+func (p *printer) flush() error {
+	select {
+	case p.batches <- p.batch:
+		p.batch, p.size = make([]admin.Message, 0, len(p.batch)), 0
+		return nil
+	case <-p.ended:
+		return p.err
+	}
+}
+
+func (p *printer) close() error {
+	err := p.flush()
+	close(p.batches)
+	<-p.ended
+	return cmp.Or(err, p.err)
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -51,7 +52,11 @@ func TestExportFrom_PrintsTheLinesOfALiveExport(t *testing.T) {
 	assert.True(t, output(t, from) == live, "the lines differ")
 	assert.True(t, output(t, from+until) == earlier, "the earlier lines differ")
 	assert.True(t, output(t, from+" --broker broker-a")+output(t, from+" --broker broker-b") == live, "the groups' lines differ")
-	expect(t, 0, "the backup of broker-a begins at", from+" --since 30d")
+	_, said := exits(t, 0, strings.Fields(from+" --since 30d")...)
+	assert.Contains(t, said, "the backup of broker-a begins at")
+	reader, closed := io.Pipe()
+	require.NoError(t, reader.Close())
+	assert.Equal(t, run(strings.Fields(from), closed, io.Discard), 1, "the exit code without a reader")
 
 	segments := require.Value(filepath.Glob(dir + "/*/broker-a/segments/*"))(t)
 	require.NoError(t, os.WriteFile(slices.Max(segments), []byte("rot"), 0o600))

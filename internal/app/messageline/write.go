@@ -21,8 +21,10 @@ func Write(to io.Writer, line Line) error {
 	line.Body, line.Text = nil, ""
 	if content.Size <= WholeBytes {
 		line.Body = content.Head(WholeBytes)
-		line.Text = Of(&line.Message).Text
-		return newEncoder(to).Encode(line)
+		if content.Text {
+			line.Text = string(line.Body)
+		}
+		return newEncoder(to).Encode(&line)
 	}
 	line.Body = []byte{}
 	return WriteAround(to, line, content)

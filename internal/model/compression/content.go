@@ -67,8 +67,11 @@ func (c Content) Copy(to io.Writer) error {
 	})
 }
 
-// Head returns up to n bytes from the start. It splits no character of a text.
+// Head returns up to n bytes from the start. It splits no character of a text. The result may alias the body.
 func (c Content) Head(n int) []byte {
+	if !c.packed && 0 < c.Size && c.Size <= n {
+		return slices.Clip(c.body)
+	}
 	head := make([]byte, 0, min(n, c.Size))
 	_ = c.Each(func(piece []byte) error { // ContentOf has read it all without an error
 		head = append(head, piece[:min(len(piece), n-len(head))]...)

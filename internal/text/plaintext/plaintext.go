@@ -2,6 +2,7 @@
 package plaintext
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
 	"regexp"
@@ -11,6 +12,8 @@ import (
 	"unicode"
 	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/wheelmq/wheelmq/internal/base/word"
 )
 
 // Line replaces control characters, invisible characters and invalid UTF-8 with Go's escapes.
@@ -48,7 +51,7 @@ func JSON(w io.Writer) io.Writer { return jsonWriter{w} }
 type jsonWriter struct{ w io.Writer }
 
 func (j jsonWriter) Write(encoded []byte) (int, error) {
-	if !slices.ContainsFunc(encoded, func(b byte) bool { return b >= unicode.MaxASCII }) {
+	if belowDelete(encoded) {
 		return j.w.Write(encoded)
 	}
 	out := make([]byte, 0, len(encoded))
@@ -65,4 +68,14 @@ func (j jsonWriter) Write(encoded []byte) (int, error) {
 		return 0, err
 	}
 	return len(encoded), nil
+}
+
+// belowDelete reports whether all bytes are ASCII, and none is DEL.
+func belowDelete(text []byte) bool {
+	for ; len(text) >= 8; text = text[8:] {
+		if w := binary.LittleEndian.Uint64(text); (w|(w+word.EachByte))&word.HighBits != 0 {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(text, func(b byte) bool { return b >= unicode.MaxASCII })
 }

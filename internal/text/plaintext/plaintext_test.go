@@ -23,6 +23,13 @@ func TestLine(t *testing.T) {
 	var escaped strings.Builder
 	require.Value(io.WriteString(JSON(&escaped), "é\x7f\U000e0001\n"))(t)
 	assert.Equal(t, escaped.String(), `é\u007f\udb40\udc01`+"\n")
+	for at := range 20 {
+		for b := range 256 {
+			text := []byte(strings.Repeat("~", 20))
+			text[at] = byte(b)
+			assert.Equal(t, belowDelete(text), b < 0x7f, "byte %#x at %d", b, at)
+		}
+	}
 }
 
 func TestShellWord(t *testing.T) {
