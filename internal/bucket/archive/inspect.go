@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/bucket"
 )
 
@@ -46,14 +48,18 @@ func (c *catalog) summarize(ctx context.Context) (Summary, error) {
 	if err != nil {
 		return s, err
 	}
-	s.FromMs = end.TimeMs
 	s.ToMs = end.TimeMs
 	s.LogEnd = end.LogEnd
 	s.Closed = end.closed
-	for _, snapshot := range c.snapshots {
-		s.FromMs, s.Snapshots = min(s.FromMs, snapshot.timeMs), s.Snapshots+1
+	times := collect.Map(c.snapshots, func(s snapshot) int64 { return s.timeMs })
+	slices.Sort(times)
+	for ; len(times) > 0; times = times[1:] { // an unfinished cleaning leaves snapshots to which no link leads
+		s.FromMs, s.Snapshots = times[0], len(times)
+		if _, _, err = c.choose(ctx, s.FromMs); !errors.Is(err, ErrNoState) {
+			break
+		}
 	}
-	return s, end.damage
+	return s, cmp.Or(end.damage, err)
 }
 
 // Check reads every object that a restore of some time needs. progress may be nil.

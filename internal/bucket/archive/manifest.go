@@ -123,5 +123,3 @@ func fill(root string, extents []placed, content io.Reader) error {
 	}
 	return nil
 }
-
-var zeros [64 << 10]byte

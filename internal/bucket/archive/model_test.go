@@ -117,8 +117,10 @@ func TestArchive_RestoresEveryTime(t *testing.T) {
 				}
 				m.someTime()
 				l.bucket.set(func() { l.bucket.failing = 0 })
+				last := m.master.content()
+				m.master.kill() // or its cleaning would take the earliest time, which lies before the rewind
 				l.restored(require.Value(l.archive.Check(context.Background(), nil))(l).FromMs)
-				l.wantRestore(0, m.master.content())
+				l.wantRestore(0, last)
 				for at, want := range m.states {
 					l.wantRestore(at, want)
 				}

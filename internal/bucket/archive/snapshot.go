@@ -31,6 +31,8 @@ const (
 	lookMs = 1_000
 	// maxPieceLength bounds the content of a piece that compresses well.
 	maxPieceLength = 64 << 20
+	// chunkSize is a block of zstd.
+	chunkSize = 64 << 10
 )
 
 var errYielded = errors.New("a replica, a command or a full disk needs the snapshot to end")
@@ -109,23 +111,27 @@ func (w *writer) remember(m *manifest) {
 func (w *writer) takeSnapshots() error {
 	// The claim has tried the other requests.
 	w.noteCleaning(w.opts.Archive.bucket.Delete(w.ctx, nameOf(probesDir, w.Writer)))
+	currentMs := w.opts.WireClock.NowMillis() // when no snapshot was due last
 	for pauseMs := int64(0); w.tasks.Sleep(w.ctx, pauseMs) == nil; {
 		age := clock.WallMillis(w.opts.Clock) - w.lastMs
 		grown := w.storedEnd.Load()-w.snapshotEnd.Load() >= snapshotLog
 		if age >= 0 && age < snapshotMs && (age < snapshotGapMs || !grown) {
+			currentMs = w.opts.WireClock.NowMillis()
 			pauseMs = lookMs
 			continue
 		}
 		err := w.takeSnapshot()
+		yielded := errors.Is(err, errYielded) || errors.Is(err, backup.ErrBusy)
 		switch {
 		case w.ctx.Err() != nil:
 			return nil
 		case errors.Is(err, errStopped):
 			return err
 		case err == nil:
+			currentMs = w.opts.WireClock.NowMillis()
 			pauseMs = 0
 			w.snapshotting.Note(nil)
-		case errors.Is(err, errYielded), errors.Is(err, backup.ErrBusy):
+		case yielded && w.opts.WireClock.NowMillis()-currentMs < snapshotMs:
 			pauseMs = min(max(2*pauseMs, lookMs), maxPauseMs)
 			continue
 		default:
@@ -232,6 +238,7 @@ type packing struct {
 	manifest manifest
 
 	packer packer
+	chunk  [chunkSize]byte
 	buffer []byte
 	open   string // the name of the piece in packer, or ""
 	sealed bool   // that piece has files which later snapshots may use
@@ -282,7 +289,7 @@ func (p *packing) add(f backup.File, content io.Reader) error {
 		}
 		e := extent{Piece: p.open, At: p.packer.length}
 		for ; done+e.Length < f.Length && !p.full(); e.Length = p.packer.length - e.At {
-			if err := p.copy(content, min(f.Length-done-e.Length, int64(len(zeros)))); err != nil {
+			if err := p.copy(content, min(f.Length-done-e.Length, chunkSize)); err != nil {
 				return fmt.Errorf("read %s: %w", f.Name, err)
 			}
 		}
@@ -304,15 +311,11 @@ func (p *packing) full() bool {
 	return p.packer.packed.Len() >= p.writer.opts.ObjectSize || p.packer.length >= maxPieceLength
 }
 
-var chunks = sync.Pool{New: func() any { return new([len(zeros)]byte) }}
-
 func (p *packing) copy(content io.Reader, n int64) error {
-	chunk := chunks.Get().(*[len(zeros)]byte)
-	defer chunks.Put(chunk)
-	if _, err := io.ReadFull(content, chunk[:n]); err != nil {
+	if _, err := io.ReadFull(content, p.chunk[:n]); err != nil {
 		return err
 	}
-	if _, err := p.packer.Write(chunk[:n]); err != nil {
+	if _, err := p.packer.Write(p.chunk[:n]); err != nil {
 		return err
 	}
 	p.pace(n)

@@ -40,7 +40,10 @@ func (s *Start) Prepare(ctx context.Context) error {
 		if err == nil {
 			return nil
 		}
-		final := isRefusal(err) || errors.Is(err, ErrDamaged) || errors.Is(err, errUnreadable) || errors.Is(err, ErrNoState)
+		if errors.Is(err, ErrNoState) {
+			return fmt.Errorf("backup: %w: start the store that has written the backup, %s", err, newPrefix)
+		}
+		final := isRefusal(err) || errors.Is(err, ErrDamaged) || errors.Is(err, errUnreadable)
 		if !final && ctx.Err() == nil && failure.Note(err) {
 			s.Log.WithError(err).Error("an empty or restored store needs its backup to start; the server tries again")
 		}

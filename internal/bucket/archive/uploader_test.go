@@ -186,8 +186,14 @@ func TestUploader_YieldsItsSnapshot(t *testing.T) {
 		_, err := s.source.Snapshot(s.store, 0)
 		require.ErrorIs(l, err, backup.ErrBusy)
 		s.uploader.Yield()
-		require.Value(s.source.Snapshot(s.store, 0))(l).Close()
+		other := require.Value(s.source.Snapshot(s.store, 0))(l)
 		time.Sleep(time.Minute)
+		s.wantHealth("")
+		time.Sleep(time.Hour)
+		s.wantHealth("gets no new snapshot")
+		other.Close()
+		time.Sleep(5 * time.Minute)
+		s.wantHealth("")
 		assert.Len(l, l.bucket.names(snapshotsDir), 2)
 	})
 }
@@ -282,5 +288,25 @@ func TestCleaning_DistrustsAWallClockThatIsAhead(t *testing.T) {
 		l.startServer()
 		l.passHours(8)
 		assert.Len(l, l.bucket.names(snapshotsDir), 9)
+	})
+}
+
+func TestCleaning_ThatFailsHalfwayListsNoLostTime(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.send(1)
+		s.sync()
+		l.pass(1)
+		s.promoteCopy(0).sync() // which lacks the message, so no later link leads to the first snapshot
+		l.refuse("DELETE", snapshotsDir)
+		l.passHours(6)
+		l.restored(require.Value(l.archive.Summarize(context.Background()))(l).FromMs)
+	})
+}
+
+func TestStart_NamesTheWayOutWithoutASnapshot(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		require.NoError(l, l.bucket.Delete(context.Background(), l.bucket.names(snapshotsDir)[0]))
+		assert.ErrorContains(l, l.newServer().prepare(true), "a new prefix")
 	})
 }
