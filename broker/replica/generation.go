@@ -23,8 +23,14 @@ type Superior struct {
 
 func (v *view) isOutranked() bool { return v.outranked.Generation > v.generation }
 
-// latest returns the highest generation that a broker knows of.
-func (s *Status) latest() int64 { return max(s.Generation, s.Outranked.Generation) }
+// latest returns the highest generation that a broker or one of some others knows of.
+func (s *Status) latest(others ...peer) int64 {
+	highest := max(s.Generation, s.Outranked.Generation)
+	for _, other := range others {
+		highest = max(highest, other.latest())
+	}
+	return highest
+}
 
 // heed takes over what another broker knows of a later generation, with its source.
 func (m *Member) heed(other *peer) { m.Outrank(other.latest(), cmp.Or(other.Outranked.By, other.addr)) }
@@ -99,12 +105,9 @@ func (m *Member) learnGeneration() {
 
 // nextGeneration returns the generation in which an operator's promotion makes this broker lead.
 func (m *Member) nextGeneration(group []peer, site bool) int64 {
-	v := m.view()
-	highest := max(v.generation, v.outranked.Generation)
-	for _, other := range group {
-		highest = max(highest, other.latest())
-	}
-	if site || m.opts.Config.AsyncLearner || highest > v.generation {
+	own := m.Status()
+	highest := own.latest(group...)
+	if site || own.Learner || m.saved.Standby || highest > own.Generation {
 		return highest + 1
 	}
 	return highest

@@ -28,6 +28,8 @@ type savedRole struct {
 	Generation int64            `json:"generation,omitempty"`
 	Outranked  Superior         `json:"outranked,omitzero"`
 	Learners   map[string]int64 `json:"learners,omitempty"` // broker ids by address
+	// Standby outlasts an edit of the configuration, so that a promotion by such an edit begins a generation too.
+	Standby bool `json:"standby,omitempty"`
 	// LeftControllers overrides enableControllerMode while the store has identityFile.
 	LeftControllers bool `json:"leftControllers,omitempty"`
 
@@ -50,6 +52,9 @@ func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
 	if saved.ConfiguredID != configuredID {
 		saved.edited = configuredID == 0 && saved.BrokerID > 0
 		saved.BrokerID, saved.ConfiguredID = configuredID, configuredID
+	}
+	if saved.Standby && saved.BrokerID == 0 { // under controllers it has had no brokerId to edit
+		saved.edited = true
 	}
 	return saved, nil
 }
@@ -100,6 +105,7 @@ func (p *manual) save(id, epoch, generation int64) error {
 	next.BrokerID = id
 	next.Epoch = epoch
 	next.Generation = generation
+	next.Standby = id > 0 && next.Standby
 	next.edited = false
 	return p.m.write(next)
 }

@@ -65,7 +65,7 @@ func related(other, own *Status) bool {
 // replacesControllers reports whether the group of a broker with controllers has gone on without them. Within one
 // generation that happens if only some of its brokers have returned to the controllers.
 func replacesControllers(other, own *Status) bool {
-	serves := other.Role == Master || (other.Upstream != nil && other.Upstream.Connected)
+	serves := other.Role == Master || other.Follows()
 	goesOn := other.Generation > own.Generation || (own.Generation > 0 && other.Generation == own.Generation && serves)
 	return related(other, own) && (other.Outranked.Generation > own.Generation || (other.Mode != Controlled && goesOn))
 }
@@ -81,10 +81,7 @@ func slavesOf(group []peer) (addrs []string) {
 
 // checkGeneration returns nil unless a promotion would depose a later generation whose master cannot be asked.
 func checkGeneration(own Status, group []peer) error {
-	latest := own.latest()
-	for _, other := range group {
-		latest = max(latest, other.latest())
-	}
+	latest := own.latest(group...)
 	if master := masterOf(group); latest == own.Generation || (master != nil && master.Generation == latest) {
 		return nil
 	}
@@ -97,7 +94,7 @@ func checkGeneration(own Status, group []peer) error {
 func checkWithoutMaster(own Status, last *finalOffset, group []peer, remembered map[string]int64, raises bool) error {
 	answered, complete := 0, last != nil && last.MaxOffset == own.MaxOffset
 	for _, other := range group {
-		if other.Upstream != nil && other.Upstream.Connected {
+		if other.Follows() {
 			return fmt.Errorf("the slave %s is still connected to the master %s", other.addr, other.MasterAddress)
 		}
 		if cmp.Or(other.Compare(&own), cmp.Compare(other.MaxOffset, own.MaxOffset)) > 0 {

@@ -76,6 +76,9 @@ func (s *Status) Compare(other *Status) int {
 	return cmp.Or(cmp.Compare(s.Generation, other.Generation), cmp.Compare(s.Epoch, other.Epoch))
 }
 
+// Follows reports whether the broker is connected to a master.
+func (s *Status) Follows() bool { return s.Upstream != nil && s.Upstream.Connected }
+
 // Term names the epoch, and the generation if it was ever raised.
 func (s *Status) Term() string {
 	if s.Generation == 0 {

@@ -5,7 +5,6 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
-	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
@@ -62,16 +61,28 @@ func TestGeneration_OutranksAnElectedMaster(t *testing.T) {
 	slave.wantOutranked()
 }
 
-func TestGeneration_AnEmptyBrokerWithControllersFollowsTheStandby(t *testing.T) {
+func TestGeneration_BeginsHoweverTheStandbyTakesOver(t *testing.T) {
 	t.Parallel()
-	controller := startController(t, freeport.Addr(t)).ControllerAddr()
-	master := joinAsMaster(t, controller)
-	master.send("first")
-	standby := join(t, controller, "asyncLearner=true")
-	standby.awaitBodies("first")
-	master.Crash()
-	require.Value(standby.Control().Promote(t.Context(), replica.Change{Site: true, Force: true}))(t)
-	join(t, controller).awaitFollowing(standby)
+	for _, edit := range []string{"", "enableControllerMode=false", "enableControllerMode=false asyncLearner=false"} {
+		t.Run(edit, func(t *testing.T) {
+			t.Parallel()
+			controller := startController(t, freeport.Addr(t)).ControllerAddr()
+			master := joinAsMaster(t, controller)
+			master.send("first")
+			standby := join(t, controller, "asyncLearner=true")
+			standby.awaitBodies("first")
+			master.Crash()
+			if edit == "" {
+				require.Value(standby.Control().Promote(t.Context(), replica.Change{Site: true, Force: true}))(t)
+			}
+			for range 2 {
+				standby.stop()
+				standby.start(strings.Fields(edit)...)
+				require.Equal(t, standby.status().Generation, 1)
+			}
+			join(t, controller).awaitFollowing(standby)
+		})
+	}
 }
 
 func TestGeneration_ARestoredMasterGivesWayToTheStandby(t *testing.T) {
@@ -79,7 +90,9 @@ func TestGeneration_ARestoredMasterGivesWayToTheStandby(t *testing.T) {
 	standby := master.startFollower(1, "asyncLearner=true")
 	master.stop()
 	require.ErrorContains(t, standby.promote(false), "--force", "the other site may have gone on since the stop")
-	require.NoError(t, standby.promote(true))
+	standby.stop()
+	standby.start("brokerId=0", "brokerRole=ASYNC_MASTER", "asyncLearner=false")
+	require.Equal(t, standby.status().Generation, 1)
 	standby.stop()
 	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 1))
 	master.start()
@@ -138,16 +151,12 @@ func TestLearner_IsNoCopyWithoutAController(t *testing.T) {
 	learner := master.startFollower(1, "asyncLearner=true")
 	master.awaitProblem("0 slaves are connected")
 	master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "waits")
-	require.ErrorContains(t, master.Control().Broker().Member().CheckCopies(master.Control().Broker().Config(), threeCopies(master)),
-		"the number of brokers in the group is 1")
+	b := master.Control().Broker()
+	raised := *b.Config()
+	raised.InSyncReplicas = 3
+	require.ErrorContains(t, b.Member().CheckCopies(b.Config(), &raised), "the number of brokers in the group is 1")
 
 	require.NoError(t, learner.promote(false))
 	assert.Equal(t, learner.status().Generation, 1)
 	learner.awaitBodies("waits")
-}
-
-func threeCopies(m *member) *config.Config {
-	c := *m.Control().Broker().Config()
-	c.InSyncReplicas = 3
-	return &c
 }
