@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
@@ -128,9 +129,12 @@ func (c *Client) promoteStandby(ctx context.Context, g *ReplicaGroup, force bool
 // groupsBeside returns the groups at the name servers of a standby's master. A group without a standby is listed only there.
 // The other site need not admit this client, so a failure only leaves them out.
 func (c *Client) groupsBeside(ctx context.Context, standby *Replica) (names []string) {
-	if standby.Upstream == nil || !standby.Upstream.Connected {
+	if !standby.Follows() {
 		return nil
 	}
+	const patience = 10 * time.Second // a frozen site must not hold the promotion for all of a long timeout
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
 	keys, err := c.Config(ctx, Broker{Addr: standby.MasterAddress})
 	host, _, badAddress := net.SplitHostPort(standby.MasterAddress)
 	nameServers, badList := ParseNameServers(cmp.Or(keys["namesrvAddr"], net.JoinHostPort(host, keys["namesrvListenPort"])))
