@@ -133,7 +133,7 @@ func (r *Replica) compareWith(masters []*Replica) {
 func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	answering := g.where(func(r *Replica) bool { return r.Error == "" })
 	electable := g.where(func(r *Replica) bool { return r.controlled && r.InSync })
-	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Upstream != nil && r.Upstream.Connected })
+	copying := g.where(func(r *Replica) bool { return r.MasterAddress != "" && r.Follows() })
 	routed := g.where(func(r *Replica) bool { return r.routed })
 	outranked := g.where(func(r *Replica) bool { return r.Outranked.Generation > 0 })
 	switch none := g.Name + " has no master that answers"; {

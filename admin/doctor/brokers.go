@@ -23,7 +23,7 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		e.report.fail(NameServerDown, fmt.Sprintf("cannot list the name server's brokers: %v", err))
 		return
 	}
-	e.countMasters(ctx, c, len(registered))
+	standbys := e.countMasters(ctx, c, len(registered))
 	used := registered
 	if e.Topic != "" && len(registered) > 0 {
 		used = e.route(ctx, c, registered)
@@ -35,40 +35,52 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		}
 	}
 	if e.report.Fault != TLSMismatch && e.report.Fault != WrongKey { // no server would answer
-		e.addFindings(ctx, c, used)
+		e.addFindings(ctx, c, slices.Concat(used, standbys))
 	}
 	e.compareGroups(ctx, c, registered)
 }
 
-// countMasters notes the broker groups that lack a master. That is a fault if no other has one.
-func (e *examiner) countMasters(ctx context.Context, c *admin.Client, masters int) {
+// countMasters notes the broker groups that lack a master. That is a fault if no other has one, except at a standby site,
+// whose standbys it returns.
+func (e *examiner) countMasters(ctx context.Context, c *admin.Client, masters int) (standbys []admin.Broker) {
 	groups, _ := c.Registered(ctx) // the same request has just succeeded
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
-		if groups[name].BrokerAddrs[0] == "" {
+		switch addrs := groups[name].BrokerAddrs; {
+		case addrs[0] != "":
+		case masters == 0 && e.checkStandby(ctx, c, name, addrs):
+			standbys = append(standbys, admin.Broker{Name: name})
+		default:
 			e.report.WithoutMaster = append(e.report.WithoutMaster, name)
 		}
 	}
-	switch {
-	case masters > 0:
-		e.report.ok(fmt.Sprintf("brokers registered: %d", masters))
+	switch n := masters + len(standbys); {
+	case n > 0:
+		e.report.ok(fmt.Sprintf("brokers registered: %d", n))
 		absent, _ := c.Absent(ctx) // likewise
 		e.report.WithoutMaster = append(e.report.WithoutMaster, absent...)
-	case len(e.report.WithoutMaster) > 0:
-		name := e.report.WithoutMaster[0]
-		e.report.fail(NoMaster, name+whyNoMaster(ctx, c, groups[name].BrokerAddrs))
-	default:
+	case len(groups) == 0:
 		e.report.fail(NotRegistered, "no broker is registered with the name server: it is down, still starting, "+
 			"or its namesrvAddr names another name server")
 	}
+	return standbys
 }
 
-func whyNoMaster(ctx context.Context, c *admin.Client, slaves map[int64]string) string {
+// checkStandby reports whether a group may lack its master here, because a standby follows it. The clients of a topic need more.
+func (e *examiner) checkStandby(ctx context.Context, c *admin.Client, name string, slaves map[int64]string) bool {
+	says := name + " has slaves but no master, so it takes no messages"
 	for _, addr := range slaves {
-		if s, err := c.ReplicaStatus(ctx, addr); err == nil && s.Standby { // the findings name a slave that fails
-			return " has only a standby here, so this site takes no messages before wheelmq promote --site"
+		s, err := c.ReplicaStatus(ctx, addr)
+		if err != nil || !s.Standby { // the findings name a slave that fails
+			continue
+		}
+		says = name + " has only a standby here, so this site takes no messages before wheelmq promote --site"
+		if s.Follows() && e.Topic == "" {
+			e.report.ok(says)
+			return true
 		}
 	}
-	return " has slaves but no master, so it takes no messages"
+	e.report.fail(NoMaster, says)
+	return false
 }
 
 // route asks for the topic's route and returns its brokers.

@@ -86,7 +86,7 @@ func (t *table) replica(r *admin.Replica) {
 		role = "no answer"
 		epoch = "-"
 		end = "-"
-	case r.Standby && (r.Upstream == nil || !r.Upstream.Connected): // a finding has its age
+	case r.Standby && !r.Follows(): // a finding has its age
 	case r.Upstream != nil && (r.Upstream.LagMs > 0 || r.Standby):
 		behind = fmt.Sprintf("%d B, %d ms", r.LagBytes, r.Upstream.LagMs)
 	case r.Role == replica.Slave:

@@ -23,7 +23,7 @@ func doctorCommand() *cobra.Command {
 			"advertised address. Then list the findings of all servers, the worst cause first, each with its cure and its runbook.\n" +
 			"A topic limits them to its clients. With several broker groups, name what differs between them.\n\n" +
 			"Exit codes: 0 clients are served, 3 the topic does not exist, 9 only some broker groups have a master or none takes sends,\n" +
-			"6 anything else is wrong, 1 a wrong option.",
+			"6 anything else is wrong, 1 a wrong option. Without a topic, a standby site that follows its masters gives 0.",
 		Example: "  wheelmq doctor --namesrv mq.example.com:9876 orders",
 	}
 	f.add(cmd)

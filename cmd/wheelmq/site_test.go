@@ -158,7 +158,7 @@ func (s *site) awaitWritable(brokers ...*siteServer) {
 func (s *site) awaitStandbys(generation int64) {
 	s.Helper()
 	s.awaitStatus("a standby", func(status replica.Status) bool {
-		return status.Standby && status.Generation == generation && status.Upstream != nil && status.Upstream.Connected
+		return status.Standby && status.Generation == generation && status.Follows()
 	}, s.brokers...)
 	s.until(0, " standby ", "cluster")
 }
@@ -257,7 +257,8 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 	first.expect(0, "", "send orders far --in 72h")
 	second.awaitStandbys(0)
 	first.expect(exitRefused, "no standby is registered here", "promote --site")
-	second.await("doctor", "has only a standby here")
+	second.until(0, "broker-b has only a standby here", "doctor")
+	second.expect(exitUnreachable, "has only a standby here", "doctor orders")
 	second.expect(exitRefused, "promote --site", "promote "+second.brokers[0].addr)
 
 	rounds, generation := 20, int64(0)
@@ -265,7 +266,7 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 		rounds = 1
 	}
 	traffic := first.startTraffic(slices.Concat(first.brokers, second.brokers))
-	for round := range rounds {
+	for range rounds {
 		for _, sites := range [][2]*site{{first, second}, {second, first}} {
 			from, to := sites[0], sites[1]
 			traffic.awaitMore(t)
@@ -275,12 +276,11 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 			from.awaitStandbys(generation)
 			to.until(0, "shop", "users")
 		}
-		if round%5 == 0 {
-			first.until(exitDegraded, "the group has left its controllers", "cluster")
-			first.rejoin(second)
-			second.awaitStandbys(generation)
-			first.until(0, "leader", "cluster")
-		}
+		// The way back never has controllers, but the next switch begins with them again.
+		first.until(exitDegraded, "the group has left its controllers", "cluster")
+		first.rejoin(second)
+		second.awaitStandbys(generation)
+		first.until(0, "leader", "cluster")
 	}
 	traffic.awaitMore(t)
 	traffic.stop()
@@ -294,7 +294,6 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 	}
 	t.Log(len(copies), "messages")
 	if !testing.Short() {
-		first.rejoin(second)
 		first.wantFencedAfterSilence(second, generation)
 	}
 }
@@ -350,7 +349,7 @@ func TestSite_AfterForceTheReturningSiteServesNothing(t *testing.T) {
 	second.run(standby)
 
 	second.until(exitDown, "only if its whole site is lost, run wheelmq promote --site --force", "cluster")
-	second.await("doctor", "this standby copies nothing, and its data is at least")
+	second.until(exitUnreachable, "this standby copies nothing, and its data is at least", "doctor")
 	second.expect(exitRefused, "not promoted: ", "promote --site")
 	second.expect(0, "both sites take sends", "promote --site --force")
 	second.until(0, "", "send orders after")
