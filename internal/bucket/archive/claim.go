@@ -127,8 +127,10 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	// Brokers that began behind a RocketMQ master have epochs of their own.
 	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
 	later := u.generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
+	// The epochs begin again when a group returns to its controllers. If the last writer comes back instead, its epoch wins.
+	rejoined := end.closed && !differs && !o.Role.Alone() && o.Role.Epoch() < head.RoleEpoch
 	switch {
-	case related && later:
+	case related && (later || rejoined):
 		return nil
 	case own.Owner != head.Owner:
 		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+

@@ -310,3 +310,25 @@ func TestStart_NamesTheWayOutWithoutASnapshot(t *testing.T) {
 		assert.ErrorContains(l, l.newServer().prepare(true), "a new prefix")
 	})
 }
+
+func TestUploader_FollowsAClosedWriterWhenTheEpochsBeginAgain(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.send(1)
+		behind := s.promoteCopy(0)
+		behind.kill()
+		last := s.promoteCopy(s.store.LogEnd())
+		s.kill()
+		last.sync()
+		s.grouped, behind.grouped, behind.epoch = true, true, 0
+		assert.ErrorContains(l, s.start(), "a later master", "beside that master")
+		last.stop()
+		assert.ErrorContains(l, behind.start(), "a later master", "without the last message")
+		s.grouped = false
+		assert.ErrorContains(l, s.start(), "a later master", "outside the group")
+		s.grouped = true
+		require.NoError(l, s.start())
+		s.send(1)
+		s.sync()
+		l.wantRestore(0, s.content())
+	})
+}
