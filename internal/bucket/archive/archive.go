@@ -37,12 +37,12 @@ func Groups(ctx context.Context, c *config.Config) (groups []*Archive, err error
 	if err != nil {
 		return nil, err
 	}
-	clusters, err := root.bucket.Dirs(ctx, "")
+	clusters, err := root.dirs(ctx, "")
 	if err != nil {
 		return nil, err
 	}
 	for _, cluster := range clusters {
-		brokers, err := root.bucket.Dirs(ctx, cluster+"/")
+		brokers, err := root.dirs(ctx, cluster+"/")
 		if err != nil {
 			return nil, err
 		}
@@ -58,6 +58,10 @@ func Groups(ctx context.Context, c *config.Config) (groups []*Archive, err error
 		}
 	}
 	return groups, nil
+}
+
+func (a *Archive) dirs(ctx context.Context, dir string) ([]string, error) {
+	return retried(ctx, func() ([]string, error) { return a.bucket.Dirs(ctx, dir) })
 }
 
 func openRoot(c *config.Config) (*Archive, error) {

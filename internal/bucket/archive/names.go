@@ -68,7 +68,7 @@ func nameOf(dir string, fields ...any) string {
 
 // list returns a folder's objects whose names are above after. It leaves out what no writer has named, so cleaning spares that.
 func (a *Archive) list(ctx context.Context, dir, after string) (objects []object, err error) {
-	listed, err := a.bucket.List(ctx, dir, after)
+	listed, err := retried(ctx, func() ([]bucket.Object, error) { return a.bucket.List(ctx, dir, after) })
 	for _, entry := range listed {
 		o, valid := object{Object: entry}, true
 		for field := range strings.SplitSeq(strings.TrimPrefix(entry.Name, dir), "_") {

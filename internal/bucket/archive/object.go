@@ -124,6 +124,15 @@ func retry(ctx context.Context, request func() error) (err error) {
 	return err
 }
 
+// retried is retry for a request with a result.
+func retried[T any](ctx context.Context, request func() (T, error)) (result T, err error) {
+	err = retry(ctx, func() (err error) {
+		result, err = request()
+		return err
+	})
+	return result, err
+}
+
 // get returns the checked body of an object. It asks again after a wrong checksum, because the way may have damaged the bytes.
 func (a *Archive) get(ctx context.Context, name string) (body []byte, err error) {
 	err = retry(ctx, func() error {

@@ -136,11 +136,8 @@ func (r *Restore) attempt(ctx context.Context) (Restored, error) {
 
 // choose is that of the catalog, without the snapshots that have failed.
 func (r *Restore) choose(ctx context.Context) (l *link, usable []snapshot, err error) {
-	var c *catalog
-	if err := retry(ctx, func() (err error) {
-		c, err = r.Archive.catalog(ctx)
-		return err
-	}); err != nil {
+	c, err := r.Archive.catalog(ctx)
+	if err != nil {
 		return nil, nil, err
 	}
 	if l, usable, err = c.choose(ctx, r.AtMs); err != nil {

@@ -298,3 +298,11 @@ func FuzzSegment(f *testing.F) {
 		assert.AtMost(t, n, len(s.log))
 	})
 }
+
+func TestCheck_RepeatsAListThatFails(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		l.bucket.refuses = func(method, _ string) bool { return method == "LIST" && l.bucket.requests[method]%3 != 0 }
+		require.Value(l.archive.Check(context.Background(), nil))(l)
+	})
+}

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
-	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
@@ -31,8 +31,8 @@ const (
 	lookMs = 1_000
 	// maxPieceLength bounds the content of a piece that compresses well.
 	maxPieceLength = 64 << 20
-	// chunkSize is a block of zstd.
-	chunkSize = 64 << 10
+	// chunkSize is the step in which a snapshot reads.
+	chunkSize = 16 << 10
 )
 
 var errYielded = errors.New("a replica, a command or a full disk needs the snapshot to end")
@@ -318,28 +318,7 @@ func (p *packing) copy(content io.Reader, n int64) error {
 	if _, err := p.packer.Write(p.chunk[:n]); err != nil {
 		return err
 	}
-	p.pace(n)
-	return context.Cause(p.ctx)
-}
-
-// While the log grows, a snapshot pauses for paceMs after each paceBytes, which makes about 25 MB a second.
-const paceBytes, paceMs, busyMs = 256 << 10, 8, 1000
-
-// pace leaves the CPU to the sends and the timers. It never keeps a snapshot below twice the speed of the log.
-func (p *packing) pace(n int64) {
-	before := p.copied
-	p.copied += n
-	if p.copied/paceBytes == before/paceBytes {
-		return
-	}
-	o := p.writer.opts
-	end, now := o.Store.LogEnd(), o.WireClock.NowMillis()
-	if end > max(p.logEnd, p.manifest.LogEnd) {
-		p.logEnd, p.busyUntilMs = end, now+busyMs
-	}
-	if now < p.busyUntilMs && p.copied > 2*(end-p.manifest.LogEnd) {
-		tasks.Pause(p.ctx, millis(paceMs))
-	}
+	return cmp.Or(p.pace(n), context.Cause(p.ctx))
 }
 
 // flush uploads the open piece.

@@ -332,3 +332,23 @@ func TestUploader_FollowsAClosedWriterWhenTheEpochsBeginAgain(t *testing.T) {
 		l.wantRestore(0, s.content())
 	})
 }
+
+func TestPace_SlowsOnlyTheSnapshotOfABusyMaster(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		p := &packing{writer: s.uploader.writer.Load(), ctx: l.Context()}
+		p.packer.begin(nil)
+		pausesMs := func(copied int64) int64 {
+			began := time.Now()
+			for p.copied = copied; p.copied < copied+2*paceBytes; {
+				require.NoError(l, p.pace(chunkSize/4))
+			}
+			return time.Since(began).Milliseconds()
+		}
+		s.send(100)
+		assert.Equal(l, pausesMs(0), 0, "behind the log")
+		assert.Equal(l, pausesMs(1<<30), 2*paceMs)
+		assert.Equal(l, pausesMs(hurryBytes), 2*hurryMs)
+		time.Sleep(time.Second)
+		assert.Equal(l, pausesMs(1<<30), 0, "idle")
+	})
+}
