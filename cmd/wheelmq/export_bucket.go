@@ -3,9 +3,13 @@ package main
 import (
 	"bufio"
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -30,7 +34,11 @@ func (f *exportFlags) fromBucket(cmd *cobra.Command, topic string) error {
 	if err != nil {
 		return err
 	}
-	groups, err := f.bucket.groups(cmd.Context(), f.from)
+	ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop) // a second signal ends a write that is blocked
+	cmd.SetContext(ctx)
+	groups, err := f.bucket.groups(ctx, f.from)
 	if err != nil {
 		return err
 	}

@@ -109,7 +109,7 @@ func (f *restoreFlags) fromBucket(cmd *cobra.Command, url string) error {
 			return err
 		}
 		if atMs > localNow().UnixMilli() || atMs <= 0 {
-			return fmt.Errorf("--at reads as %s: want a time in the past, such as -10m or '2030-01-31 09:00'", instantText(atMs))
+			return fmt.Errorf("--at reads as %s: want a time in the past, such as -10m or '2026-01-31 09:00'", instantText(atMs))
 		}
 	}
 	groups, err := f.bucket.groups(cmd.Context(), url)
