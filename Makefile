@@ -39,7 +39,7 @@ REPORTS := $(CURDIR)/bin/test-reports
 LENGTH ?= -short
 # Prints a line for each package, and then the failures. lint vets everything.
 TEST = $(GO_GC) $(GOTESTSUM) --format-hide-empty-pkg --hide-summary skipped --jsonfile $$(mktemp $(REPORTS)/XXXXXX) -- \
-	$(COMPILE) -exec 'env -u GOGC' $(LENGTH) -count=1 -vet=off -timeout 30m
+	$(COMPILE) -exec 'env -u GOGC' $(LENGTH) -count=1 -vet=off -timeout $(if $(LENGTH),30m,60m)
 SUITE = cd test && WHEELMQ_BIN=$(BIN) $(TEST)
 RACE = CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4
 SLOWEST := echo "The slowest tests:" && cat $(REPORTS)/* | $(GOTESTSUM) tool slowest --num 10

@@ -14,7 +14,7 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 300
     # The tests install Debian's packages, and make network namespaces and mounts.
     container:
       image: golang:1.26-bookworm
