@@ -98,6 +98,9 @@ func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
 	if errors.Is(err, errUnreadable) {
 		return refuse("%v: use the key and the release that have written it, %s", err, newPrefix)
 	}
+	if err == nil && head == nil && own.Writer == "" {
+		return c.catalog.checkUnused(ctx)
+	}
 	if err != nil || head == nil {
 		return err
 	}
@@ -115,6 +118,15 @@ func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
 		o.Log.WithError(end.damage).Error("the backup cannot be continued; a snapshot follows")
 	}
 	return u.linkTo(c, append(head.Before, end.step), end.position, end.damage == nil && head.StoreEpoch == c.StoreEpoch)
+}
+
+// checkUnused refuses a backup that has lost all its links, because a new store's first cleaning would delete the rest.
+func (c *catalog) checkUnused(ctx context.Context) error {
+	err := c.checkLast(ctx)
+	if errors.Is(err, ErrDamaged) {
+		return refuse("%v: bring that object back, %s", err, newPrefix)
+	}
+	return err
 }
 
 // mayFollow returns a *refusal unless this store is that of the last writer, or its successor in a group.

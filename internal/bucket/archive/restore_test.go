@@ -74,6 +74,7 @@ func TestRestore_NamesALostLink(t *testing.T) {
 			delete(l.bucket.objects, lost)
 		}
 		assert.ErrorContains(l, l.newServer().prepare(true), lost)
+		assert.ErrorContains(l, l.newServer().start(), lost, "as under controllers")
 	})
 }
 

@@ -109,12 +109,8 @@ func (s *Start) prepare(ctx context.Context) error {
 	return s.raise(ctx)
 }
 
-// beginEmpty refuses a backup that has lost its links, because the first cleaning would delete the rest.
 func (s *Start) beginEmpty(ctx context.Context, c *catalog) error {
-	err := c.checkLast(ctx)
-	if errors.Is(err, ErrDamaged) {
-		return refuse("%v: bring that object back, %s", err, newPrefix)
-	}
+	err := c.checkUnused(ctx)
 	if err == nil && s.Restores {
 		s.Log.Warn("the store is empty, and backupTo holds no backup of this broker group to restore")
 	}
