@@ -63,6 +63,7 @@ func TestUncleanElection_WaitsForTheOperator(t *testing.T) {
 	l.awaitState(brokers[0].Client, masterIs(election.NoMaster))
 	reason := l.running[0].health().Reason
 	assert.Contains(t, reason, brokers[1].port.Addr().String(), "health does not name the broker to start")
+	assert.Contains(t, reason, "changed its site")
 	conn := require.Value(wire.Dial(l.ctx, l.addrs[0]))(l)
 	defer conn.Close()
 	var none remoting.ExtWriter

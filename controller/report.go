@@ -50,5 +50,6 @@ func (c *Controller) health() health.Result {
 		ids = g.IDs()
 	}
 	addrs := collect.Map(ids, func(id int64) string { return g.Members[id].Address })
-	return health.Result{State: health.Degraded, Reason: fmt.Sprintf("%s has no master: start one of %v", g.Name, addrs)}
+	return health.Result{State: health.Degraded, Reason: fmt.Sprintf(
+		"%s has no elected master: start one of %v, or see docs/runbooks/site-lost.md if it has changed its site", g.Name, addrs)}
 }

@@ -9,7 +9,6 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
-	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,6 +22,7 @@ type elected struct {
 	// portWorks is set once the HA port could be opened.
 	portWorks bool
 	lookout   lookout
+	latest    int64 // the highest generation seen before leading; it outlasts a stop of the broker that has it
 }
 
 // beElected prepares the start of a broker with a controller.
@@ -57,8 +57,14 @@ func (p *elected) step(ctx context.Context) error {
 	}
 	now := p.verdict.Load()
 	unsaved := p.noteLearners(now)
-	if now.next(p.m.view().standing) == lead {
-		p.lookOut(ctx, now, true)
+	if v := p.m.view(); now.next(v.standing) == lead {
+		group := p.lookOut(ctx, now, true)
+		own := p.m.Status()
+		first := now.MasterEpoch == 1 && v.epochs.Last() == 0
+		p.latest = max(p.latest, own.latest(group...))
+		if first && p.latest > own.Generation && p.lookout.found.Load() == nil {
+			return cmp.Or(p.passOn(ctx, group, p.latest), unsaved)
+		}
 	}
 	if other := p.lookout.found.Load(); other != nil {
 		p.m.leaveControllers(fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term())).hint(other.addr)
@@ -108,12 +114,9 @@ func (p *elected) tryPort() error {
 	if p.portWorks || p.m.opts.Config.AsyncLearner {
 		return nil
 	}
-	listener, err := p.m.opts.Host.ListenHA()
-	if err != nil {
-		return failure(health.Degraded, portRemedy, "this slave could not become the master: %v", err)
-	}
-	p.portWorks = true
-	return listener.Close()
+	err := p.m.probePort()
+	p.portWorks = err == nil
+	return err
 }
 
 func inSyncSet(state controller.State) ha.SyncStateSet {
@@ -238,6 +241,12 @@ func (p *elected) giveUpSlaves(ctx context.Context) error {
 
 func (p *elected) promote(ctx context.Context, change Change) error {
 	defer p.again.Wake()
+	if risk := checkGeneration(p.m.Status(), nil); risk != nil { // no election lets an outranked broker lead
+		if err := p.m.override(ctx, change, risk); err != nil {
+			return err
+		}
+		return p.m.leaveControllers("it is promoted").takeLead(nil, change)
+	}
 	if p.m.opts.Config.AsyncLearner {
 		return p.promoteStandby(ctx, change)
 	}

@@ -75,7 +75,9 @@ func (m *Member) sealIfOutranked() {
 // giveWay carries out Outrank.
 func (m *Member) giveWay(group []peer) {
 	v := m.view()
-	if !v.isOutranked() {
+	// A broker that has returned to its controllers follows their master, and so gets the generation that it has missed.
+	returned := v.mode == Controlled && m.saved.Outranked == v.outranked
+	if !v.isOutranked() || returned {
 		return
 	}
 	why := fmt.Sprintf("generation %d has begun, according to %s", v.outranked.Generation, v.outranked.By)

@@ -29,7 +29,14 @@ var errHandingOver = errors.New("the master is handing over to a slave")
 // makes that a slave, and it fails if a message could be lost. With change.Force a master stops waiting for its slaves
 // to get the end of its log.
 func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
-	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error { return m.policy().promote(ctx, change) })
+	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error {
+		if change.Site && !change.Force && m.opts.Config.HAListenPort != config.NoHAPort {
+			if err := m.probePort(); err != nil {
+				return fmt.Errorf("%w, or name another broker: wheelmq promote --site HOST:PORT", err)
+			}
+		}
+		return m.policy().promote(ctx, change)
+	})
 	if err == nil && !m.AwaitInherited() && change.Force {
 		err = m.duringTurn(ctx, m.forceInherited)
 	}

@@ -67,7 +67,7 @@ func related(other, own *Status) bool {
 func replacesControllers(other, own *Status) bool {
 	serves := other.Role == Master || other.Follows()
 	goesOn := other.Generation > own.Generation || (own.Generation > 0 && other.Generation == own.Generation && serves)
-	return related(other, own) && (other.Outranked.Generation > own.Generation || (other.Mode != Controlled && goesOn))
+	return related(other, own) && (other.Outranked.Generation > own.latest() || (other.Mode != Controlled && goesOn))
 }
 
 func slavesOf(group []peer) (addrs []string) {

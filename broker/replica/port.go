@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/health"
 )
 
 // expectsSlaves reports whether a master opens its HA port without being asked.
@@ -26,6 +27,15 @@ func (m *Member) openPort() error {
 	}
 	m.activate()
 	return m.serve(s, nil)
+}
+
+// probePort returns why a slave could not open its HA port.
+func (m *Member) probePort() error {
+	listener, err := m.opts.Host.ListenHA()
+	if err != nil {
+		return failure(health.Degraded, portRemedy, "this slave could not become the master: %v", err)
+	}
+	return listener.Close()
 }
 
 // admitSlave makes sure that a master's HA port is open.

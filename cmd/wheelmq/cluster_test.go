@@ -148,6 +148,6 @@ func TestCluster_GivesAHintThatWorksUnderAContext(t *testing.T) {
 		if command := hint.FindString(output); command != "" {
 			_, output = execute(strings.Fields(command)...)
 		}
-		return strings.HasPrefix(output, "forgot ")
+		return strings.HasPrefix(output, "forgot ") && strings.Contains(output, "still have the IDs [")
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/config"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
@@ -28,7 +29,8 @@ func controllerCommand() *cobra.Command {
 	cmd.AddCommand(
 		askControllers("add ID HOST:PORT", "Add a running, empty controller to the others", cobra.ExactArgs(2), addController),
 		askControllers("remove ID", "Remove a controller from the others", cobra.ExactArgs(1), removeController),
-		askControllers("forget BROKERNAME ID...", "Remove stopped brokers from their broker group", cobra.MinimumNArgs(2), forgetBrokers),
+		askControllers("forget BROKERNAME ID...", "Remove stopped brokers from their broker group; the ID \"all\" removes every one",
+			cobra.MinimumNArgs(2), forgetBrokers),
 		askControllers("export [BROKERNAME...]", "Print broker groups as JSON; RocketMQ's controller needs their names",
 			cobra.ArbitraryArgs, exportGroups),
 		askControllers("import FILE", "Take over exported broker groups", cobra.ExactArgs(1), importGroups),
@@ -101,15 +103,27 @@ func forgetBrokers(cmd *cobra.Command, c controllerClient, args []string) error 
 	if err != nil {
 		groups, _ = c.SyncStateData(cmd.Context(), args[0]) // the change reports a controller that does not answer
 	}
+	ids := strings.Join(args[1:], ";")
 	err = c.CleanBrokerData(cmd.Context(), remoting.CleanBrokerDataRequest{
-		BrokerGroup: remoting.BrokerGroup{BrokerName: args[0]}, BrokerIDs: strings.Join(args[1:], ";"),
+		BrokerGroup: remoting.BrokerGroup{BrokerName: args[0]}, BrokerIDs: either(ids == "all", "", ids),
 	})
 	if err == nil {
+		defer noteKeptIDs(cmd, c, args[0])
 		brokers := admin.New(admin.Options{Dialer: c.dialer, Timeout: holdingsTimeout})
 		warnOfHoldings(cmd.Context(), brokers, args[0], groups, cmd.ErrOrStderr())
 		_ = brokers.Close() // the change is done
 	}
 	return printDone(cmd, err, "forgot "+strings.Join(args[1:], ", ")+" of "+args[0])
+}
+
+// noteKeptIDs names what a forget has left, because no store shows the former ID of a broker that was emptied.
+func noteKeptIDs(cmd *cobra.Command, c controllerClient, name string) {
+	groups, err := c.SyncStateData(cmd.Context(), name)
+	if err != nil {
+		cmd.PrintErrln("warning: cannot list the remaining IDs:", err)
+	} else if kept := slices.Concat(groups[name].InSyncReplicas, groups[name].NotInSyncReplicas); len(kept) > 0 {
+		cmd.PrintErrln("note: the controllers still have the IDs", collect.Map(kept, func(r remoting.ReplicaIdentity) int64 { return r.BrokerID }))
+	}
 }
 
 func exportGroups(cmd *cobra.Command, c controllerClient, names []string) error {

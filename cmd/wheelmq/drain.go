@@ -200,6 +200,13 @@ func warnOfHoldings(ctx context.Context, c *admin.Client, name string, groups ma
 			return // the group has a master, which does not tell what the group holds
 		}
 	}
+	leads := tasks.Map(slices.Concat(groups[name].InSyncReplicas, groups[name].NotInSyncReplicas), func(r remoting.ReplicaIdentity) bool {
+		s, err := c.DrainStatusAt(ctx, r.BrokerAddress)
+		return err == nil && s.BrokerName == name
+	})
+	if slices.Contains(leads, true) {
+		return // the group has changed its site, and serves without its controllers
+	}
 	for other, g := range groups {
 		if other == name || g.MasterAddress == "" {
 			continue

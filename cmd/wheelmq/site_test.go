@@ -173,14 +173,11 @@ func (s *site) rejoin(standbys *site) {
 			all = slices.Insert(all[:len(all)-1], 0, b)
 		}
 	}
-	ids := make(map[string]string) // by group
-	for _, b := range all {
-		identity := strings.Split(string(require.Value(os.ReadFile(filepath.Join(b.store, "brokerIdentity")))(s)), "#")
-		ids[identity[1]] += " " + identity[2]
-	}
 	_, credentials, _ := strings.Cut(s.at, s.names.addr)
-	for group, list := range ids {
-		expect(s.T, 0, "forgot", "controller forget "+group+list+" -a "+s.controller+credentials)
+	at := " -a " + s.controller + credentials
+	for _, group := range []string{"broker-a", "broker-b"} {
+		code, text := execute(strings.Fields("controller forget " + group + " all" + at)...)
+		require.True(s, code == 0 && !strings.Contains(text, "has no master"), text)
 	}
 	for _, b := range all {
 		b.stop(s.T)

@@ -66,7 +66,9 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 		return finding.Controllers.Found(evidence, "start what is missing; the server's log has the details")
 	case "keys", "transfer":
 		return finding.Peers.Found(evidence, "let the broker groups reach each other's masters")
-	case "registration", "nameServer":
+	case "nameServer":
+		return finding.Registration.Found(evidence, "this name server runs; start the masters, or check the network to them")
+	case "registration":
 		return finding.Registration.Found(evidence, "start the name servers, or correct namesrvAddr")
 	case "auth", "inner credentials", "tls":
 		return finding.Access.Found(evidence, "correct the user or the file; the server's log has the details")

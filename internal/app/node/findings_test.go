@@ -8,6 +8,10 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
 
+func TestFindingOfPart_ANameServerThatRefusesRoutesRuns(t *testing.T) {
+	assert.Contains(t, findingOfPart("nameServer", health.Result{}).Cure, "this name server runs")
+}
+
 func TestWithFindings_ThePartNamesTheLargestLoss(t *testing.T) {
 	t.Parallel()
 	losses := []finding.Finding{finding.UnreadDeleted.Found("many", ""), finding.UnreadDeleted.Found("one", "")}

@@ -1,6 +1,9 @@
 package node_test
 
 import (
+	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -61,6 +64,39 @@ func TestGeneration_OutranksAnElectedMaster(t *testing.T) {
 	slave.wantOutranked()
 }
 
+func TestGeneration_TheLatestLeadsAfterAReturnToTheControllers(t *testing.T) {
+	t.Parallel()
+	for name, role := range map[string]string{
+		"unaware":   `{"generation":1,"leftControllers":true}`,
+		"outranked": `{"generation":1,"leftControllers":true,"outranked":{"generation":2}}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			master := startFirstMember(t)
+			master.send("first")
+			stale := []*member{master.startFollower(1), master.startFollower(2)}
+			master.stop()
+			require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2))
+			settings := joining(startController(t, freeport.Addr(t)).ControllerAddr())
+			for _, m := range stale {
+				m.stop()
+				require.NoError(t, os.WriteFile(filepath.Join(m.dir, "wheelmqRole.json"), []byte(role), 0o600))
+			}
+			master.start(append(settings, "asyncLearner=true")...) // so a stale broker wins the election
+			master.await("a controller", func(s replica.Status) bool { return s.Controller != "" && s.BrokerID > 0 })
+			for _, m := range stale {
+				m.start(settings...)
+				stale[0].awaitProblem("is elected, but has missed generation 2")
+			}
+			master.stop()
+			master.start("asyncLearner=false")
+			for _, m := range stale {
+				m.awaitFollowing(master)
+				m.await("the generation", func(s replica.Status) bool { return s.Generation == 2 && s.Mode == replica.Controlled })
+			}
+		})
+	}
+}
+
 func TestGeneration_BeginsHoweverTheStandbyTakesOver(t *testing.T) {
 	t.Parallel()
 	for _, edit := range []string{"", "enableControllerMode=false", "enableControllerMode=false asyncLearner=false"} {
@@ -109,6 +145,10 @@ func TestGeneration_EndsHAMasterAddressAfterTheWayBack(t *testing.T) {
 	second := first.startSlave(3, "haMasterAddress="+standby.haAddr)
 	first.awaitFollowing(standby)
 	second.awaitFollowing(standby)
+	taken := require.Value(net.Listen("tcp", first.haAddr))(t)
+	_, err := first.Control().Promote(t.Context(), replica.Change{Site: true})
+	require.NoError(t, taken.Close())
+	require.ErrorContains(t, err, "free the port")
 	require.Value(first.Control().Promote(t.Context(), replica.Change{Site: true}))(t)
 	second.awaitFollowing(first)
 }
