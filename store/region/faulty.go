@@ -129,12 +129,13 @@ func (f *Faulty) SyncAll() error {
 	return f.FS.SyncAll()
 }
 
-// Space implements FS. It fails during a simulated full disk, so that retention deletes nothing.
+// Space implements FS. During a simulated full disk it returns the used bytes with ErrNoSpace, so that retention deletes nothing.
 func (f *Faulty) Space() (Space, error) {
-	if err := f.faults.NoSpace(); err != nil {
-		return Space{}, fmt.Errorf("region: %w %w", ErrNoSpace, err)
+	space, err := f.FS.Space()
+	if why := f.faults.NoSpace(); why != nil {
+		return Space{Used: space.Used}, fmt.Errorf("region: %w %w", ErrNoSpace, why)
 	}
-	return f.FS.Space()
+	return space, err
 }
 
 type faultyRegion struct {

@@ -41,12 +41,8 @@ type outlook struct {
 	forces bool    // that trouble is early deletion, not refusal
 }
 
-func (s *Service) outlook() (*outlook, error) {
+func (s *Service) outlook(space region.Space) *outlook {
 	st := s.opts.Store
-	space, err := st.LogSpace()
-	if err != nil {
-		return nil, fmt.Errorf("measure the disk: %w", err)
-	}
 	o := &outlook{Retention: st.Retention(), Space: space, store: st, nowMs: clock.WallMillis(s.opts.Clock)}
 	o.limit, o.forces = o.WarnRatio, o.ForceEnabled && !o.Keep && o.ForceRatio <= o.WarnRatio
 	if o.forces {
@@ -54,7 +50,7 @@ func (s *Service) outlook() (*outlook, error) {
 	}
 	// A log file takes its space at once, so the last term spreads that over the time of its writing.
 	o.growth = s.growth(mark{s.opts.Clock.NowMillis(), space.Used + st.MinCommitLogOffset() + st.LogEnd()%st.CommitLogFileSize()})
-	return o, nil
+	return o
 }
 
 func (s *Service) growth(now mark) float64 {
@@ -143,7 +139,8 @@ func (s *Service) Forecast() (pauseMs int64) {
 	defer s.forecasting.Unlock()
 	began := s.opts.WireClock.NowMillis()
 	var warnings []finding.Finding
-	if o, err := s.outlook(); err == nil { // the store reports a disk that does not answer
+	if space, err := s.opts.Store.LogSpace(); err == nil { // the store reports a disk that does not answer
+		o := s.outlook(space)
 		if text, filling := o.summary(); filling {
 			warnings = append(warnings, finding.DiskFilling.Found(text, "add space, or see what would free some with wheelmq disk"))
 		}

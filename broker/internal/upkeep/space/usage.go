@@ -2,11 +2,13 @@ package space
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // The lengths of the rankings.
@@ -14,10 +16,14 @@ const maxItems, maxFiles = 20, 6
 
 // Usage measures the disk, and ranks the given estimates. Usage reads all directories of the store.
 func (s *Service) Usage(topics, pending []diskuse.Item, pin store.Pinner) (diskuse.Usage, error) {
-	o, err := s.outlook()
-	if err != nil {
-		return diskuse.Usage{}, err
+	space, err := s.opts.Store.LogSpace()
+	if errors.Is(err, region.ErrNoSpace) { // by a fault rule
+		// A store in memory may report no used bytes, and would then look empty.
+		space.Used = max(space.Used, s.opts.Store.LogEnd()-s.opts.Store.MinCommitLogOffset(), 1)
+	} else if err != nil {
+		return diskuse.Usage{}, fmt.Errorf("measure the disk: %w", err)
 	}
+	o := s.outlook(space)
 	sizes, err := s.fileSizes(o.Used)
 	all := total(pending)
 	for i, item := range pending {
