@@ -27,25 +27,32 @@ var QuickJVM = []string{
 // JavaClient prepares a JVM whose RocketMQ clients wait await.Request for an answer. The program finds that time in
 // the property wheelmq.requestMillis, and writes only below home. args are further flags, the class and its arguments.
 func JavaClient(ctx context.Context, home, classpath string, args ...string) *exec.Cmd {
-	patient := filepath.Join(home, "patient")
+	patient, err := patientFlags(home, classpath)
 	cmd := exec.CommandContext(ctx, "java", slices.Concat(QuickJVM, []string{
 		"-Xmx768m", "-Duser.home=" + home, "-Dfile.encoding=UTF-8",
 		fmt.Sprint("-Dwheelmq.requestMillis=", await.Request.Milliseconds()),
-		fmt.Sprint("-Dcom.rocketmq.remoting.client.connect.timeout=", await.Request.Milliseconds()),
-		"-cp", patient + string(os.PathListSeparator) + classpath,
-	}, args)...)
-	cmd.Dir = home
-	for _, jar := range filepath.SplitList(classpath) {
-		if clientJar.MatchString(jar) {
-			cmd.Err = errors.Join(cmd.Err, raiseTimeouts(jar, patient))
-		}
-	}
+	}, patient, args)...)
+	cmd.Dir, cmd.Err = home, errors.Join(cmd.Err, err)
 	return cmd
 }
 
-var clientJar = regexp.MustCompile(`rocketmq-(client|remoting|tools)-[\d.]+jar$`)
+// patientFlags returns the JVM flags for a classpath with raised timeouts. The changed classes lie below home.
+func patientFlags(home, classpath string) (flags []string, err error) {
+	dir := filepath.Join(home, "patient")
+	for _, jar := range filepath.SplitList(classpath) {
+		if clientJar.MatchString(jar) {
+			err = errors.Join(err, raiseTimeouts(jar, dir))
+		}
+	}
+	return []string{
+		fmt.Sprint("-Dcom.rocketmq.remoting.client.connect.timeout=", await.Request.Milliseconds()),
+		"-cp", dir + string(os.PathListSeparator) + classpath,
+	}, err
+}
 
-// builtInTimeouts are the timeouts of the Java client, in ms, that a program or mqadmin's user cannot always set. A JVM
+var clientJar = regexp.MustCompile(`rocketmq-(client|remoting|tools|proxy)-[\d.]+jar$`)
+
+// builtInTimeouts are the timeouts of the Java client and proxy, in ms, that a program or mqadmin's user cannot always set. A JVM
 // loads Netty and its JSON library during its first request, which takes longer on a busy machine. The client then
 // closes the connection, and so fails its other requests too.
 var builtInTimeouts = []struct {
@@ -61,6 +68,10 @@ var builtInTimeouts = []struct {
 	{"client/ClientConfig", 3000, intField},
 	{"client/producer/DefaultMQProducer", 3000, intField},
 	{"tools/admin/DefaultMQAdminExt", 5000, longConstant},
+	{"proxy/service/admin/DefaultAdminService", 3000, longSeconds}, // the proxy exits if it cannot create its topic
+	{"proxy/service/route/TopicRouteService$1", 3000, longSeconds},
+	{"proxy/service/metadata/ClusterMetadataService$ClusterTopicConfigCacheLoader", 3000, longConstant},
+	{"proxy/service/metadata/ClusterMetadataService$ClusterSubscriptionGroupConfigCacheLoader", 3000, longConstant},
 }
 
 // longConstant is an entry of a class file's constant pool.
@@ -68,6 +79,8 @@ func longConstant(n int64) []byte {
 	const tag = 5
 	return binary.BigEndian.AppendUint64([]byte{tag}, uint64(n))
 }
+
+func longSeconds(millis int64) []byte { return longConstant(millis / 1000) }
 
 // intField is the bytecode that initializes a field. Its operand holds at most 32 seconds.
 func intField(n int64) []byte {

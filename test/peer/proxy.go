@@ -20,10 +20,7 @@ import (
 const proxyMain = "org.apache.rocketmq.proxy.ProxyStartup"
 
 // proxyJVM are the JVM flags of a proxy in a functional test.
-var proxyJVM = []string{
-	"-Xms128m", "-Xmx512m", "-XX:MaxDirectMemorySize=512m",
-	"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xshare:auto",
-}
+var proxyJVM = slices.Concat(QuickJVM, []string{"-Xmx512m", "-XX:MaxDirectMemorySize=512m"})
 
 // Proxy is a gRPC proxy in a process of its own. It is killed when its test ends.
 type Proxy struct {
@@ -121,21 +118,18 @@ func (p *Proxy) javaCommand(jvm []string, mode, nameServer string, conf map[stri
 	p.must(err)
 	file := filepath.Join(p.dir, "rmq-proxy.json")
 	p.must(os.WriteFile(file, body, 0o600))
-	return slices.Concat([]string{"java"}, jvm, jvmOpens,
-		[]string{"-Duser.home=" + p.dir, "-cp", classpath, proxyMain, "-pc", file})
+	classes := []string{"-cp", classpath}
+	if mode == "CLUSTER" { // benchmarks measure the local mode, unchanged
+		classes, err = patientFlags(p.dir, classpath)
+		p.must(err)
+	}
+	return slices.Concat([]string{"java"}, jvm, jvmOpens, classes, []string{"-Duser.home=" + p.dir, proxyMain, "-pc", file})
 }
 
 // Launch starts the process and waits until its port is open.
 func (p *Proxy) Launch() {
 	p.tb.Helper()
-	// RocketMQ's proxy exits if the broker takes more than 3 s to answer, which happens on a busy machine.
-	const tries = 3
-	err := p.launch()
-	for try := 1; err != nil && try < tries && p.proc != nil && p.proc.ended() != nil; try++ {
-		p.tb.Logf("starting the proxy again: %v", err)
-		err = p.launch()
-	}
-	p.must(err)
+	p.must(p.launch())
 }
 
 func (p *Proxy) launch() (err error) {

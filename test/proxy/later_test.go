@@ -15,7 +15,7 @@ func (s *stage) transaction(resolution, checker string) string {
 	s.setUp("TRANSACTION")
 	p := s.create(&clients.Command{Op: clients.Producer, Resolution: checker})
 	m := clients.Message{Topic: s.topic, Body: "half", Keys: []string{"order-1"}}
-	s.sendOne(&clients.Command{Op: clients.Transaction, Client: p, Resolution: resolution, Message: &m})
+	s.do(&clients.Command{Op: clients.Transaction, Client: p, Resolution: resolution, Message: &m})
 	return p
 }
 
@@ -57,7 +57,7 @@ func recall(s *stage) {
 	p, c := s.producer(), s.simple()
 	due := time.Now().Add(lead).Truncate(time.Second)
 	m := clients.Message{Topic: s.topic, Body: "taken back", DeliverAt: due.UnixMilli()}
-	sent := s.sendOne(&clients.Command{Op: clients.Send, Client: p, Message: &m})
+	sent := s.do(&clients.Command{Op: clients.Send, Client: p, Message: &m})
 	recalled, err := s.try(&clients.Command{Op: clients.Recall, Client: p, Topic: s.topic, Handle: sent.RecallHandle})
 	require.NotEqual(s, sent.RecallHandle, "")
 	require.NoError(s, err)

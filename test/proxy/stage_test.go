@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/proxy/clients"
 	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
@@ -108,25 +107,9 @@ func (s *stage) send(producer string, messages ...clients.Message) map[string]st
 	ids := make(map[string]string)
 	for _, m := range messages {
 		m.Topic = s.topic
-		ids[m.Body] = s.sendOne(&clients.Command{Op: clients.Send, Client: producer, Message: &m}).MessageID
+		ids[m.Body] = s.do(&clients.Command{Op: clients.Send, Client: producer, Message: &m}).MessageID
 	}
 	return ids
-}
-
-// sendOne sends a message. RocketMQ's proxy, if it does not get a topic's configuration within three seconds, says
-// that it takes no message of any type, which clients believe until they ask again, 30 s later.
-func (s *stage) sendOne(c *clients.Command) *clients.Reply {
-	s.Helper()
-	for deadline := time.Now().Add(patience); ; time.Sleep(time.Second) {
-		r, err := s.try(c)
-		if err == nil {
-			return r
-		}
-		if !strings.Contains(err.Error(), "message type not match") || s.lab.proxy != peer.Real || time.Now().After(deadline) {
-			s.Fatal(err)
-		}
-		s.Log(err)
-	}
 }
 
 // numbered are n messages with the bodies prefix-0, prefix-1 and so on.
