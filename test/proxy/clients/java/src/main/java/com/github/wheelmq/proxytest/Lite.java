@@ -1,7 +1,9 @@
 package com.github.wheelmq.proxytest;
 
+import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.time.Duration;
+import java.util.Map;
 import java.util.Optional;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
@@ -14,7 +16,26 @@ final class Lite {
 
     static Object push(Driver driver, Wire.Command c, MessageListener listener) {
         Object builder = builder("newLitePushConsumerBuilder", driver, c);
-        return call(call(builder, "setMessageListener", listener), "build");
+        Object consumer = call(call(builder, "setMessageListener", listener), "build");
+        dropEarlyQueues(consumer);
+        return consumer;
+    }
+
+    /**
+     * The client asks for its queues a second into its start, and never receives from one that it gets before the
+     * start has ended. Its next scan replaces a dropped queue.
+     */
+    private static void dropEarlyQueues(Object consumer) {
+        try {
+            Field table = consumer.getClass().getSuperclass().getDeclaredField("processQueueTable");
+            table.setAccessible(true);
+            Map<?, ?> queues = (Map<?, ?>) table.get(consumer);
+            for (Object queue : queues.keySet()) {
+                call(queues.remove(queue), "drop");
+            }
+        } catch (ReflectiveOperationException e) {
+            throw new IllegalStateException(e);
+        }
     }
 
     static Object simple(Driver driver, Wire.Command c) {
