@@ -1,7 +1,6 @@
 package interchange
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -16,7 +15,6 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
-	"github.com/wheelmq/wheelmq/test/suite"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
@@ -77,22 +75,19 @@ func (m *member) end(signal syscall.Signal) {
 	_ = m.cmd.Wait()
 }
 
-// leaderOf waits for the member that takes a send.
-func leaderOf(t *testing.T, members ...*member) (leader *member) {
+// leading waits until the member takes a send.
+func leading(t *testing.T, m *member) *member {
 	t.Helper()
-	suite.Eventually(t, 2*limit, "a broker takes a send", func() bool {
+	for began := time.Now(); ; {
 		time.Sleep(500 * time.Millisecond)
-		for _, leader = range members {
-			ctx, cancel := context.WithTimeout(t.Context(), patience)
-			_, err := peer.Send(ctx, leader.addr, "BenchmarkTest", 0, "", []byte("probe"))
-			cancel()
-			if err == nil {
-				return true
-			}
+		_, err := peer.Send(t.Context(), m.addr, "BenchmarkTest", 0, "", []byte("probe"))
+		if err == nil {
+			return m
 		}
-		return false
-	})
-	return leader
+		if time.Since(began) > 2*limit {
+			t.Fatalf("the broker takes no send within %v: %v", 2*limit, err)
+		}
+	}
 }
 
 // written is what the test must know of a store, beyond what every store of these tests holds.
@@ -221,11 +216,11 @@ func withRocksDB(end syscall.Signal, more map[string]string) func(*testing.T) st
 		maps.Copy(keys, more)
 		w := &written{Light: true}
 		home := peer.HomeDir(t)
-		m := leaderOf(t, startMember(t, home, keys))
+		m := leading(t, startMember(t, home, keys))
 		w.begin(t, wire.Dial(t, m.addr))
 		// A restart moves the first part from write-ahead logs to tables.
 		m.end(syscall.SIGTERM)
-		m = leaderOf(t, startMember(t, home, keys))
+		m = leading(t, startMember(t, home, keys))
 		w.finish(t, wire.Dial(t, m.addr))
 		m.end(end)
 		w.save(t, home)
@@ -252,8 +247,8 @@ func startDLedger(t *testing.T, homes ...string) (members []*member) {
 
 func withDLedger(t *testing.T) string {
 	members := startDLedger(t, peer.HomeDir(t), peer.HomeDir(t), peer.HomeDir(t))
-	leader := leaderOf(t, members[0])
-	leaderOf(t, leader)
+	leader := leading(t, members[0])
+	leading(t, leader)
 	w, c := &written{}, wire.Dial(t, leader.addr)
 	w.begin(t, c)
 	w.finish(t, c)
@@ -267,10 +262,10 @@ func withDLedger(t *testing.T) string {
 
 func convertedToDLedger(t *testing.T) string {
 	w, home := &written{}, peer.HomeDir(t)
-	m := leaderOf(t, startMember(t, home, nil))
+	m := leading(t, startMember(t, home, nil))
 	w.begin(t, wire.Dial(t, m.addr))
 	m.end(syscall.SIGTERM)
-	m = leaderOf(t, startDLedger(t, home)...)
+	m = leading(t, startDLedger(t, home)[0])
 	w.finish(t, wire.Dial(t, m.addr))
 	m.end(syscall.SIGTERM)
 	w.save(t, home)
