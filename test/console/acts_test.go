@@ -6,11 +6,9 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestDelays(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.open("delays").sees("Nothing is due")
 	for n := range 5 {
@@ -52,10 +50,9 @@ func TestMessages(t *testing.T) {
 }
 
 func TestDeadLettersAndOffsets(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.kill(order(1), 300)
-	s.open("").press("Fix the consumer").keys("jx").press("Send the chosen back").sees("1 message").press("Send back")
+	s.open("").sees("mend the consumer").press("Dead letters").keys("jx").press("Send the chosen back").sees("1 message").press("Send back")
 	s.sees("done")
 	s.holds("%RETRY%billing", 1)
 	s.open("dead?group=billing").enter("j\r").sees("Stored in invoices", "Became a dead letter")
@@ -69,10 +66,9 @@ func TestDeadLettersAndOffsets(t *testing.T) {
 }
 
 func TestParked(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.park(order(1), 3)
-	s.open("").press("Repair the topic").press("Drop").press("Confirm").sees("was dropped", "2 messages")
+	s.open("").sees("mend the topics").press("Parked").press("Drop").press("Confirm").sees("was dropped", "2 messages")
 	s.enter("j\r").sees("Parked: ")
 	require.NoError(t, s.control.CreateTopic(t.Context(), "coupons", 4))
 	s.open("parked").until(`document.querySelector('[data-all]').click() ?? true`)
@@ -81,7 +77,6 @@ func TestParked(t *testing.T) {
 }
 
 func TestRecurring(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.send("reports", order(1), "WMQ_REPEAT=@every 10m", "WMQ_TIMER_KEY=sales")
 	s.advance(10 * time.Minute)
@@ -95,11 +90,11 @@ func TestRecurring(t *testing.T) {
 }
 
 func TestClockAndFaults(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.send("orders", order(1), after(90*time.Minute))
 	s.open("test").press("+1h").sees("10:00:00").press("To the next due").sees("10:30:00")
 	s.holds("orders", 1)
-	s.fill("kind", "full").press("Add").sees("diskFull").enter("1").sees("Check the disk")
+	s.fill("kind", "full").press("Add").sees("diskFull").enter("1").sees("free or add space")
+	s.press("Disk").sees("the disk is 100 % full", "orders")
 	s.open("test").press("Remove").sees("No fault is active.")
 }

@@ -57,7 +57,7 @@ func screens(p control.Produce, id string) []screen {
 		{"dead", "dead", "billing"},
 		{"letters", "dead?group=billing", keys},
 		{"parked", "parked", keys},
-		{"disk", "disk", "order-timeouts"},
+		{"disk", "disk", "invoices\t3"},
 		{"transactions", "transactions", keys},
 		{"replicas", "replicas", "docs/run/replication.md"},
 		{"connections", "connections", tag},
@@ -112,7 +112,6 @@ func TestChinesePagesHaveNoEnglishSentence(t *testing.T) {
 }
 
 func TestAGroupWithMembersIsNotDeleted(t *testing.T) {
-	suite.Nightly(t)
 	s := newShop(t, "")
 	s.stock(order(1))
 	s.refused.Store(true)

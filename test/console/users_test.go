@@ -7,11 +7,9 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/wheelmq/wheelmq"
-	"github.com/wheelmq/wheelmq/test/suite"
 )
 
 func TestUsers(t *testing.T) {
-	suite.Nightly(t)
 	mq := startServer(t, wheelmq.Config{Test: &wheelmq.TestConfig{Memory: true}},
 		"authenticationEnabled=true", "authorizationEnabled=true", `initAuthenticationUser={"username":"root","password":"hush"}`)
 	b := newTab(t, "http://root:hush@"+mq.HTTPAddr()+"/console/")
