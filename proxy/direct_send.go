@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -171,6 +172,9 @@ func store(ctx context.Context, broker backend.Broker, r *backend.Request, from 
 func worthAnotherBroker(err error) bool {
 	if failed, ok := errors.AsType[*net.OpError](err); ok {
 		return failed.Op == "dial"
+	}
+	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.SystemError {
+		return strings.HasPrefix(refusal.Remark, "in-sync replicas not enough") // other failures with this code may have stored it
 	}
 	return errors.Is(err, backend.ErrNoMaster) || backend.HasCode(err, remoting.ServiceNotAvailable)
 }

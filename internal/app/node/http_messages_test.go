@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -400,6 +401,24 @@ func TestHTTP_GoesOnWithoutAGroupAndSaysSo(t *testing.T) {
 		m := a.receive()
 		assert.True(t, m.MsgID == sent.MsgID, "got %+v, want %s", m, sent.MsgID)
 	}
+}
+
+func TestHTTP_SendsPastAGroupWithTooFewReplicas(t *testing.T) {
+	a := startFirstMember(t)
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	b := joinAsMaster(t, controller, "brokerName=broker-b", "namesrvAddr="+a.NameServerAddr(), "allAckInSyncStateSet=false")
+	a.send("first")
+	b.send("first")
+	b.stop()
+	b.start("minInSyncReplicas=2")
+	b.awaitProblem("1 of the required 2")
+	await.Until(t, "the route", func() bool {
+		return strings.Contains(string(a.callAt(a.NameServerAddr(), "", remoting.GetRouteInfoByTopic, "topic=T", "").Body), "broker-b")
+	})
+	for range 2 {
+		a.caller("").send("", "x")
+	}
+	a.awaitBodies("first", "x", "x")
 }
 
 func TestHTTP_DeniesNoTopicBeforeABrokerHasRegistered(t *testing.T) {
