@@ -60,7 +60,7 @@ func (p *elected) step(ctx context.Context) error {
 	if v := p.m.view(); now.next(v.standing) == lead {
 		group := p.lookOut(ctx, now, true)
 		own := p.m.Status()
-		first := now.MasterEpoch == 1 && v.epochs.Last() == 0
+		first := v.epochs.Last() == 0
 		p.latest = max(p.latest, own.latest(group...))
 		if first && p.latest > own.Generation && p.lookout.found.Load() == nil {
 			return cmp.Or(p.passOn(ctx, group, p.latest), unsaved)

@@ -72,10 +72,13 @@ func (m *Member) load() (err error) {
 	if !m.saved.LeftControllers {
 		return nil
 	}
-	if _, err := m.opts.FS.ReadFile(identityFile); c.EnableControllerMode && !errors.Is(err, fs.ErrNotExist) {
+	if _, err := m.opts.FS.ReadFile(identityFile); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	m.saved.LeftControllers = false
+	if c.EnableControllerMode && m.saved.Standby {
+		m.saved.BrokerID = m.saved.ConfiguredID // so that an edit promotes the standby as it did before the change of site
+	}
 	return m.write(m.saved) // before the controller gives it a new identityFile
 }
 

@@ -116,6 +116,9 @@ func TestGeneration_BeginsHoweverTheStandbyTakesOver(t *testing.T) {
 				standby.start(strings.Fields(edit)...)
 				require.Equal(t, standby.status().Generation, 1)
 			}
+			standby.stop()
+			standby.start("enableControllerMode=true", "asyncLearner=true")
+			require.NotEqual(t, standby.status().Mode, replica.Controlled, "after the edit is undone")
 			join(t, controller).awaitFollowing(standby)
 		})
 	}
