@@ -55,16 +55,21 @@ func (s *Snapshot) Send(w io.Writer, versions []string) error {
 		return err
 	}
 	has := func(f File) bool { return known[f.Version] }
+	cut := false
 	err := s.pass(s.files, has, func(e entry, content io.Reader) error {
 		err := lines.Encode(e)
 		if err == nil && !e.Known {
 			_, err = io.CopyN(w, content, e.Length)
 		}
 		if err != nil {
+			cut = true
 			return fmt.Errorf("send %s: %w", e.Name, err)
 		}
 		return nil
 	})
+	if cut { // the receiver would take a line for the rest of the file
+		return err
+	}
 	if err != nil {
 		return errors.Join(err, lines.Encode(entry{Error: err.Error()}))
 	}
