@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/sirupsen/logrus"
@@ -39,6 +40,7 @@ func TestMain(m *testing.M) {
 	fixture.Default("rapid.checks", "15") // a check has a dozen restarts
 	calllimit.Raise(await.Request)
 	fixture.Thrifty()
+	time.Local = time.UTC // deleteWhen is a local hour, and startMs a fixed instant
 	goleak.VerifyTestMain(m)
 }
 
