@@ -44,9 +44,10 @@ func MessageOf(v *message.View, broker string) Message {
 
 // StoredMessageOf copies a record of the named broker with its body as it is stored.
 func StoredMessageOf(v *message.View, broker string) Message {
+	var id [64]byte
 	m := Message{
 		Topic: string(v.Topic), QueueID: v.QueueID, QueueOffset: v.QueueOffset, CommitLogOffset: v.CommitLogOffset, Broker: broker,
-		OffsetMsgID: string(message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset)),
+		OffsetMsgID: string(message.AppendOffsetID(id[:0], v.StoreHost, v.CommitLogOffset)),
 		BornMs:      v.BornTimestamp, StoreMs: v.StoreTimestamp, BornHost: v.BornHost.String(), ReconsumeTimes: v.ReconsumeTimes,
 		Properties: make(map[string]string), Body: bytes.Clone(v.Body),
 	}

@@ -45,7 +45,9 @@ func (f *exportFlags) fromBucket(cmd *cobra.Command, topic string) error {
 	buffered := bufio.NewWriterSize(cmd.OutOrStdout(), 64<<10)
 	e := newExporter(buffered)
 	for _, group := range groups {
-		if err := cmp.Or(e.exportHistory(cmd, group, topic, period), buffered.Flush()); err != nil {
+		err := cmp.Or(e.exportHistory(cmd, group, topic, period), buffered.Flush())
+		if err != nil {
+			err = cmp.Or(context.Cause(ctx), err)
 			return fmt.Errorf("the export is incomplete after %s: %s: %w", plural.Count(e.written, "message"), group.Broker, err)
 		}
 	}
@@ -78,7 +80,7 @@ func (e *exporter) exportHistory(cmd *cobra.Command, group *archive.Archive, top
 	return err
 }
 
-// A printer encodes messages on a second CPU, because that takes longer than reading the log.
+// A printer encodes messages on a second CPU, because that takes as long as reading the log.
 type printer struct {
 	batch   []admin.Message
 	size    int // of the batch's records

@@ -16,6 +16,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/app/messageline"
 	"github.com/wheelmq/wheelmq/internal/model/compression"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/typedlist"
 	"github.com/wheelmq/wheelmq/message"
 )
@@ -31,6 +32,7 @@ var downloadFormats = map[string]downloadFormat{
 }
 
 func openLines(_ *request, out io.Writer) (func(*messageline.Line) error, error) {
+	out = plaintext.JSON(out)
 	return func(m *messageline.Line) error { return messageline.Write(out, *m) }, nil
 }
 

@@ -18,15 +18,11 @@ const WholeBytes = 64 << 10
 func Write(to io.Writer, line Line) error {
 	content := compression.ContentOf(line.Body, line.Compressed)
 	line.Compressed = content.Format
-	line.Body, line.Text = nil, ""
 	if content.Size <= WholeBytes {
 		line.Body = content.Head(WholeBytes)
-		if content.Text {
-			line.Text = string(line.Body)
-		}
-		return newEncoder(to).Encode(&line)
+		return writeWhole(to, &line, content.Text)
 	}
-	line.Body = []byte{}
+	line.Body, line.Text = []byte{}, ""
 	return WriteAround(to, line, content)
 }
 

@@ -7,9 +7,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/control"
@@ -41,6 +44,20 @@ func TestWrite_StreamsWhatTheEncoderWouldWrite(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestWrite_FollowsTheTagsOfEveryField(t *testing.T) {
+	rapid.Check(t, func(r *rapid.T) {
+		line := rapid.Make[Line]().Draw(r, "line")
+		line.Compressed, line.Body = "", append([]byte{}, line.Text...)
+		var got, tagged bytes.Buffer
+		var read, want any
+		err := errors.Join(Write(&got, line), newEncoder(&tagged).Encode(line))
+		err = errors.Join(err, json.Unmarshal(got.Bytes(), &read), json.Unmarshal(tagged.Bytes(), &want))
+		if err != nil || !reflect.DeepEqual(read, want) {
+			r.Fatalf("got %s and %v, want %s", &got, err, &tagged)
+		}
+	})
 }
 
 func TestOfPending_StartsTheRestOfASeries(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -51,31 +50,37 @@ func JSON(w io.Writer) io.Writer { return jsonWriter{w} }
 type jsonWriter struct{ w io.Writer }
 
 func (j jsonWriter) Write(encoded []byte) (int, error) {
-	if belowDelete(encoded) {
+	var out []byte
+	copied := 0
+	for at := belowDelete(encoded); at < len(encoded); at += belowDelete(encoded[at:]) {
+		r, size := utf8.DecodeRune(encoded[at:])
+		if size == 1 || !unicode.IsGraphic(r) { // one byte is DEL, or not UTF-8
+			out = append(out, encoded[copied:at]...)
+			for _, unit := range utf16.AppendRune(nil, r) {
+				out = fmt.Appendf(out, `\u%04x`, unit)
+			}
+			copied = at + size
+		}
+		at += size
+	}
+	if copied == 0 {
 		return j.w.Write(encoded)
 	}
-	out := make([]byte, 0, len(encoded))
-	for _, r := range string(encoded) {
-		if r < unicode.MaxASCII || unicode.IsGraphic(r) {
-			out = utf8.AppendRune(out, r)
-			continue
-		}
-		for _, unit := range utf16.AppendRune(nil, r) {
-			out = fmt.Appendf(out, `\u%04x`, unit)
-		}
-	}
-	if _, err := j.w.Write(out); err != nil {
+	if _, err := j.w.Write(append(out, encoded[copied:]...)); err != nil {
 		return 0, err
 	}
 	return len(encoded), nil
 }
 
-// belowDelete reports whether all bytes are ASCII, and none is DEL.
-func belowDelete(text []byte) bool {
-	for ; len(text) >= 8; text = text[8:] {
-		if w := binary.LittleEndian.Uint64(text); (w|(w+word.EachByte))&word.HighBits != 0 {
-			return false
+// belowDelete returns how many bytes at the start are ASCII other than DEL.
+func belowDelete(text []byte) (n int) {
+	for ; len(text)-n >= 8; n += 8 {
+		if w := binary.LittleEndian.Uint64(text[n:]); (w|(w+word.EachByte))&word.HighBits != 0 {
+			break
 		}
 	}
-	return !slices.ContainsFunc(text, func(b byte) bool { return b >= unicode.MaxASCII })
+	for n < len(text) && text[n] < unicode.MaxASCII {
+		n++
+	}
+	return n
 }

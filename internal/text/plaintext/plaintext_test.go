@@ -21,13 +21,13 @@ func TestLine(t *testing.T) {
 	}
 	assert.NotEqual(t, Label("\n"), Label(`\n`))
 	var escaped strings.Builder
-	require.Value(io.WriteString(JSON(&escaped), "é\x7f\U000e0001\n"))(t)
-	assert.Equal(t, escaped.String(), `é\u007f\udb40\udc01`+"\n")
+	require.Value(io.WriteString(JSON(&escaped), "é\x7fa\xff\U000e0001\n"))(t)
+	assert.Equal(t, escaped.String(), `é\u007fa\ufffd\udb40\udc01`+"\n")
 	for at := range 20 {
 		for b := range 256 {
 			text := []byte(strings.Repeat("~", 20))
 			text[at] = byte(b)
-			assert.Equal(t, belowDelete(text), b < 0x7f, "byte %#x at %d", b, at)
+			assert.Equal(t, belowDelete(text), map[bool]int{true: 20, false: at}[b < 0x7f], "byte %#x at %d", b, at)
 		}
 	}
 }
