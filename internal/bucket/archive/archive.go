@@ -6,6 +6,7 @@ import (
 	"crypto/cipher"
 	"crypto/hkdf"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net/url"
 	"strings"
@@ -60,8 +61,17 @@ func Groups(ctx context.Context, c *config.Config) (groups []*Archive, err error
 	return groups, nil
 }
 
+// dirs is a command's first request. Silence then most likely means a wrong endpoint, which the user should learn soon.
 func (a *Archive) dirs(ctx context.Context, dir string) ([]string, error) {
-	return retried(ctx, func() ([]string, error) { return a.bucket.Dirs(ctx, dir) })
+	ctx, giveUp := context.WithCancel(ctx)
+	defer giveUp()
+	return retried(ctx, func() ([]string, error) {
+		names, err := a.bucket.Dirs(ctx, dir)
+		if errors.Is(err, context.DeadlineExceeded) {
+			giveUp()
+		}
+		return names, err
+	})
 }
 
 func openRoot(c *config.Config) (*Archive, error) {

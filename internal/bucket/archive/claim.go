@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/bucket"
 )
 
 // A refusal is why a store must not write to the bucket, with the ways out.
@@ -255,7 +256,7 @@ func (a *Archive) now(ctx context.Context) (time.Time, error) {
 	if err := a.putJSON(ctx, name, name); err != nil {
 		return time.Time{}, err
 	}
-	listed, err := a.bucket.List(ctx, probesDir, "")
+	listed, err := retried(ctx, func() ([]bucket.Object, error) { return a.bucket.List(ctx, probesDir, "") })
 	_ = a.bucket.Delete(ctx, name) // the writer reports a bucket that forbids this
 	for _, o := range listed {
 		if o.Name == name {

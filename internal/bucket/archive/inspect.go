@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/bucket"
 )
 
@@ -40,7 +39,7 @@ func (a *Archive) Summarize(ctx context.Context) (Summary, error) {
 
 func (c *catalog) summarize(ctx context.Context) (Summary, error) {
 	s := Summary{Cluster: c.Cluster, Broker: c.Broker}
-	l, _, err := c.choose(ctx, latest)
+	l, usable, err := c.choose(ctx, latest)
 	if err != nil {
 		return s, err
 	}
@@ -51,12 +50,11 @@ func (c *catalog) summarize(ctx context.Context) (Summary, error) {
 	s.ToMs = end.TimeMs
 	s.LogEnd = end.LogEnd
 	s.Closed = end.closed
-	times := collect.Map(c.snapshots, func(s snapshot) int64 { return s.timeMs })
-	slices.Sort(times)
-	for ; len(times) > 0; times = times[1:] { // an unfinished cleaning leaves snapshots to which no link leads
-		s.FromMs, s.Snapshots = times[0], len(times)
-		if _, _, err = c.choose(ctx, s.FromMs); !errors.Is(err, ErrNoState) {
-			break
+	fromMs, err := c.earliest(ctx)
+	s.FromMs = min(fromMs, usable[0].timeMs)
+	for _, kept := range c.snapshots {
+		if kept.timeMs >= s.FromMs {
+			s.Snapshots++
 		}
 	}
 	return s, cmp.Or(end.damage, err)

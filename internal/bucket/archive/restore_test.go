@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/bucket"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
@@ -298,6 +299,22 @@ func FuzzSegment(f *testing.F) {
 		n, _ := recordsUntil(s.log, latest)
 		assert.AtMost(t, n, len(s.log))
 	})
+}
+
+type silentBucket struct {
+	bucket.Bucket
+	asked int
+}
+
+func (b *silentBucket) Dirs(context.Context, string) ([]string, error) {
+	b.asked++
+	return nil, context.DeadlineExceeded
+}
+
+func TestDirs_WaitOnlyOnceForASilentBucket(t *testing.T) {
+	b := new(silentBucket)
+	_, err := (&Archive{bucket: b}).dirs(t.Context(), "")
+	assert.True(t, err == context.DeadlineExceeded && b.asked == 1, "%v after %d requests", err, b.asked)
 }
 
 func TestCheck_RepeatsAListThatFails(t *testing.T) {

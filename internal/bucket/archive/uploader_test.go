@@ -299,7 +299,11 @@ func TestCleaning_ThatFailsHalfwayListsNoLostTime(t *testing.T) {
 		s.promoteCopy(0).sync() // which lacks the message, so no later link leads to the first snapshot
 		l.refuse("DELETE", snapshotsDir)
 		l.passHours(6)
-		l.restored(require.Value(l.archive.Summarize(context.Background()))(l).FromMs)
+		ctx := context.Background()
+		fromMs := require.Value(l.archive.Summarize(ctx))(l).FromMs
+		l.restored(fromMs)
+		_, _, err := require.Value(l.archive.catalog(ctx))(l).choose(ctx, 1)
+		assert.ErrorContains(l, err, "the earliest is that of "+timeText(fromMs))
 	})
 }
 
