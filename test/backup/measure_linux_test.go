@@ -5,6 +5,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"math/rand/v2"
 	"os"
 	"os/exec"
@@ -169,6 +170,27 @@ func TestMeasure_Snapshots(t *testing.T) {
 	}
 }
 
+func TestMeasure_Export(t *testing.T) {
+	needMeasure(t)
+	url := "file://" + t.TempDir()
+	s := peer.StartKind(t, peer.Ours, map[string]string{"backupTo": url})
+	wire.Dial(t, s.BrokerAddr).MustCreateTopic(t, topic, 1)
+	sendMany(t, s, 1_000_000, func(n int) wire.Send {
+		m := message(n)
+		m.Body = append(m.Body, strings.Repeat("订单未支付", n%3)...)
+		m.Properties = wire.Properties("UNIQ_KEY", fmt.Sprintf("%032X", n), "TAGS", "paid", "KEYS", fmt.Sprint("order-", n))
+		return m
+	})
+	s.Stop()
+	logEnd := require.JSON[struct{ Brokers []struct{ LogEnd float64 } }](t, peer.MustRun(t, "restore", url, "--list", "--json")).Brokers[0].LogEnd
+	for range 5 {
+		export, began := exec.Command(require.Value(peer.Binary())(t), "export", topic, "--from", url), time.Now()
+		require.NoError(t, export.Run())
+		t.Logf("%.0f MB at %.0f MB/s in %d MiB",
+			logEnd/1e6, logEnd/1e6/time.Since(began).Seconds(), export.ProcessState.SysUsage().(*syscall.Rusage).Maxrss>>10)
+	}
+}
+
 func snapshots(t *testing.T, keys map[string]string) int {
 	return require.JSON[struct{ Brokers []struct{ Snapshots int } }](t, peer.MustRun(t, restoreArgs(keys, "--list")...)).Brokers[0].Snapshots
 }
@@ -178,10 +200,30 @@ func uploaded(t *testing.T, s *peer.Target) float64 {
 	return bytes
 }
 
+// startApart runs the S3 server and its proxy in a copy of the test that gets only idle CPU time, as a stand-in for another machine.
+func startApart(t *testing.T) (*s3lab.Server, *os.Process) {
+	if os.Getenv("WHEELMQ_TEST_BUCKET") != "" {
+		server := s3lab.Start(t)
+		server.Inject(s3lab.Fault{Delay: bucketTime})
+		fmt.Println(server.Endpoint)
+		require.Value(io.Copy(io.Discard, os.Stdin))(t)
+		t.SkipNow()
+	}
+	apart := exec.Command("chrt", "-i", "0", "env", "WHEELMQ_TEST_BUCKET=1", os.Args[0], "-measure", "-test.run", t.Name())
+	input, output := require.Value(apart.StdinPipe())(t), require.Value(apart.StdoutPipe())(t)
+	require.NoError(t, apart.Start())
+	t.Cleanup(func() {
+		assert.NoError(t, errors.Join(apart.Process.Signal(syscall.SIGCONT), input.Close(), apart.Wait()))
+	})
+	server := &s3lab.Server{Proxy: new(s3lab.Proxy)}
+	require.Value(fmt.Fscanln(output, &server.Endpoint))(t)
+	return server, apart.Process
+}
+
 func TestMeasure_Costs(t *testing.T) {
 	needMeasure(t)
-	s, server := startLarge(t, map[string]string{}), s3lab.Start(t)
-	server.Inject(s3lab.Fault{Delay: bucketTime})
+	server, proxy := startApart(t)
+	s := startLarge(t, map[string]string{})
 	restart := func(keys map[string]string) {
 		for key, value := range keys {
 			s.Set(key, value)
@@ -189,16 +231,16 @@ func TestMeasure_Costs(t *testing.T) {
 		s.Restart()
 		time.Sleep(2 * time.Second)
 	}
-	for round := range 3 {
+	for round := range 5 {
 		restart(map[string]string{"backupTo": ""})
 		t.Log("no backup:", costs(t, s))
 		restart(server.Keys(fmt.Sprint("costs-", round)))
 		t.Log("snapshot: ", costs(t, s), "uploaded MB:", int(uploaded(t, s)/1e6))
 		awaitAge(t, s, time.Now())
 		t.Log("steady:   ", costs(t, s))
-		outage := server.Inject(s3lab.Fault{Hang: true})
+		require.NoError(t, proxy.Signal(syscall.SIGSTOP))
 		t.Log("outage:   ", costs(t, s))
-		outage.Remove()
+		require.NoError(t, proxy.Signal(syscall.SIGCONT))
 	}
 }
 
