@@ -192,10 +192,14 @@ func (p *manual) follow(master *peer, group []peer, earlier *finalOffset) error 
 func (p *manual) lead(ctx context.Context, own *Status, group []peer) error {
 	// Only now is it clear that this is not a copy of a slave's store beside a running master.
 	edited := p.m.saved.edited
-	if edited {
-		if _, err := p.m.opts.FS.ReadFile(identityFile); err == nil && p.m.saved.Standby {
-			p.m.saved.LeftControllers = true // or undoing the edit would let the first site cut this log
+	if edited && p.m.saved.Standby {
+		has, err := p.m.hasIdentity()
+		if err != nil {
+			return err
 		}
+		p.m.saved.LeftControllers = p.m.saved.LeftControllers || has // or undoing the edit would let the first site cut this log
+	}
+	if edited {
 		if err := p.save(0, p.m.saved.Epoch+1, p.m.nextGeneration(nil, false)); err != nil {
 			return err
 		}

@@ -72,7 +72,7 @@ func (m *Member) load() (err error) {
 	if !m.saved.LeftControllers {
 		return nil
 	}
-	if _, err := m.opts.FS.ReadFile(identityFile); !errors.Is(err, fs.ErrNotExist) {
+	if has, err := m.hasIdentity(); has || err != nil {
 		return err
 	}
 	m.saved.LeftControllers = false
@@ -80,6 +80,15 @@ func (m *Member) load() (err error) {
 		m.saved.BrokerID = m.saved.ConfiguredID // so that an edit promotes the standby as it did before the change of site
 	}
 	return m.write(m.saved) // before the controller gives it a new identityFile
+}
+
+// hasIdentity reports whether the store has identityFile. An unreadable one is an error, not a missing one.
+func (m *Member) hasIdentity() (bool, error) {
+	_, err := m.opts.FS.ReadFile(identityFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return false, fmt.Errorf("replica: read %s: %w", identityFile, err)
+	}
+	return err == nil, nil
 }
 
 // peersWith returns the saved peers, updated from a survey.

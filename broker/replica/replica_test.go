@@ -1,10 +1,12 @@
 package replica
 
 import (
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -73,6 +75,22 @@ func TestLoadRole(t *testing.T) {
 	for _, damaged := range []string{"", slave[:20], `{"brokerId":-1}`} {
 		assert.ErrorContains(t, rig.Err(loadRole(treeWith(t, roleFile, damaged), 0)), roleFile, "%q: error", damaged)
 	}
+}
+
+func TestLoad_AnEditPromotesAStandbyThatHasRejoined(t *testing.T) {
+	m := &Member{opts: Options{FS: treeWith(t, roleFile, `{"brokerId":1,"standby":true,"leftControllers":true}`), Config: &config.Config{}}}
+	m.now.Store(&view{replaced: make(chan struct{})})
+	for _, m.opts.Config.EnableControllerMode = range []bool{true, false} {
+		require.NoError(t, m.load())
+	}
+	assert.True(t, m.saved.edited && m.saved.BrokerID == 0, "%+v", m.saved)
+}
+
+func TestLead_AnUnreadableIdentityStopsAPromotionByEdit(t *testing.T) {
+	m := &Member{opts: Options{FS: region.OS{Root: t.TempDir()}, Config: &config.Config{}}, saved: savedRole{Standby: true, edited: true}}
+	m.now.Store(&view{replaced: make(chan struct{})})
+	require.NoError(t, m.opts.FS.WriteFile(identityFile+"/file", nil))
+	assert.ErrorIs(t, newManual(m).lead(t.Context(), &Status{Role: Master}, nil), syscall.EISDIR)
 }
 
 func TestIdentity_Read(t *testing.T) {
