@@ -13,6 +13,7 @@ import (
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/convert"
@@ -174,7 +175,7 @@ func worthAnotherBroker(err error) bool {
 		return failed.Op == "dial"
 	}
 	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.SystemError {
-		return strings.HasPrefix(refusal.Remark, "in-sync replicas not enough") // other failures with this code may have stored it
+		return strings.HasPrefix(refusal.Remark, quorum.TooFew) // other failures with this code may have stored it
 	}
 	return errors.Is(err, backend.ErrNoMaster) || backend.HasCode(err, remoting.ServiceNotAvailable)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/failover/quorum"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
@@ -156,7 +157,7 @@ func Refusal(res store.PutResult) error {
 		}
 		return errNotAvailable
 	case store.NotEnoughReplicas:
-		return remoting.Errorf(remoting.SystemError, "in-sync replicas not enough: %s", res.Reason)
+		return remoting.Errorf(remoting.SystemError, "%s: %s", quorum.TooFew, res.Reason)
 	case store.TopicLeaving:
 		return errLeaving
 	case store.PageCacheBusy:

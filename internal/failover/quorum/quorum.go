@@ -10,6 +10,9 @@ import (
 // NoOffset is the log offset of a slave that has acknowledged nothing.
 const NoOffset = -1
 
+// TooFew begins the remark of a send that a master has refused, and not stored, for lack of slaves.
+const TooFew = "in-sync replicas not enough"
+
 // Rules are the settings of a master that concern its slaves.
 type Rules struct {
 	Copies    int  // how many slaves must have a record
