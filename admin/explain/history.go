@@ -58,8 +58,8 @@ func (h *history) hasOnlyAHandOver() bool {
 	if h.visible == nil || len(h.retries)+len(h.dead)+len(h.failed) > 0 {
 		return false
 	}
-	source := strings.Fields(h.visible.Properties[lane.PropertyLeft])
-	return h.visible.Properties[message.PropertyFor] != "" && len(source) > 1 && source[1] == h.visible.Topic
+	source, ok := lane.ParseSource([]byte(h.visible.Properties[lane.PropertyLeft]))
+	return h.visible.Properties[message.PropertyFor] != "" && ok && string(source.Topic) == h.visible.Topic
 }
 
 // historyOf classifies records, which must be in store order.

@@ -1,7 +1,9 @@
 package lane
 
 import (
+	"bytes"
 	"fmt"
+	"strconv"
 
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
@@ -111,3 +113,29 @@ func (s *Status) Warning() string {
 
 // PropertyLeft names the original of a hand-over's copy: group, topic, queue and log offset, with spaces between them.
 const PropertyLeft = "__WMQ_LEFT"
+
+// A Source is a value of PropertyLeft.
+type Source struct {
+	Group, Topic []byte
+	QueueID      int32
+	At           int64
+}
+
+// FormatSource returns a value of PropertyLeft.
+func FormatSource(group, topic string, queueID int32, at int64) string {
+	return fmt.Sprintf("%s %s %d %d", group, topic, queueID, at)
+}
+
+// ParseSource allocates nothing for a valid value. The result aliases value.
+func ParseSource(value []byte) (src Source, ok bool) {
+	space := []byte(" ")
+	src.Group, value, _ = bytes.Cut(value, space)
+	src.Topic, value, _ = bytes.Cut(value, space)
+	queue, at, _ := bytes.Cut(value, space)
+	id, err := strconv.ParseInt(string(queue), 10, 32)
+	if err == nil {
+		src.QueueID = int32(id)
+		src.At, err = strconv.ParseInt(string(at), 10, 64)
+	}
+	return src, err == nil
+}

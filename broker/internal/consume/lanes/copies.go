@@ -2,7 +2,6 @@ package lanes
 
 import (
 	"bytes"
-	"strconv"
 
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/message"
@@ -15,37 +14,16 @@ func (s *Service) outlivesSource(v *message.View) bool {
 		return false
 	}
 	from, _ := message.PropertyGet(v.Properties, lane.PropertyLeft)
-	src, ok := parseSource(from)
-	if !ok || !bytes.Equal(src.topic, v.Topic) {
+	src, ok := lane.ParseSource(from)
+	if !ok || !bytes.Equal(src.Topic, v.Topic) {
 		return false // the copy of a retry may outlive the retry
 	}
 	if s.standby.Load() {
 		// The master may still have what a slave's own retention has deleted.
 		rule, _ := s.opts.Store.RuleOf(string(v.Topic))
-		return src.at < rule.Told
+		return src.At < rule.Told
 	}
-	return s.opts.Store.Hidden(v.Topic, src.at)
-}
-
-// A source is a value of lane.PropertyLeft.
-type source struct {
-	group, topic []byte
-	queueID      int32
-	at           int64
-}
-
-// parseSource allocates nothing for a valid value. The result aliases value.
-func parseSource(value []byte) (src source, ok bool) {
-	space := []byte(" ")
-	src.group, value, _ = bytes.Cut(value, space)
-	src.topic, value, _ = bytes.Cut(value, space)
-	queue, at, _ := bytes.Cut(value, space)
-	id, err := strconv.ParseInt(string(queue), 10, 32)
-	if err == nil {
-		src.queueID = int32(id)
-		src.at, err = strconv.ParseInt(string(at), 10, 64)
-	}
-	return src, err == nil
+	return s.opts.Store.Hidden(v.Topic, src.At)
 }
 
 // Copies counts the records below a queue offset that hand-overs have added. It may wait for the disk, and stops at a

@@ -184,7 +184,7 @@ func (m *move) copy(sp *span, k queueKey, v *message.View) error {
 
 // source returns the value of lane.PropertyLeft for a copy of v.
 func (m *move) source(k queueKey, v *message.View) string {
-	return fmt.Sprintf("%s %s %d %d", m.group.name, k.Topic, k.ID, v.CommitLogOffset)
+	return lane.FormatSource(m.group.name, k.Topic, k.ID, v.CommitLogOffset)
 }
 
 // announce writes, before the first copy, that copies follow.
@@ -283,15 +283,15 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 
 // account records the progress that a copy's lane.PropertyLeft shows, and reports whether the copy is of this lane.
 func (r *row) account(value []byte) bool {
-	src, ok := parseSource(value)
-	if !ok || string(src.group) != r.Group {
+	src, ok := lane.ParseSource(value)
+	if !ok || string(src.Group) != r.Group {
 		return false
 	}
-	k := queueKey{string(src.topic), src.queueID}
+	k := queueKey{string(src.Topic), src.QueueID}
 	for i := range r.Spans {
 		sp := &r.Spans[i]
-		if from, to := sp.bounds(k.Topic); src.at >= from && src.at < to && !sp.Done {
-			sp.begin(k).passed(src.at)
+		if from, to := sp.bounds(k.Topic); src.At >= from && src.At < to && !sp.Done {
+			sp.begin(k).passed(src.At)
 			return true
 		}
 	}
