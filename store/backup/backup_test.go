@@ -91,8 +91,8 @@ func TestSnapshot_IgnoresLaterChanges(t *testing.T) {
 		l.check(
 			l.Remove(firstLog), l.Remove("consumequeue/T"), l.WriteFile("consumequeue/T/0/0", []byte("again")),
 			l.WriteFile("checkpoint", []byte("new")), l.FS.WriteFile("config/topics.json", []byte("[]")),
-			os.WriteFile(filepath.Join(l.root, secondLog), []byte("ijklmnop"), fileMode),
-			os.WriteFile(filepath.Join(l.root, "pop/1"), []byte("pq"), fileMode),
+			os.WriteFile(filepath.Join(l.root, secondLog), []byte("ijklmnop"), 0o600),
+			os.WriteFile(filepath.Join(l.root, "pop/1"), []byte("pq"), 0o600),
 		)
 	})))
 	l.wantOriginal()
@@ -122,6 +122,10 @@ func TestReceive_FailureKeepsThePreviousBackup(t *testing.T) {
 	l.epoch++
 	l.fails(l.receive(l.stream(nothing)), "another store")
 	l.epoch--
+	short := l.stream(func() { l.check(os.Truncate(filepath.Join(l.root, secondLog), 2)) })
+	assert.True(t, bytes.HasSuffix(short, []byte("\nij")), "a line follows a cut file: %s", short)
+	l.fails(l.receive(short), "EOF")
+	l.check(l.WriteFile(secondLog, []byte(original[secondLog])))
 	l.fails(l.receive(l.stream(func() { l.check(l.Close()) })), "stopped")
 	l.check(l.dir.load())
 	l.wantOriginal()
@@ -143,7 +147,7 @@ func TestRestore_Refusals(t *testing.T) {
 	_, err = Create(l.root)
 	l.fails(err, "holds other files")
 	l.fails(l.dir.Restore(l.root), "holds other files")
-	l.check(os.WriteFile(l.dir.content(l.dir.manifest.Files[1].SHA256), []byte("abcdefgX"), fileMode))
+	l.check(os.WriteFile(l.dir.content(l.dir.manifest.Files[1].SHA256), []byte("abcdefgX"), 0o600))
 	to := t.TempDir()
 	l.fails(l.dir.Verify(), "damaged")
 	l.fails(l.dir.Restore(to), firstLog)

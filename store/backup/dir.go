@@ -2,7 +2,6 @@ package backup
 
 import (
 	"bufio"
-	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -19,6 +18,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -30,9 +30,6 @@ const (
 	contentDir   = "files"
 	incomingFile = "incoming" // in contentDir
 )
-
-// A store contains passwords.
-const dirMode, fileMode = 0o700, 0o600
 
 type manifest struct {
 	Summary
@@ -74,7 +71,7 @@ func Open(path string) (*Dir, error) {
 }
 
 func open(path string, flag, how int) (*Dir, error) {
-	lock, err := os.OpenFile(filepath.Join(path, lockFile), flag, fileMode)
+	lock, err := os.OpenFile(filepath.Join(path, lockFile), flag, sparse.FileMode)
 	if err != nil {
 		return nil, err
 	}
@@ -160,7 +157,7 @@ func (d *Dir) known() map[string]file {
 
 // Receive replaces the backup with the output of Snapshot.Send. It returns the number of bytes it had to copy.
 func (d *Dir) Receive(stream io.Reader) (copied int64, err error) {
-	r := bufio.NewReaderSize(stream, chunkSize)
+	r := bufio.NewReaderSize(stream, sparse.ChunkSize)
 	var next manifest
 	if err := readLine(r, &next.Summary); err != nil {
 		return 0, err
@@ -168,7 +165,7 @@ func (d *Dir) Receive(stream io.Reader) (copied int64, err error) {
 	if d.manifest.Files != nil && d.manifest.Epoch != next.Epoch {
 		return 0, fmt.Errorf("%s holds the backup of another store: name a new directory", d.path)
 	}
-	if err := errors.Join(next.check(), MakeDir(d.content(""))); err != nil {
+	if err := errors.Join(next.check(), sparse.MakeDir(d.content(""))); err != nil {
 		return 0, err
 	}
 	if copied, err = d.receiveFiles(r, &next); err != nil {
@@ -270,44 +267,10 @@ func (d *Dir) prune() error {
 
 // writeSparse writes length bytes of r to a file of the given size and returns their SHA-256. Zeros become holes.
 func writeSparse(path string, r io.Reader, length, size int64) (sum string, err error) {
-	if err := MakeSparse(path, size); err != nil {
+	if err := sparse.Make(path, size); err != nil {
 		return "", err
 	}
 	hash := sha256.New()
-	err = FillSparse(path, io.TeeReader(r, hash), 0, length)
+	err = sparse.Fill(path, io.TeeReader(r, hash), 0, length)
 	return hex.EncodeToString(hash.Sum(nil)), err
-}
-
-// MakeDir creates a directory of a store, with its parents.
-func MakeDir(path string) error { return os.MkdirAll(path, dirMode) }
-
-// MakeSparse creates a file of a store as one hole.
-func MakeSparse(path string, size int64) error {
-	if err := MakeDir(filepath.Dir(path)); err != nil {
-		return err
-	}
-	return errors.Join(os.WriteFile(path, nil, fileMode), os.Truncate(path, size))
-}
-
-// FillSparse writes length bytes of r into a file of MakeSparse, from an offset on. Zeros stay holes.
-func FillSparse(path string, r io.Reader, offset, length int64) (err error) {
-	out, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, out.Close()) }()
-	buffer := make([]byte, min(chunkSize, max(length, 0)))
-	for at := int64(0); at < length; at += chunkSize {
-		chunk := buffer[:min(chunkSize, length-at)]
-		if _, err := io.ReadFull(r, chunk); err != nil {
-			return err
-		}
-		if bytes.Equal(chunk, zeros[:len(chunk)]) {
-			continue
-		}
-		if _, err := out.WriteAt(chunk, offset+at); err != nil {
-			return err
-		}
-	}
-	return nil
 }

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -96,7 +97,7 @@ func (d *Dir) read(f file, consume func(io.Reader) (string, error)) error {
 
 // MakeEmpty creates a directory or checks that it holds only empty directories, such as a volume for the log.
 func MakeEmpty(dir string) error {
-	if err := MakeDir(dir); err != nil {
+	if err := sparse.MakeDir(dir); err != nil {
 		return err
 	}
 	entries, err := stray.ReadDir(dir)

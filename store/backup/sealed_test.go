@@ -60,8 +60,8 @@ func TestEach_GivesNoVersionToTheLastLogFile(t *testing.T) {
 
 func TestVersions_OfVeryManyFiles_FitARequest(t *testing.T) {
 	l := newLab(t)
-	l.check(os.MkdirAll(l.dir.content(""), dirMode),
-		os.WriteFile(l.dir.content("short"), []byte("a"), fileMode), os.WriteFile(l.dir.content("long"), []byte("ab"), fileMode))
+	l.check(os.MkdirAll(l.dir.content(""), 0o700),
+		os.WriteFile(l.dir.content("short"), []byte("a"), 0o600), os.WriteFile(l.dir.content("long"), []byte("ab"), 0o600))
 	l.dir.manifest.Files = append(lists.Of(maxVersions+10, func(i int) file {
 		return file{Version: fmt.Sprintf("%070d", i), Length: 1, SHA256: "short"}
 	}), file{Version: "longest", Length: 2, SHA256: "long"})

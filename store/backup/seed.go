@@ -16,6 +16,7 @@ import (
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -67,7 +68,7 @@ func StageSeed(root string, selection Selection, stream io.Reader, progress func
 	if err := DiscardSeed(root); err != nil {
 		return err
 	}
-	err := stage(root, selection, bufio.NewReaderSize(stream, chunkSize), progress)
+	err := stage(root, selection, bufio.NewReaderSize(stream, sparse.ChunkSize), progress)
 	if err != nil {
 		return errors.Join(err, DiscardSeed(root))
 	}
@@ -184,7 +185,7 @@ func clearForSeed(root string, rename func(from, to string) error) error {
 
 // move renames a file, or copies it to another file system.
 func move(f *liveFile, to string, rename func(from, to string) error) error {
-	if err := MakeDir(filepath.Dir(to)); err != nil {
+	if err := sparse.MakeDir(filepath.Dir(to)); err != nil {
 		return err
 	}
 	if err := rename(f.path, to); !errors.Is(err, syscall.EXDEV) {

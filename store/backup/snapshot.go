@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -186,11 +187,6 @@ func release(files ...*liveFile) {
 	}
 }
 
-// chunkSize is the unit in which zeros are skipped.
-const chunkSize = 64 << 10
-
-var zeros [chunkSize]byte
-
 // measure opens the file and, unless Length is fixed already, sets it to the end of the last byte that is not zero.
 func (f *liveFile) measure() error {
 	f.retain()
@@ -202,14 +198,14 @@ func (f *liveFile) measure() error {
 		return err
 	}
 	f.Size = info.Size()
-	chunk := make([]byte, min(chunkSize, f.Size))
+	chunk := make([]byte, min(sparse.ChunkSize, f.Size))
 	for f.Length = f.Size; f.Length > 0; {
-		chunk = chunk[:min(chunkSize, f.Length)]
+		chunk = chunk[:min(sparse.ChunkSize, f.Length)]
 		f.Length -= int64(len(chunk))
 		if _, err := f.handle.ReadAt(chunk, f.Length); err != nil {
 			return err
 		}
-		if !bytes.Equal(chunk, zeros[:len(chunk)]) {
+		if !sparse.IsHole(chunk) {
 			f.Length += int64(len(bytes.TrimRight(chunk, "\x00")))
 			break
 		}

@@ -10,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/bucket"
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
 
@@ -99,7 +100,7 @@ func (m *manifest) placements() map[string][]placed {
 // create makes the files of a snapshot, filled with zeros.
 func (m *manifest) create(root string) error {
 	for _, f := range m.Files {
-		if err := backup.MakeSparse(filepath.Join(root, f.Name), f.Size); err != nil {
+		if err := sparse.Make(filepath.Join(root, f.Name), f.Size); err != nil {
 			return err
 		}
 	}
@@ -116,7 +117,7 @@ func fill(root string, extents []placed, content io.Reader) error {
 		if _, err := io.CopyN(io.Discard, content, e.At-at); err != nil {
 			return err
 		}
-		if err := backup.FillSparse(filepath.Join(root, e.file), content, e.offset, e.Length); err != nil {
+		if err := sparse.Fill(filepath.Join(root, e.file), content, e.offset, e.Length); err != nil {
 			return err
 		}
 		at = e.At + e.Length

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
-	"github.com/wheelmq/wheelmq/store/backup"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -148,7 +148,7 @@ func isEmpty(dir string) bool {
 
 // restoreUntilSilence restores while it waits, and finishes the store only when the last writer can add nothing.
 func (s *Start) restoreUntilSilence(parent context.Context) error {
-	if err := backup.MakeDir(s.Dir); err != nil {
+	if err := sparse.MakeDir(s.Dir); err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(parent)
