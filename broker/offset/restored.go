@@ -8,6 +8,9 @@ import (
 // restoredMs is how long a table distrusts its clients' offsets after a restore. Running clients return much sooner.
 const restoredMs = 3_600_000
 
+// maxGiven bounds the remembered readers, which grow with every connection and light queue.
+const maxGiven = 1 << 20
+
 // Restored describes a store that has lost the end of its log, which running clients may have read.
 type Restored struct {
 	// End returns the end that a queue had when the store was restored.
@@ -51,6 +54,9 @@ func (t *Table) Give(r Reader, offset int64) {
 	if g := t.given.Load(); g != nil && offset > 0 {
 		g.mu.Lock()
 		defer g.mu.Unlock()
+		if len(g.offsets) >= maxGiven {
+			clear(g.offsets) // a forgotten reader is moved back: it may get messages again, but skips none
+		}
 		for _, to := range [...]Reader{r, {0, r.Group, r.Topic, r.QueueID}} {
 			g.offsets[to] = max(g.offsets[to], offset)
 		}

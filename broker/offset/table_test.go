@@ -54,6 +54,19 @@ func TestPulledIsNotACommit(t *testing.T) {
 	assert.Len(t, table.Groups("T"), 0, "groups")
 }
 
+func TestGive_ForgetsTheReadersWhenThereAreTooMany(t *testing.T) {
+	wire, restored := clock.NewVirtual(0), &offset.Restored{End: func([]byte, int32) int64 { return 1 }}
+	table := rig.Made(offset.New(offset.Options{
+		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()), Restored: restored,
+	}))
+	const last = 1 << 20
+	for id := range int32(last + 1) {
+		table.Give(offset.Reader{QueueID: id}, 5)
+	}
+	assert.Equal(t, table.LowerCommit(0, nil, nil, 0, 5), 1, "the first reader")
+	assert.Equal(t, table.LowerCommit(0, nil, nil, last, 5), 5, "the last reader")
+}
+
 func TestNamesAndDeletes(t *testing.T) {
 	t.Parallel()
 	table := open(t, t.TempDir(), clock.NewVirtual(0))
