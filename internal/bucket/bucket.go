@@ -33,7 +33,7 @@ type Bucket interface {
 	// Get wraps fs.ErrNotExist only if the object is missing, never for a missing bucket, an unmounted root or a denial.
 	Get(ctx context.Context, name string) ([]byte, error)
 	// List returns the objects at any depth below dir whose names are above after, sorted by name. Those names and
-	// after are whole: they begin with dir.
+	// after are whole: they begin with dir. With after, dir must have no folders, which SeaweedFS orders in its own way.
 	List(ctx context.Context, dir, after string) ([]Object, error)
 	// Dirs returns the sorted base names of the folders directly below dir. An emptied folder may stay for a while.
 	Dirs(ctx context.Context, dir string) ([]string, error)

@@ -47,8 +47,6 @@ const attempts = 2
 // hostStyle matches the endpoints of Alibaba's OSS and Tencent's COS, and their region. Both refuse a bucket in the path.
 var hostStyle = regexp.MustCompile(`^(?:s3\.)?(?:oss-|cos\.|cos-internal\.)([a-z0-9-]+?)(?:-internal)?\.(?:aliyuncs\.com|myqcloud\.com|tencentcos\.cn)$`)
 
-var leadingWord = regexp.MustCompile(`^\w*`)
-
 // driver holds four methods and not their client, all of whose methods the linker would keep, because templates use reflection.
 type driver struct {
 	put    func(context.Context, string, string, io.Reader, int64, string, string, minio.PutObjectOptions) (minio.UploadInfo, error)
@@ -136,12 +134,8 @@ func (d *driver) Get(ctx context.Context, name string, read func(io.Reader, int6
 
 func (d *driver) List(ctx context.Context, dir, after string, deep bool, found func(bucket.Object)) error {
 	options := minio.ListObjectsOptions{Prefix: d.prefix + dir, Recursive: deep, FetchOwner: new(false)}
-	// SeaweedFS compares each part of a name by itself, and so omits a/b after a.b or after a. A marker that ends before the
-	// last of the leading letters and digits is safe everywhere. The caller drops what comes too early.
-	if rest, inside := strings.CutPrefix(after, dir); inside {
-		if head := leadingWord.FindString(rest); len(head) > 1 {
-			options.StartAfter = options.Prefix + head[:len(head)-1]
-		}
+	if strings.HasPrefix(after, dir) && after != dir {
+		options.StartAfter = d.prefix + after
 	}
 	for o := range d.list(ctx, d.bucket, options) {
 		if o.Err != nil {

@@ -80,6 +80,16 @@ func TestRequests_GoWhereTheEndpointWants(t *testing.T) {
 	}
 }
 
+func TestList_LetsTheServerSkipTheEarlierNames(t *testing.T) {
+	const after = "segments/0000000000-0000000001-0123456789abcdef~"
+	b := require.Value(openOn(t, func(w http.ResponseWriter, r *http.Request) error {
+		assert.Equal(t, r.URL.Query().Get("start-after"), "mq/"+after)
+		fmt.Fprint(w, "<ListBucketResult/>")
+		return nil
+	}, keyed))(t)
+	require.Value(b.List(t.Context(), "segments/", after))(t)
+}
+
 func TestCredentials_ComeFromTheCloudOnlyWithARole(t *testing.T) {
 	const cloud = "AWS_CONTAINER_CREDENTIALS_FULL_URI=http://127.0.0.1/role"
 	variables := []string{cloud, "AWS_ACCESS_KEY_ID=variable\n", "AWS_SECRET_ACCESS_KEY=secret\n", "AWS_SESSION_TOKEN=token"}

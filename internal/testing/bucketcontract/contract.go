@@ -74,18 +74,19 @@ func missing(t *testing.T, b bucket.Bucket) {
 
 // lists has names around the slash, where the order of a tree is not that of the names.
 func lists(t *testing.T, b bucket.Bucket) {
-	all := []string{"a-1/x", "a.b", "a/1", "a/10", "a/2", "a/b-c", "a/b/c/d", "a/b/e", "a/b0", "a0", "ab/x", "abc-1", "abc/x", "abcd", "b"}
+	all := []string{"a-1/x", "a.b", "a/1", "a/10", "a/2", "a/b-c", "a/b/c/d", "a/b/e", "a/b0", "a0", "ab/x", "abc-1", "abc/x", "abcd", "b",
+		"s/0-1_09", "s/0-1_10", "s/0-2_00"}
 	for _, name := range slices.Backward(all) {
 		require.NoError(t, b.Put(t.Context(), name, []byte(name)))
 	}
-	for _, dir := range []string{"", "a/", "a/b/"} {
-		for _, after := range append([]string{"", "0", "a", "a/", "a/11", "a/b", "a/b/", "a/b/c", "abc", "z"}, all...) {
+	for dir, afters := range map[string][]string{"": nil, "a/": nil, "a/b/": nil, "s/": append([]string{"s/", "s/0-1", "s/0-1~", "s/0-2~", "z"}, all...)} {
+		for _, after := range append(afters, "") {
 			want := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return name <= after || !strings.HasPrefix(name, dir) })
 			assert.EqualSlices(t, listed(t, b, dir, after), want, "below %q after %q", dir, after)
 		}
 	}
-	assert.EqualSlices(t, listed(t, bucket.Below(b, "a/"), "b/", "b/c/d"), []string{"b/e"})
-	assert.EqualSlices(t, require.Value(b.Dirs(t.Context(), ""))(t), []string{"a", "a-1", "ab", "abc"})
+	assert.EqualSlices(t, listed(t, bucket.Below(b, "s/"), "", "0-1_10"), []string{"0-2_00"})
+	assert.EqualSlices(t, require.Value(b.Dirs(t.Context(), ""))(t), []string{"a", "a-1", "ab", "abc", "s"})
 	assert.EqualSlices(t, require.Value(b.Dirs(t.Context(), "a/"))(t), []string{"b"})
 }
 
