@@ -109,7 +109,7 @@ func (y *replay) mark() (*restored, error) {
 	lineage := y.link.lineage()
 	before := lineage[:len(lineage)-len(from(lineage, last.Writer))]
 	at, err := positionIn(s, last.LogEnd)
-	return &restored{StoreEpoch: s.Epoch(), Before: append(before, last), Position: at}, err
+	return &restored{StoreEpoch: s.Epoch(), Before: append(before, last), Position: at, Latest: y.AtMs == latest}, err
 }
 
 // refresh is catchUp with the bucket's last link.

@@ -243,6 +243,21 @@ func TestStart_OfARestoredStoreOutlastsAnOutage(t *testing.T) {
 	})
 }
 
+func TestStart_ThatHasFailedGivesNoRightOverTheWriter(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		next := l.restored(0)
+		for range 2 { // each start fails at a port
+			require.NoError(l, errors.Join(next.prepare(false), Admit(next.dir)))
+		}
+		require.NoError(l, s.start())
+		s.seconds(2)
+		assert.ErrorIs(l, next.prepare(false), errBeside)
+		s.stop()
+		assert.ErrorContains(l, next.prepare(false), "has gained messages")
+	})
+}
+
 func TestStart_DoesNotRestoreOverASlave(t *testing.T) {
 	t.Parallel()
 	inLab(t, 1, func(l *lab) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -28,6 +29,8 @@ type Start struct {
 	Raise func(generation int64) error
 	// Step receives what the start waits for.
 	Step func(string)
+
+	announce sync.Once
 }
 
 // Prepare returns when the store may be opened. It waits for a bucket that is away, because only the bucket knows whether
@@ -72,10 +75,13 @@ func (s *Start) prepare(ctx context.Context) error {
 		return nil
 	case unfinished && !s.Restores && own.Restored == nil:
 		return nil // Admit refuses it; a store that was finished once goes on below
-	case !empty && !unfinished && (own.Restored == nil || own.Restored.Raised):
+	case !empty && !unfinished && own.Restored == nil:
 		return nil
+	case !empty && !unfinished && own.Restored.Raised && (own.Owner != "" || s.Elected):
+		return nil // without an owner it has never led, so the last writer may have returned
 	}
 	s.Step("reading the backup")
+	s.announce.Do(func() { s.Log.Info("an empty or restored store reads its backup first") })
 	c, err := s.Archive.catalog(ctx)
 	if err != nil {
 		return err
@@ -100,6 +106,9 @@ func (s *Start) prepare(ctx context.Context) error {
 		err = s.restoreUntilSilence(ctx)
 	default:
 		err = s.awaitSilence(ctx)
+		if err == nil && own.Restored.Latest && !s.Elected {
+			err = s.checkCurrent(ctx, own.Restored)
+		}
 	}
 	if errors.Is(err, errBeside) && s.Elected && !unfinished {
 		return s.forgetRestore(own)
@@ -107,6 +116,18 @@ func (s *Start) prepare(ctx context.Context) error {
 		return err
 	}
 	return s.raise(ctx)
+}
+
+// checkCurrent refuses a restore of the latest state that has fallen behind. It cannot catch up, because a server has opened it.
+func (s *Start) checkCurrent(ctx context.Context, r *restored) error {
+	now, err := s.Archive.Summarize(ctx)
+	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNoState) {
+		return nil // no other restore would succeed
+	}
+	if err == nil && len(r.Before) > 0 && now.ToMs > r.Before[len(r.Before)-1].TimeMs && now.LogEnd > r.Position.LogEnd {
+		return refuse("backupTo has gained messages since this store was restored and opened: restore the backup into an empty store, %s", newPrefix)
+	}
+	return err
 }
 
 func (s *Start) beginEmpty(ctx context.Context, c *catalog) error {

@@ -34,6 +34,7 @@ type restored struct {
 	StoreEpoch uint64   `json:"storeEpoch,string"`
 	Before     []step   `json:"before"`
 	Position   position `json:"position"`
+	Latest     bool     `json:"latest,omitempty"` // the operator has named no time
 	Raised     bool     `json:"raised,omitempty"` // the store has a generation above the bucket's
 }
 
