@@ -67,7 +67,7 @@ func (m *Member) load() (err error) {
 	}
 	m.update(func(v *view) {
 		v.generation, v.outranked = m.saved.Generation, m.saved.Outranked
-		v.learners = m.saved.Learners
+		v.learners, v.hasPeers = m.saved.Learners, len(m.saved.Peers) > 0
 	})
 	if !m.saved.LeftControllers {
 		return nil
@@ -108,6 +108,7 @@ func (p *manual) remember(group []peer) error {
 	m := p.m
 	if peers := m.saved.peersWith(group); !maps.Equal(peers, m.saved.Peers) {
 		m.saved.Peers, m.unsaved = peers, true
+		m.update(func(v *view) { v.hasPeers = true })
 	}
 	return m.rememberLearners(group, nil)
 }

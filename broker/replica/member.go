@@ -108,6 +108,7 @@ type view struct {
 	generation int64            // see generation.go
 	outranked  Superior         // the highest generation that is known elsewhere
 	learners   map[string]int64 // the ids of the group's other brokers with asyncLearner, by address
+	hasPeers   bool             // roleFile remembers another broker
 
 	policy policy
 	mode   Mode

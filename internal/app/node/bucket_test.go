@@ -118,3 +118,16 @@ func TestRegistration_ReturnsWhenANamesakeHasLeft(t *testing.T) {
 	namesake.stop()
 	m.awaitRoute(m)
 }
+
+func TestBucket_RestoresALoneServerWithAnHAPort(t *testing.T) {
+	m := startFirstMember(t)
+	m.stop()
+	m.start("backupTo=file://"+t.TempDir(), "backupRestore=true", "haListenPort="+m.haAddr[len("127.0.0.1:"):])
+	m.send("first")
+	for range 2 {
+		require.NoError(t, m.Control().Broker().SyncBackup(t.Context()))
+		m.stop()
+		m.start("storePathRootDir=" + t.TempDir())
+		m.awaitBodies("first")
+	}
+}

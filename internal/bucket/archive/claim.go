@@ -141,7 +141,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
 	later := u.generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
 	// The epochs begin again when a group returns to its controllers. If the last writer comes back instead, its epoch wins.
-	rejoined := end.closed && !differs && !o.Role.Alone() && o.Role.Epoch() < head.RoleEpoch
+	rejoined := end.closed && !differs && o.Role.HasReplicas() && o.Role.Epoch() < head.RoleEpoch
 	switch {
 	case related && (later || rejoined):
 		return nil

@@ -314,7 +314,7 @@ func (s *server) locked(get *int64) int64 {
 }
 
 func (s *server) Leads() bool       { return true }
-func (s *server) Alone() bool       { return !s.grouped }
+func (s *server) HasReplicas() bool { return s.grouped }
 func (s *server) Generation() int64 { return s.locked(&s.generation) }
 func (s *server) Epoch() int64      { return s.locked(&s.epoch) }
 

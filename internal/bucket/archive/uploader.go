@@ -35,7 +35,7 @@ const (
 // Role is the broker's place in its group.
 type Role interface {
 	Leads() bool
-	Alone() bool
+	HasReplicas() bool
 	Generation() int64
 	Epoch() int64
 	// Outrank ends the sends and the due services.

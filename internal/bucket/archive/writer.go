@@ -182,7 +182,7 @@ func (w *writer) hold(r *round) (err error) {
 		return err
 	}
 	r.segment = segment{TimeMs: clock.WallMillis(o.Clock), WallOffsetMs: clock.WallOffsetMillis(o.Clock), Closed: r.closes, Parts: r.Parts}
-	r.segment.Grouped = !o.Role.Alone()
+	r.segment.Grouped = o.Role.HasReplicas()
 	if r.flush {
 		// The store reports its failure, and the last segment then has the log that is flushed.
 		if _ = o.Store.Flush(); r.closes && safeEnd(o.Store) < r.LogEnd {
