@@ -91,10 +91,13 @@ func (c *Config) checkBackupDirectory(dir string) error {
 // backupGaps names the keys that are set although nothing reads them.
 func (c *Config) backupGaps() (lines []string) {
 	if c.BackupRestore && c.EnableControllerMode {
-		return []string{"backupRestore has no effect with enableControllerMode: restore a lost group with wheelmq restore"}
+		lines = append(lines, "backupRestore has no effect with enableControllerMode: restore a lost group with wheelmq restore")
+	}
+	if c.Keep() > 0 && c.Keep() < c.Rewind() {
+		lines = append(lines, fmt.Sprintf("backupKeep has no effect, because %v is less than backupRewind: write months as days, such as 90d", c.Keep()))
 	}
 	if c.BackupTo != "" {
-		return nil
+		return lines
 	}
 	for _, k := range keys {
 		switch {

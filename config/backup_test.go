@@ -84,6 +84,11 @@ func TestBackup_KeepsItsPlacesToItself(t *testing.T) {
 	}
 }
 
+func TestBackup_WarnsOfMonthsThatAreMinutes(t *testing.T) {
+	_, warnings, err := load(t, "backupTo=s3://bucket\nbackupKeep=3m")
+	assert.Contains(t, fmt.Sprint(warnings, err), "3m0s is less than backupRewind")
+}
+
 func TestBackup_LeavesTheKeysOfTieredStorageAlone(t *testing.T) {
 	t.Parallel()
 	for _, key := range []string{"objectStoreEndpoint", "objectStoreAccessKey", "objectStoreSecretKey"} {

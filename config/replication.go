@@ -35,7 +35,7 @@ type Replication struct {
 	AllAckInSyncStateSet bool   `key:"allAckInSyncStateSet" live:"true" group:"true" default:"true" doc:"in controller mode, acknowledge a message only when every broker that could be elected has it"`
 	MinInSyncReplicas    int64  `key:"minInSyncReplicas" live:"true" group:"true" default:"0" max:"64" doc:"in controller mode, refuse sends while fewer brokers are in sync; 0: two in a group of three or more, else one"`
 	SyncFromLastFile     bool   `key:"syncFromLastFile" default:"false" doc:"in controller mode, an empty slave copies only the master's last log file"`
-	AsyncLearner         bool   `key:"asyncLearner" default:"false" doc:"this slave is a standby: it copies the log, but never counts as a copy and is never elected"`
+	AsyncLearner         bool   `key:"asyncLearner" default:"false" doc:"this slave is a standby: it copies the log, but never counts as a copy, so no clean failover elects it"`
 
 	HAMaxTimeSlaveNotCatchup        int64 `key:"haMaxTimeSlaveNotCatchup" default:"3000" min:"100" max:"3600000" doc:"ms that a slave may stay behind before it leaves the in-sync set"`
 	ControllerHeartBeatTimeoutMills int64 `key:"controllerHeartBeatTimeoutMills" default:"3000" min:"100" max:"3600000" doc:"ms without a heartbeat after which the controller replaces this broker"`

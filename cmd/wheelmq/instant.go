@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -17,7 +18,9 @@ const instantHelp = "'2030-01-31 09:00', 'tomorrow 9am', +2h, RFC 3339, Unix sec
 
 func localNow() time.Time { return time.UnixMilli(clock.Real{}.NowMillis()) }
 
-// readInstant reads the value of a flag with parse, in this machine's zone. It tells the user if it assumed that zone.
+var looksLikeTimeOfDay = regexp.MustCompile(`^\s*\d+[:：][\d:：.]+\s*$`)
+
+// readInstant reads the value of a flag with parse, in this machine's zone. It tells the user what it has assumed.
 func readInstant(
 	cmd *cobra.Command, flag string, parse func(string, time.Time) (instant.Reading, error), now time.Time,
 ) (ms int64, err error) {
@@ -28,6 +31,9 @@ func readInstant(
 	}
 	if r.ZoneAssumed {
 		fmt.Fprintf(cmd.ErrOrStderr(), "--%s names no time zone and is read in this machine's: %s\n", flag, r)
+	}
+	if r.Relative && looksLikeTimeOfDay.MatchString(text) {
+		fmt.Fprintf(cmd.ErrOrStderr(), "--%s has no date and is read as a duration: %s\n", flag, r)
 	}
 	return r.At.UnixMilli(), nil
 }
