@@ -9,8 +9,12 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 )
+
+// backupTimeout is how long a silent bucket holds up one step of a group without a master.
+const backupTimeout = 10 * time.Second
 
 // elected is the policy of enableControllerMode: the broker takes the role that the controller names.
 type elected struct {
@@ -23,6 +27,7 @@ type elected struct {
 	portWorks bool
 	lookout   lookout
 	latest    int64 // the highest generation seen before leading; it outlasts a stop of the broker that has it
+	hasBackup bool  // a positive answer of Options.HasBackup
 }
 
 // beElected prepares the start of a broker with a controller.
@@ -65,12 +70,38 @@ func (p *elected) step(ctx context.Context) error {
 		if first && p.latest > own.Generation && p.lookout.found.Load() == nil {
 			return cmp.Or(p.passOn(ctx, group, p.latest), unsaved)
 		}
+		if first && p.latest == 0 && v.logEnd() == 0 && p.m.opts.HasBackup != nil {
+			if r := p.otherStore(ctx, v, now); r != nil {
+				return p.appoint(ctx, r.BrokerID, r.BrokerAddress, true)
+			}
+			if err := p.checkNoBackup(ctx); err != nil {
+				return err
+			}
+		}
 	}
 	if other := p.lookout.found.Load(); other != nil {
 		p.m.leaveControllers(fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term())).hint(other.addr)
 		return p.m.flush()
 	}
 	return cmp.Or(p.obey(ctx, now), unsaved)
+}
+
+// checkNoBackup keeps an empty store from beginning a group anew: the restored store would outrank it, and drop what it has taken.
+func (p *elected) checkNoBackup(ctx context.Context) (err error) {
+	if !p.hasBackup {
+		ctx, cancel := context.WithTimeout(ctx, backupTimeout)
+		defer cancel()
+		p.hasBackup, err = p.m.opts.HasBackup(ctx)
+	}
+	switch {
+	case err != nil:
+		return failure(health.Down, "mend the bucket or its settings",
+			"this broker is elected with an empty store, and cannot tell whether backupTo holds its group's messages: %v", err)
+	case p.hasBackup:
+		return failure(health.Down, "restore one broker with wheelmq restore and start it, or give backupTo a new prefix",
+			"this broker is elected with an empty store, but backupTo holds messages of its group")
+	}
+	return nil
 }
 
 // obey carries out a verdict.
@@ -165,16 +196,24 @@ func (p *elected) updateServer(v *view, now *verdict) {
 
 // handOverIfEmpty gives way to a broker that has joined with the messages of another store, while this master has none.
 func (p *elected) handOverIfEmpty(ctx context.Context, v *view, now *verdict) error {
+	if r := p.otherStore(ctx, v, now); r != nil {
+		return p.yield(ctx, *r)
+	}
+	return p.handOverIfFull(ctx, v, now)
+}
+
+// otherStore returns a member that has joined with the messages of another store, or nil.
+func (p *elected) otherStore(ctx context.Context, v *view, now *verdict) *remoting.ReplicaIdentity {
 	own := p.m.Status()
 	for _, r := range now.members {
-		if !r.Alive || now.inSync(r.BrokerID) || hasReplica(v.server.Status().Replicas, r.BrokerID) {
+		if !r.Alive || now.inSync(r.BrokerID) || (v.server != nil && hasReplica(v.server.Status().Replicas, r.BrokerID)) {
 			continue
 		}
 		if other := p.m.peers.examine(ctx, r.BrokerAddress); other.MaxOffset > 0 && other.LogID != own.LogID {
-			return p.yield(ctx, r)
+			return &r
 		}
 	}
-	return p.handOverIfFull(ctx, v, now)
+	return nil
 }
 
 func (p *elected) yield(ctx context.Context, to remoting.ReplicaIdentity) error {

@@ -70,6 +70,8 @@ type Options struct {
 	Dialer  client.Dialer
 	// Unreachable, if set, reports that the broker's port accepts no clients. It must not block.
 	Unreachable func() bool
+	// HasBackup, if set, reports whether backupTo holds messages of the broker group.
+	HasBackup func(context.Context) (bool, error)
 	// SecretKey belongs to the Dialer's AccessKey.
 	SecretKey   string
 	Log         logrus.FieldLogger

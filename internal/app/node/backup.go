@@ -22,6 +22,7 @@ func (n *node) prepareStore(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	n.hasBackup = from.HasLog
 	start := archive.Start{
 		Restore:  broker.NewRestore(from, c.StorePathRootDir, n.log.WithField("part", "backup")),
 		Restores: c.BackupRestore, Elected: c.EnableControllerMode, Slave: c.AsyncLearner || (c.BrokerID > 0 && !c.EnableControllerMode),

@@ -94,6 +94,43 @@ func TestBucket_FollowsTheElections(t *testing.T) {
 	assert.Equal(t, next.Control().Broker().Config().FileReservedTime, 720)
 }
 
+func TestBucket_KeepsAnEmptyGroupWaitingForItsMessages(t *testing.T) {
+	t.Parallel()
+	t.Run("restored", func(t *testing.T) { joinAnEmptyGroup(t, true) })
+	t.Run("survived", func(t *testing.T) { joinAnEmptyGroup(t, false) })
+}
+
+func joinAnEmptyGroup(t *testing.T, restored bool) {
+	dir := t.TempDir()
+	bucket, controller := "backupTo=file://"+dir, startController(t, freeport.Addr(t)).ControllerAddr()
+	lost := joinAsMaster(t, controller, bucket)
+	next := lost.addFollower(controller, bucket)
+	lost.send("first")
+	await.Until(t, "a promotion", func() bool { return next.promote(false) == nil })
+	next.awaitWritable() // in an epoch that the new controller has not reached
+	next.syncBackup()
+	from := require.Value(archive.Open(next.Control().Broker().Config()))(t)
+	lost.loseDisk()
+	next.stop()
+	require.NoError(t, os.Remove(next.dir+"/brokerIdentity"))
+	if restored {
+		require.NoError(t, os.RemoveAll(next.dir))
+		require.Value(new(broker.NewRestore(from, next.dir, testlog.Quiet())).Run(t.Context()))(t)
+	}
+
+	require.NoError(t, os.Rename(dir, dir+".away"))
+	controller = startController(t, freeport.Addr(t)).ControllerAddr()
+	empty := join(t, controller, bucket)
+	empty.awaitProblem("cannot tell whether backupTo")
+	require.NoError(t, os.Rename(dir+".away", dir))
+	empty.awaitProblem("backupTo holds messages")
+	next.start(joining(controller)...)
+	next.awaitWritable()
+	empty.awaitFollowing(next)
+	next.awaitBodies("first")
+	next.syncBackup()
+}
+
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {
 	dir := t.TempDir() + "/bucket"
 	require.NoError(t, os.Mkdir(dir, 0o700))
@@ -122,12 +159,12 @@ func TestRegistration_ReturnsWhenANamesakeHasLeft(t *testing.T) {
 func TestBucket_RestoresALoneServerWithAnHAPort(t *testing.T) {
 	m := startFirstMember(t)
 	m.stop()
-	m.start("backupTo=file://"+t.TempDir(), "backupRestore=true", "haListenPort="+m.haAddr[len("127.0.0.1:"):])
+	m.start(newBucket(t), "backupRestore=true", "haListenPort="+m.haAddr[len("127.0.0.1:"):])
 	m.send("first")
 	for range 2 {
-		require.NoError(t, m.Control().Broker().SyncBackup(t.Context()))
-		m.stop()
-		m.start("storePathRootDir=" + t.TempDir())
+		m.syncBackup()
+		m.loseDisk()
+		m.start()
 		m.awaitBodies("first")
 	}
 }

@@ -51,6 +51,8 @@ type node struct {
 	exchanges   *exchangelog.Log
 	rewound     *staleoffsets.Table // nil unless a test reset or restored the store
 
+	hasBackup func(context.Context) (bool, error) // nil without backupTo
+
 	namesrv       *namesrv.Server
 	namesrvRouter *remoting.Router
 	proxy         *proxy.Server    // nil without a gRPC port

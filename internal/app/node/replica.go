@@ -47,8 +47,8 @@ func (n *node) newMember() (*replica.Member, error) {
 			TLS: acceptor.TLS, RequireTLS: acceptor.Mode == transport.Enforcing,
 			Authenticate: n.access.ReplicaCheck(), Trusted: trusted,
 		},
-		Unreachable: n.brokerPortIsClosed,
-		Dialer:      n.dialer(), SecretKey: n.access.Secret(), Log: n.log.WithField("part", "replica"),
+		Unreachable: n.brokerPortIsClosed, HasBackup: n.hasBackup,
+		Dialer: n.dialer(), SecretKey: n.access.Secret(), Log: n.log.WithField("part", "replica"),
 		Health: n.health, Metrics: n.labelled(n.metrics), Differences: n.differences,
 	})
 }

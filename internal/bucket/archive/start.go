@@ -81,7 +81,7 @@ func (s *Start) prepare(ctx context.Context) error {
 		return nil // without an owner it has never led, so the last writer may have returned
 	}
 	s.Step("reading the backup")
-	s.announce.Do(func() { s.Log.Info("an empty or restored store reads its backup first") })
+	s.announce.Do(func() { s.Log.Info("an empty or restored store reads its backup, and waits until the last writer is silent") })
 	c, err := s.Archive.catalog(ctx)
 	if err != nil {
 		return err
@@ -136,6 +136,23 @@ func (s *Start) beginEmpty(ctx context.Context, c *catalog) error {
 		s.Log.Warn("the store is empty, and backupTo holds no backup of this broker group to restore")
 	}
 	return err
+}
+
+// HasLog reports whether a broker group that began empty would leave messages behind in the archive.
+func (a *Archive) HasLog(ctx context.Context) (bool, error) {
+	c, err := a.catalog(ctx)
+	if err != nil {
+		return false, err
+	}
+	head, err := c.head(ctx)
+	if err != nil {
+		return false, err
+	}
+	if head == nil {
+		return false, c.checkUnused(ctx)
+	}
+	end, err := c.ending(ctx, head)
+	return err == nil && (end.LogEnd > 0 || end.damage != nil), err
 }
 
 // restoreLoneStore restores only a master without replicas, because the restored store would outrank a slave that has more.
