@@ -9,12 +9,8 @@ import (
 
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
-	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
 )
-
-// backupTimeout is how long a silent bucket holds up one step of a group without a master.
-const backupTimeout = 10 * time.Second
 
 // elected is the policy of enableControllerMode: the broker takes the role that the controller names.
 type elected struct {
@@ -70,13 +66,8 @@ func (p *elected) step(ctx context.Context) error {
 		if first && p.latest > own.Generation && p.lookout.found.Load() == nil {
 			return cmp.Or(p.passOn(ctx, group, p.latest), unsaved)
 		}
-		if first && p.latest == 0 && v.logEnd() == 0 && p.m.opts.HasBackup != nil {
-			if r := p.otherStore(ctx, v, now); r != nil {
-				return p.appoint(ctx, r.BrokerID, r.BrokerAddress, true)
-			}
-			if err := p.checkNoBackup(ctx); err != nil {
-				return err
-			}
+		if held, err := p.holdBack(ctx, v, now); held {
+			return cmp.Or(err, unsaved)
 		}
 	}
 	if other := p.lookout.found.Load(); other != nil {
@@ -84,24 +75,6 @@ func (p *elected) step(ctx context.Context) error {
 		return p.m.flush()
 	}
 	return cmp.Or(p.obey(ctx, now), unsaved)
-}
-
-// checkNoBackup keeps an empty store from beginning a group anew: the restored store would outrank it, and drop what it has taken.
-func (p *elected) checkNoBackup(ctx context.Context) (err error) {
-	if !p.hasBackup {
-		ctx, cancel := context.WithTimeout(ctx, backupTimeout)
-		defer cancel()
-		p.hasBackup, err = p.m.opts.HasBackup(ctx)
-	}
-	switch {
-	case err != nil:
-		return failure(health.Down, "mend the bucket or its settings",
-			"this broker is elected with an empty store, and cannot tell whether backupTo holds its group's messages: %v", err)
-	case p.hasBackup:
-		return failure(health.Down, "restore one broker with wheelmq restore and start it, or give backupTo a new prefix",
-			"this broker is elected with an empty store, but backupTo holds messages of its group")
-	}
-	return nil
 }
 
 // obey carries out a verdict.

@@ -32,6 +32,8 @@ type savedRole struct {
 	Standby bool `json:"standby,omitempty"`
 	// LeftControllers overrides enableControllerMode while the store has identityFile.
 	LeftControllers bool `json:"leftControllers,omitempty"`
+	// Copy is set by MarkCopy, until the broker has followed a master or has left that backup.
+	Copy bool `json:"copy,omitempty"`
 
 	// edited marks RocketMQ's way to promote: a slave was restarted with a master's configuration.
 	edited bool
@@ -69,8 +71,11 @@ func (m *Member) load() (err error) {
 		v.generation, v.outranked = m.saved.Generation, m.saved.Outranked
 		v.learners, v.hasPeers = m.saved.Learners, len(m.saved.Peers) > 0
 	})
+	if m.opts.HasBackup == nil || !c.EnableControllerMode {
+		m.forgetCopy()
+	}
 	if !m.saved.LeftControllers {
-		return nil
+		return m.flush()
 	}
 	if has, err := m.hasIdentity(); has || err != nil {
 		return err

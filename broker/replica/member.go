@@ -303,6 +303,9 @@ func (m *Member) endTurn() { m.turn <- struct{}{} }
 // step runs the policy on a usable broker and records the outcome.
 func (m *Member) step() {
 	m.noteStandby()
+	if m.view().follower.connected() {
+		m.forgetCopy()
+	}
 	m.learnGeneration()
 	m.giveWay(nil)
 	unsaved := m.flush() // a full disk must not keep the broker from its role

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker"
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
@@ -17,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 func newBucket(t *testing.T) string { return "backupTo=file://" + t.TempDir() }
@@ -129,6 +131,29 @@ func joinAnEmptyGroup(t *testing.T, restored bool) {
 	empty.awaitFollowing(next)
 	next.awaitBodies("first")
 	next.syncBackup()
+}
+
+func TestBucket_IsNotTakenOverByACopyWithOtherControllers(t *testing.T) {
+	t.Parallel()
+	bucket, controller := newBucket(t), startController(t, freeport.Addr(t)).ControllerAddr()
+	master := joinAsMaster(t, controller, bucket)
+	master.send("first")
+	master.syncBackup()
+	from, dir, twin := require.Value(archive.Open(master.Control().Broker().Config()))(t), t.TempDir(), t.TempDir()
+	require.Value(new(broker.NewRestore(from, dir, testlog.Quiet())).Run(t.Context()))(t)
+	staging := join(t, startController(t, freeport.Addr(t)).ControllerAddr(), bucket, "storePathRootDir="+dir)
+	staging.awaitProblem("was restored while another master")
+	own := newBucket(t)
+	for range 2 {
+		staging.stop()
+		staging.start(own)
+		staging.awaitWritable()
+		staging.syncBackup()
+	}
+	require.NoError(t, replica.MarkCopy(region.OS{Root: twin}))
+	slave := master.addFollower(controller, bucket, "storePathRootDir="+twin)
+	await.Until(t, "a promotion", func() bool { return slave.promote(false) == nil })
+	slave.awaitWritable()
 }
 
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {

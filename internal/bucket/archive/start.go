@@ -27,6 +27,8 @@ type Start struct {
 	Elected bool
 	// Raise gives the store a generation.
 	Raise func(generation int64) error
+	// MarkCopy keeps the store from leading until it has followed a master.
+	MarkCopy func() error
 	// Step receives what the start waits for.
 	Step func(string)
 
@@ -111,6 +113,9 @@ func (s *Start) prepare(ctx context.Context) error {
 		}
 	}
 	if errors.Is(err, errBeside) && s.Elected && !unfinished {
+		if err := s.MarkCopy(); err != nil {
+			return err
+		}
 		return s.forgetRestore(own)
 	} else if err != nil {
 		return err
@@ -125,7 +130,8 @@ func (s *Start) checkCurrent(ctx context.Context, r *restored) error {
 		return nil // no other restore would succeed
 	}
 	if err == nil && len(r.Before) > 0 && now.ToMs > r.Before[len(r.Before)-1].TimeMs && now.LogEnd > r.Position.LogEnd {
-		return refuse("backupTo has gained messages since this store was restored and opened: restore the backup into an empty store, %s", newPrefix)
+		return refuse("backupTo has gained messages since this store was restored and opened, and lacks what this store has taken since: "+
+			"keep this store and restore the backup into an empty one, %s", newPrefix)
 	}
 	return err
 }
