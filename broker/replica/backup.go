@@ -53,7 +53,7 @@ func (p *elected) checkNoBackup(ctx context.Context) (err error) {
 	case !p.hasBackup:
 		return nil
 	case p.m.saved.Copy:
-		return failure(health.Down, "give backupTo a new prefix; to replace that master, stop it and restore again",
+		return failure(health.Down, "give all brokers of this copy a new prefix; to replace that group, stop it and restore again",
 			"this broker is elected, but was restored while another master wrote backupTo")
 	}
 	return failure(health.Down, "give a new cluster a new prefix; if the group is lost at every site, restore one of its brokers",

@@ -303,7 +303,7 @@ func (m *Member) endTurn() { m.turn <- struct{}{} }
 // step runs the policy on a usable broker and records the outcome.
 func (m *Member) step() {
 	m.noteStandby()
-	if m.view().follower.connected() {
+	if f := m.view().follower; f != nil && f.agreed.Load() != nil {
 		m.forgetCopy()
 	}
 	m.learnGeneration()
