@@ -1,6 +1,10 @@
 package archive
 
-import "github.com/wheelmq/wheelmq/internal/base/tasks"
+import (
+	"runtime"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+)
 
 const (
 	// A master is busy for busyMs after its log has grown.
@@ -29,6 +33,7 @@ func (p *packing) pace(n int64) error {
 	err := p.packer.encoder.Flush() // or zstd would compress four chunks at once
 	switch {
 	case p.copied/paceBytes == before/paceBytes:
+		runtime.Gosched() // Go fires the timers of this thread's processor between goroutines
 		yieldCPU()
 	case p.copied < hurryBytes:
 		tasks.Pause(p.ctx, millis(paceMs))
