@@ -287,7 +287,7 @@ func TestStart_NoticesAWriterThatReturnsDuringTheRestore(t *testing.T) {
 
 func TestStart_ForgetsTheRestoreOfAReplica(t *testing.T) {
 	withMaster(t, func(l *lab, _ *server) {
-		for _, start := range []Start{{Elected: true, MarkCopy: func() error { return nil }}, {Slave: true}} {
+		for _, start := range []*Start{{Elected: true, MarkCopy: func() error { return nil }}, {Slave: true}} {
 			start.Restore, start.Step = *l.restored(0).restore(0), func(string) {}
 			require.NoError(l, start.Prepare(context.Background()))
 			l.goAway()

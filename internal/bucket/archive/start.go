@@ -83,7 +83,9 @@ func (s *Start) prepare(ctx context.Context) error {
 		return nil // without an owner it has never led, so the last writer may have returned
 	}
 	s.Step("reading the backup")
-	s.announce.Do(func() { s.Log.Info("an empty or restored store reads its backup, and waits until the last writer is silent") })
+	s.announce.Do(func() {
+		s.Log.Info("an empty or restored store reads its backup, and waits until the last writer is silent")
+	})
 	c, err := s.Archive.catalog(ctx)
 	if err != nil {
 		return err
