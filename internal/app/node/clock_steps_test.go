@@ -19,10 +19,16 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// steppedWall is a wall clock that a test steps.
+// steppedWall is a wall clock that only a test steps. It ignores the machine's, which a hypervisor may set many times a second.
 type steppedWall struct{ ahead atomic.Int64 }
 
-func (w *steppedWall) now() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
+var wallOrigin = time.Now()
+
+func (w *steppedWall) at(monotonic time.Time) time.Time {
+	return wallOrigin.Add(monotonic.Sub(wallOrigin) + time.Duration(w.ahead.Load()))
+}
+
+func (w *steppedWall) now() time.Time { return w.at(time.Now()) }
 
 func (w *steppedWall) millis() int64 { return w.now().UnixMilli() }
 
@@ -144,9 +150,8 @@ func (c *wallClient) sendFar(property string) farDelay {
 // dueOf returns the listed due time, which must be an hour after the send.
 func (c *wallClient) dueOf(far farDelay) int64 {
 	c.t.Helper()
-	ahead := time.Hour + time.Duration(c.wall.ahead.Load())
 	const slack = 150 // a restart or a slave's clock may differ by less than a step
-	from, to := far.before.Add(ahead).UnixMilli()-slack, far.after.Add(ahead).UnixMilli()+slack
+	from, to := c.wall.at(far.before).Add(time.Hour).UnixMilli()-slack, c.wall.at(far.after).Add(time.Hour).UnixMilli()+slack
 	var page control.PendingPage
 	await.Until(c.t, far.key+" to be listed an hour after its send", func() bool {
 		page, _ = c.Control().ListPending(c.t.Context(), control.PendingFilter{Limit: 1, Key: far.key, FromMs: from, ToMs: to})
