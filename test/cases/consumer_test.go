@@ -85,7 +85,7 @@ func TestQueueLock_Expires(t *testing.T) {
 		time.Sleep(500 * time.Millisecond)
 		return len(c.Lock(t, group, "second", queue)) == 1
 	})
-	assert.AtLeast(t, time.Since(begun), life, "second got it after")
+	assert.AtLeast(t, time.Since(begun), await.Shortest(life), "second got it after")
 	assert.Len(t, c.Lock(t, group, "first", queue), 0, "first got what is the second's now")
 }
 

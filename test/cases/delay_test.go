@@ -80,7 +80,7 @@ func TestOwnDelayLevelTable_CountsLevelsFromOne(t *testing.T) {
 	assert.Equal(t, stored.QueueID, 2, "level 9 of 3")
 	assert.Equal(t, stored.Properties["DELAY"], "3", "level 9 of 3")
 	assert.Equal(t, string(pullOne(t, c, topic, 0, 0).Body), "in 3 s")
-	assert.AtLeast(t, time.Since(begin), 3*time.Second, "delivered after")
+	assert.AtLeast(t, time.Since(begin), await.Shortest(3*time.Second), "delivered after")
 }
 
 // slow bounds what takes a delay, a start of a server or a round of a client's, also on a machine that
@@ -194,11 +194,11 @@ func TestLoweredDelayLevel_KeepsTheDueTime(t *testing.T) {
 	if l.Kind == peer.Real {
 		waited(slow, both)
 	}
-	early := both() && time.Since(begin) < delay
+	early := both() && time.Since(begin) < await.Shortest(delay)
 	suite.Differs(t, "cases/lowered-delay-level", !early, fmt.Sprintf("both delivered %v after the first was sent", time.Since(begin).Round(time.Second)))
 	if !early {
 		l.await("the older message", 2)
-		assert.AtLeast(t, time.Since(begin), delay, "delivered after")
+		assert.AtLeast(t, time.Since(begin), await.Shortest(delay), "delivered after")
 	}
 }
 

@@ -114,7 +114,7 @@ func TestPop_ChangedInvisibleTime(t *testing.T) {
 	p.Poll = slow
 	back := c.MustPop(t, p)
 	wantPopped(t, "what came back", back, "1")
-	assert.AtLeast(t, time.Since(begin), time.Second, "it came back after")
+	assert.AtLeast(t, time.Since(begin), await.Shortest(time.Second), "it came back after")
 	wantCode(t, "ack", c.BatchAck(t, topic, got.Messages[0], back.Messages[0]), wire.Success)
 }
 

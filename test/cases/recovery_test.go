@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -120,7 +121,7 @@ func TestStoreFromTheFuture(t *testing.T) {
 			arrived = slices.Contains(wire.Bodies(got.Messages), late)
 			p.Offset = got.NextBeginOffset
 		}
-		assert.AtLeast(t, time.Since(begin), time.Second, "a delay of 1 s ended after")
+		assert.AtLeast(t, time.Since(begin), await.Shortest(time.Second), "a delay of 1 s ended after")
 		last = plain
 	}
 }

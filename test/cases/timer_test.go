@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -103,7 +104,7 @@ func TestTimer_LevelWins(t *testing.T) {
 	assert.Equal(t, answer.Ext["recallHandle"], "", "a message of a level has the recall handle")
 	m := pullOne(t, c, topic, 0, 0)
 	assert.Equal(t, string(m.Body), "once")
-	assert.AtLeast(t, time.Since(begin), time.Second, "delivered after")
+	assert.AtLeast(t, time.Since(begin), await.Shortest(time.Second), "delivered after")
 	sec, kept := m.Properties["TIMER_DELAY_SEC"]
 	assert.False(t, kept, "TIMER_DELAY_SEC=%s is still on the message", sec)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -120,7 +121,7 @@ func immunityFirst(t *testing.T, d *dealer) {
 		_, gone = d.isGivenUp(t, h.UniqKey) // the last questions may still be unread
 		for q, ok := d.Question(t, d.group, time.Second); ok; q, ok = d.Question(t, d.group, time.Second) {
 			n++
-			early = early || q.At.Sub(begun) < 8*time.Second
+			early = early || q.At.Sub(begun) < await.Shortest(8*time.Second)
 		}
 	}
 	assert.False(t, early, "asked before the time that the producer asked for")

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -58,7 +59,7 @@ func TestDelayLevels_AllAcceptedAndNeverEarly(t *testing.T) {
 			t.Errorf("%q arrived with DELAY=%q", a.Body, a.GetProperty("DELAY"))
 			continue
 		}
-		assert.AtLeast(t, a.at.Sub(begin[level]), delayOf(level), "level %d arrived after", level)
+		assert.AtLeast(t, a.at.Sub(begin[level]), await.Shortest(delayOf(level)), "level %d arrived after", level)
 		assert.Equal(t, a.Topic, l.topic, "level %d arrived in topic", level)
 	}
 	// The store says it for certain: a second copy would be in a queue by now or

@@ -58,7 +58,7 @@ func TestDelayLevelsUnderLoad(t *testing.T) {
 			continue
 		}
 		waited := m.arrivals[0].Sub(m.begin)
-		assert.AtLeast(t, waited, delayOf(m.level), "message %d of level %d arrived after %v: early", i, m.level, waited)
+		assert.AtLeast(t, waited, await.Shortest(delayOf(m.level)), "message %d of level %d arrived after %v: early", i, m.level, waited)
 	}
 	assert.Equal(t, l.stored(t), int64(len(messages)), "messages are in the topic, %d were sent", len(messages))
 	report(t, rate, seconds, messages)

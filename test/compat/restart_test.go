@@ -14,6 +14,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -75,7 +76,7 @@ func TestCleanRestart_KeepsOffsetsAndPendingDelays(t *testing.T) {
 				continue
 			}
 			waited := a.at.Sub(begin[string(a.Body)])
-			assert.AtLeast(t, waited, delayOf(level), "%s: %q arrived after %v, before its %v", name, a.Body, waited, delayOf(level))
+			assert.AtLeast(t, waited, await.Shortest(delayOf(level)), "%s: %q arrived after %v, before its %v", name, a.Body, waited, delayOf(level))
 		}
 	}
 	for body := range after.counts() {

@@ -10,6 +10,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/suite"
@@ -71,7 +72,7 @@ func TestRetriesThenDeadLetterQueue(t *testing.T) {
 		}
 		assert.Equal(t, a.Topic, l.topic, "the application sees the topic")
 		assert.Equal(t, a.MsgId, result.MsgID, "the application sees the id")
-		assert.AtLeast(t, a.at.Sub(previous), time.Second, "a retry came after")
+		assert.AtLeast(t, a.at.Sub(previous), await.Shortest(time.Second), "a retry came after")
 		previous = a.at
 	}
 	assert.DeepEqual(t, attempts, map[string]int32{"doomed": 3, "recovers": 2}, "attempts")

@@ -28,6 +28,10 @@ func readFactor() float64 {
 // Scaled multiplies a timeout by WHEELMQ_TIMEOUT_FACTOR.
 func Scaled(timeout time.Duration) time.Duration { return time.Duration(float64(timeout) * factor) }
 
+// Shortest is the least that a server's delay lasts on the monotonic clock: the message clock follows a wall clock that
+// is being set forward at 500 ppm.
+func Shortest(delay time.Duration) time.Duration { return delay - delay/2000 }
+
 // Request is how long a test's client waits for one answer.
 var Request = Scaled(time.Minute)
 
