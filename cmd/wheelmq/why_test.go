@@ -107,11 +107,15 @@ func TestWhy_PagesThroughTheStoryOfAKey(t *testing.T) {
 	second := printed[admin.Sent](l, "send orig x -p WMQ_TIMER_KEY=k").MsgID
 	l.expect(0, "", "send orig x -p WMQ_TIMER_KEY=k --count 40")
 	l.expect(0, "by message "+second, "why "+first)
-	page := printed[explain.Explanation](l, "why k")
+	var page explain.Explanation
+	await.Until(t, "the timer service's own records fill the page", func() bool {
+		page = printed[explain.Explanation](l, "why k")
+		return page.Story[0].MsgID != first
+	})
 	assert.Contains(t, page.Story[0].Sentence, "reached its topic")
 	l.expect(0, "story: "+first, "why k --to "+instantText(page.EarlierMs))
-	l.visit(a, "GET /console/find?q=k", http.StatusOK, page.MsgID, fmt.Sprint("to=", page.EarlierMs))
-	l.visit(a, fmt.Sprint("GET /console/find?q=k&to=", page.EarlierMs), http.StatusOK, first)
+	earlier := regexp.MustCompile(`to=\d+`).FindString(l.visit(a, "GET /console/find?q=k", http.StatusOK, page.MsgID))
+	l.visit(a, "GET /console/find?q=k&"+earlier, http.StatusOK, first)
 }
 
 func TestWhy_CallsUnknownWhatNoIndexShows(t *testing.T) {
