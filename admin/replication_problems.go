@@ -159,6 +159,8 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 	case g.standsBy():
 		t.problem(finding.NoMaster, g.Name+" has only a standby here, which reaches no master",
 			"start the master, or check the link to it; only if its whole site is lost, run wheelmq promote --site --force")
+	case slices.ContainsFunc(answering, func(r *Replica) bool { return r.elected && len(r.Problems) > 0 }):
+		t.problem(finding.NoMaster, g.Name+" has an elected broker that does not lead", "mend the problems that this broker reports")
 	case len(electable) > 0:
 		remedy := "start " + addresses(electable, " or ") + ": no other broker is known to have every message"
 		if len(answering) == 0 {

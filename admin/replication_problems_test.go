@@ -28,7 +28,10 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 	survivor.Generation, a.Epoch, standby.Standby = 1, 7, true
 	outranked := standby
 	outranked.Outranked = replica.Superior{Generation: 2, By: "e:1"}
+	waiting := b
+	waiting.Problems = []replica.Problem{{What: "waits for its bucket"}}
 	for want, replicas := range map[string][]*Replica{
+		"elected broker that does not lead":  {{Status: waiting, controlled: true, elected: true, InSync: true}},
 		"gone on elsewhere in generation 2":  {{Status: outranked}},
 		"The first site returns":             {{Status: outranked}, {Status: c}},
 		"b:1 is connected to a:1":            {{Status: copying}, {Status: c}},

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -71,7 +72,7 @@ func (e *examiner) checkStandby(ctx context.Context, c *admin.Client, name strin
 	says := name + " has slaves but no master, so it takes no messages"
 	for _, addr := range slaves {
 		s, err := c.ReplicaStatus(ctx, addr)
-		if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.NoPermission {
+		if rpc.Code(err) == remoting.NoPermission {
 			says = name + " has no master here, so it takes no messages; this user may not ask whether the site is a standby"
 		}
 		if err != nil || !s.Standby { // the findings name a slave that fails

@@ -2,10 +2,10 @@ package doctor
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -19,7 +19,7 @@ func (e *examiner) compareGroups(ctx context.Context, c *admin.Client, masters [
 		return
 	}
 	differences, err := c.Differences(ctx, masters)
-	if refusal, ok := errors.AsType[*remoting.Error](err); ok && refusal.Code == remoting.NoPermission {
+	if rpc.Code(err) == remoting.NoPermission {
 		e.report.ok("the broker groups are not compared: that needs Get on the cluster")
 		return
 	}

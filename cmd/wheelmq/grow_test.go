@@ -149,7 +149,9 @@ func TestSeveralGroups_UsersAndTLS(t *testing.T) {
 	expect(t, exitRefused, "", "timers list"+as("reader"))
 	expect(t, exitRefused, "", "backup --broker broker-b "+t.TempDir()+as("operator"))
 	l.expect(0, "saved", "backup --broker broker-b "+t.TempDir())
-	expect(t, 0, "4 of 4", "timers reschedule --all --by 1m"+as("operator"))
+	moved := output(t, "timers reschedule --all --by 1m"+as("operator"))
+	assert.Contains(t, moved, "4 of 4")
+	assert.Contains(t, moved, " --tls-insecure=true", "the command that undoes the job")
 	l.expect(0, "operator@127.0.0.1", "jobs")
 	expect(t, 0, "4 of 4", "timers cancel --all --tls-insecure --access-key operator --secret-key operator-secret --http "+a.ready.HTTP)
 

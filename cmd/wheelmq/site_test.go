@@ -250,12 +250,14 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 	second.addElected("broker-b", "asyncLearner=true")
 	first.until(0, "broker-b", "cluster")
 	first.topic("orders")
-	first.expect(0, "", "users create shop --producer orders --generate")
+	first.expect(0, "", "users create shop --producer orders --password-file "+fixture.File(t, "password", "shop-secret"))
 	first.expect(0, "", "send orders far --in 72h")
 	second.awaitStandbys(0)
 	first.expect(exitRefused, "no standby is registered here", "promote --site")
 	second.until(0, "broker-b has only a standby here", "doctor")
 	second.expect(exitUnreachable, "has only a standby here", "doctor orders")
+	asShop := site{groupsLab: groupsLab{T: t, at: second.at + " --access-key shop --secret-key shop-secret"}}
+	asShop.until(exitUnreachable, "this user may not ask", "doctor")
 	second.expect(exitRefused, "promote --site", "promote "+second.brokers[0].addr)
 
 	rounds, generation := 20, int64(0)

@@ -55,7 +55,7 @@ func sameServer(cmd *cobra.Command) string {
 	case contextOf(cmd) != "":
 		return " --context " + plaintext.ShellWord(contextOf(cmd))
 	case addressOf(cmd) != "":
-		return " --" + changedFlags(cmd, addressFlags)[0] + " " + plaintext.ShellWord(addressOf(cmd))
+		return " --" + changedFlags(cmd, addressFlags)[0] + " " + plaintext.ShellWord(addressOf(cmd)) + typedTLS(cmd)
 	}
 	return ""
 }

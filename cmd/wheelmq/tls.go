@@ -5,10 +5,13 @@ import (
 	"net/http"
 	"os"
 	"regexp"
+	"strings"
 
 	"github.com/sirupsen/logrus"
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/transport"
 )
 
@@ -35,6 +38,16 @@ func (f *tlsFlags) add(cmd *cobra.Command) {
 	for _, name := range []string{"tls-ca", "tls-cert", "tls-key"} {
 		flags.Lookup(name).Annotations = map[string][]string{cobra.BashCompFilenameExt: {}}
 	}
+}
+
+// typedTLS repeats the TLS flags of a command line.
+func typedTLS(cmd *cobra.Command) (flags string) {
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		if strings.HasPrefix(f.Name, "tls") {
+			flags += " --" + f.Name + "=" + plaintext.ShellWord(f.Value.String())
+		}
+	})
+	return flags
 }
 
 // tlsOf reads the flags that add has added to a command.
