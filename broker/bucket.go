@@ -42,7 +42,7 @@ func (b *Broker) assembleBackup() error {
 	}
 	b.uploader = u
 	o.Health.Register("backup", u.Health)
-	row := service{name: "backup", close: b.closeBackup, pin: u.Pin, findings: b.backupFindings, promote: func() error {
+	row := service{name: "backup", start: u.StandBy, close: b.closeBackup, pin: u.Pin, findings: b.backupFindings, promote: func() error {
 		u.Start()
 		return u.Register(o.Metrics)
 	}}
@@ -107,9 +107,11 @@ func (b *Broker) backupRole() backupRole { return backupRole{b.opts.Member, b.op
 
 func (r backupRole) Epoch() int64 { return r.Registration().Epoch }
 
+func (r backupRole) Started() bool { return r.started == nil || r.started() }
+
 func (r backupRole) Leads() bool {
 	_, slave := r.Master()
-	return !slave && (r.started == nil || r.started())
+	return !slave && r.Started()
 }
 
 // usersPart carries the users, whose records in the log only a broker with the group's password can read.

@@ -49,7 +49,7 @@ func newPairedChronicle(t *testing.T) (*chronicle, *pair) {
 	c, slave := &chronicle{lab: newChronicleLab(t), t: t}, newChronicleLab(t)
 	slave.config.BackupTo = c.config.BackupTo
 	// A lab's promotion raises no epoch, and the bucket takes only a later master.
-	require.NoError(t, replica.RaiseGeneration(region.OS{Root: slave.config.StorePathRootDir}, 1))
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: slave.config.StorePathRootDir}, 1, ""))
 	p := pairOf(t, c.lab, slave)
 	c.upload()
 	return c, p

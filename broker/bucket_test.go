@@ -48,8 +48,8 @@ func (l *lab) restoreFromBucket(atMs int64) {
 	rig.Made(restore.Run(context.Background()))
 	l.close()
 	l.config.StorePathRootDir = dir
-	start := archive.Start{Restore: restore, Step: func(string) {}, Raise: func(generation int64) error {
-		return replica.RaiseGeneration(region.OS{Root: dir}, generation)
+	start := archive.Start{Restore: restore, Step: func(string) {}, Raise: func(generation int64, id string) error {
+		return replica.RaiseGeneration(region.OS{Root: dir}, generation, id)
 	}}
 	require.NoError(l.t, start.Prepare(context.Background()))
 	l.open(0)

@@ -11,6 +11,17 @@ import (
 // backupTimeout is how long a silent bucket holds up one step of a group without a master.
 const backupTimeout = 10 * time.Second
 
+// BackupID returns the random name that lets a promoted slave continue its master's backup. A slave learns the name by
+// following, and no backup has roleFile, so a group that was made from a backup has another.
+func (m *Member) BackupID() string { return m.view().backupID }
+
+func (m *Member) setBackupID(id string) {
+	if id != m.saved.BackupID {
+		m.saved.BackupID, m.unsaved = id, true
+		m.update(func(v *view) { v.backupID = id })
+	}
+}
+
 // MarkCopy notes in a closed store that it was restored while the master of its backup ran.
 func MarkCopy(tree region.FS) error { return (&savedRole{Copy: true}).writeTo(tree) }
 
@@ -21,7 +32,7 @@ func (m *Member) forgetCopy() {
 }
 
 // holdBack keeps two kinds of elected store from leading beside a backup. An empty one would lose its messages to the
-// restored store, and a copy with controllers of its own would take the backup from the running group.
+// restored store, and a copy with controllers of its own would serve beside the running group.
 func (p *elected) holdBack(ctx context.Context, v *view, now *verdict) (held bool, err error) {
 	empty := v.epochs.Last() == 0 && p.latest == 0 && v.logEnd() == 0
 	if p.m.opts.HasBackup == nil || p.lookout.found.Load() != nil || (!empty && !p.m.saved.Copy) {

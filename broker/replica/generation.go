@@ -38,13 +38,13 @@ func (m *Member) heed(other *peer) { m.Outrank(other.latest(), cmp.Or(other.Outr
 // Generation returns the generation in which the broker leads or has last followed. It is 0 until one was raised.
 func (m *Member) Generation() int64 { return m.view().generation }
 
-// RaiseGeneration gives a closed, restored store a generation, and makes it forget its former role and peers. With
-// brokerId=0 the broker then starts as the master. As a slave it takes its master's generation instead.
-func RaiseGeneration(tree region.FS, generation int64) error {
+// RaiseGeneration gives a closed, restored store a generation and a BackupID, and makes it forget its former role and peers.
+// With brokerId=0 the broker then starts as the master. As a slave it takes its master's generation instead.
+func RaiseGeneration(tree region.FS, generation int64, backupID string) error {
 	if !validGeneration(generation) {
 		return fmt.Errorf("replica: the generation %d is out of range", generation)
 	}
-	return (&savedRole{Generation: generation}).writeTo(tree)
+	return (&savedRole{Generation: generation, BackupID: backupID}).writeTo(tree)
 }
 
 // Outrank tells the broker of a generation elsewhere, and does not block. If that is above its own, the broker stores
@@ -91,13 +91,16 @@ func (m *Member) giveWay(group []peer) {
 	}
 }
 
-// learnGeneration takes over the generation of a master whose log this slave continues.
-func (m *Member) learnGeneration() {
+// learnFromMaster takes over the generation and the backup of a master whose log this slave continues.
+func (m *Member) learnFromMaster() {
 	f := m.view().follower
-	if f == nil {
+	if f == nil || f.agreed.Load() == nil {
 		return
 	}
-	if master := f.agreed.Load(); master != nil && master.Generation > m.saved.Generation && validGeneration(master.Generation) {
+	master := f.agreed.Load()
+	m.forgetCopy()
+	m.setBackupID(cmp.Or(master.BackupID, m.saved.BackupID))
+	if master.Generation > m.saved.Generation && validGeneration(master.Generation) {
 		// The epoch comes with it: one of the former generation could outrank this master.
 		m.saved.Generation, m.saved.Epoch = master.Generation, master.Epoch
 		m.unsaved = true

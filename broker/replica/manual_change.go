@@ -34,7 +34,7 @@ func (m *Member) override(ctx context.Context, change Change, risk error) error 
 
 // takeLead begins the next epoch.
 func (p *manual) takeLead(group []peer, change Change) error {
-	p.m.learnGeneration()
+	p.m.learnFromMaster()
 	p.m.unfollow()
 	v, before := p.m.view(), p.m.saved
 	if v.stale {

@@ -1,6 +1,8 @@
 package replica
 
 import (
+	"cmp"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,7 +13,7 @@ import (
 )
 
 // roleFile, in the store's root, exists once a broker without a controller has met another one of its group. With a
-// controller it exists only in a group that has a learner or a generation.
+// controller it exists only in a group that has a learner or a generation. A broker with backupTo always has it.
 const roleFile = "wheelmqRole.json"
 
 // maxPeers bounds the remembered addresses, which change with every restart of a container.
@@ -33,7 +35,8 @@ type savedRole struct {
 	// LeftControllers overrides enableControllerMode while the store has identityFile.
 	LeftControllers bool `json:"leftControllers,omitempty"`
 	// Copy is set by MarkCopy, until the broker has followed a master or has left that backup.
-	Copy bool `json:"copy,omitempty"`
+	Copy     bool   `json:"copy,omitempty"`
+	BackupID string `json:"backupId,omitempty"`
 
 	// edited marks RocketMQ's way to promote: a slave was restarted with a master's configuration.
 	edited bool
@@ -70,12 +73,19 @@ func (m *Member) load() (err error) {
 	m.update(func(v *view) {
 		v.generation, v.outranked = m.saved.Generation, m.saved.Outranked
 		v.learners, v.hasPeers = m.saved.Learners, len(m.saved.Peers) > 0
+		v.backupID = m.saved.BackupID
 	})
+	if m.opts.HasBackup != nil {
+		m.setBackupID(cmp.Or(m.saved.BackupID, rand.Text()))
+	}
 	if m.opts.HasBackup == nil || !c.EnableControllerMode {
 		m.forgetCopy()
 	}
 	if !m.saved.LeftControllers {
-		return m.flush()
+		if err := m.flush(); err != nil { // a full disk must not prevent the start
+			m.opts.Log.WithError(err).Warn("cannot save the broker's role")
+		}
+		return nil
 	}
 	if has, err := m.hasIdentity(); has || err != nil {
 		return err

@@ -111,6 +111,7 @@ type view struct {
 	outranked  Superior         // the highest generation that is known elsewhere
 	learners   map[string]int64 // the ids of the group's other brokers with asyncLearner, by address
 	hasPeers   bool             // roleFile remembers another broker
+	backupID   string
 
 	policy policy
 	mode   Mode
@@ -303,10 +304,7 @@ func (m *Member) endTurn() { m.turn <- struct{}{} }
 // step runs the policy on a usable broker and records the outcome.
 func (m *Member) step() {
 	m.noteStandby()
-	if f := m.view().follower; f != nil && f.agreed.Load() != nil {
-		m.forgetCopy()
-	}
-	m.learnGeneration()
+	m.learnFromMaster()
 	m.giveWay(nil)
 	unsaved := m.flush() // a full disk must not keep the broker from its role
 	err := m.reopenIfStale()

@@ -48,7 +48,7 @@ func (m *Member) Status() Status {
 	s := Status{
 		Cluster: c.BrokerClusterName, BrokerName: c.BrokerName, BrokerID: v.id, Address: m.opts.Address,
 		Mode: v.mode, Role: v.role, Epoch: v.epoch, MasterAddress: v.master, MaxOffset: v.logEnd(),
-		Generation: v.generation, Learner: c.AsyncLearner,
+		Generation: v.generation, Learner: c.AsyncLearner, BackupID: v.backupID,
 	}
 	if v.isOutranked() {
 		s.Outranked = v.outranked

@@ -47,6 +47,8 @@ type Status struct {
 	MasterAddress string   `json:"masterAddress,omitempty"`
 	Controller    string   `json:"controller,omitempty"` // the leader, while it answers
 
+	// BackupID is equal on the brokers that may continue each other's backup.
+	BackupID string `json:"backupId,omitempty"`
 	// LogID is equal on the brokers that share a log.
 	LogID         string `json:"logId,omitempty"`
 	MaxOffset     int64  `json:"maxOffset"`     // end of the log

@@ -1322,6 +1322,7 @@ components:
             by: {type: string}
         masterAddress: {type: string}
         controller: {type: string}
+        backupId: {type: string}
         logId: {type: string}
         maxOffset: {type: integer, format: int64}
         confirmOffset: {type: integer, format: int64}

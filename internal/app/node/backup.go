@@ -26,7 +26,7 @@ func (n *node) prepareStore(ctx context.Context) error {
 	start := archive.Start{
 		Restore:  broker.NewRestore(from, c.StorePathRootDir, n.log.WithField("part", "backup")),
 		Restores: c.BackupRestore, Elected: c.EnableControllerMode, Slave: c.AsyncLearner || (c.BrokerID > 0 && !c.EnableControllerMode),
-		Raise:    func(generation int64) error { return replica.RaiseGeneration(n.storeFS(), generation) },
+		Raise:    func(generation int64, id string) error { return replica.RaiseGeneration(n.storeFS(), generation, id) },
 		MarkCopy: func() error { return replica.MarkCopy(n.storeFS()) },
 		Step:     func(step string) { n.step.Store(&step) },
 	}

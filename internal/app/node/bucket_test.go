@@ -141,7 +141,8 @@ func TestBucket_IsNotTakenOverByACopyWithOtherControllers(t *testing.T) {
 	master.syncBackup()
 	from, dir, twin := require.Value(archive.Open(master.Control().Broker().Config()))(t), t.TempDir(), t.TempDir()
 	require.Value(new(broker.NewRestore(from, dir, testlog.Quiet())).Run(t.Context()))(t)
-	staging := join(t, startController(t, freeport.Addr(t)).ControllerAddr(), bucket, "storePathRootDir="+dir)
+	other := startController(t, freeport.Addr(t)).ControllerAddr()
+	staging := join(t, other, bucket, "storePathRootDir="+dir)
 	staging.awaitProblem("was restored while another master")
 	own := newBucket(t)
 	for range 2 {
@@ -150,10 +151,16 @@ func TestBucket_IsNotTakenOverByACopyWithOtherControllers(t *testing.T) {
 		staging.awaitWritable()
 		staging.syncBackup()
 	}
+	forgotten := staging.addFollower(other, bucket)
+	await.Until(t, "a promotion", func() bool { return forgotten.promote(false) == nil })
+	forgotten.awaitWritable()
+	assert.ErrorContains(t, forgotten.Control().Broker().SyncBackup(await.Deadline(t)), "backup of another store")
+
 	require.NoError(t, replica.MarkCopy(region.OS{Root: twin}))
 	slave := master.addFollower(controller, bucket, "storePathRootDir="+twin)
 	await.Until(t, "a promotion", func() bool { return slave.promote(false) == nil })
 	slave.awaitWritable()
+	slave.syncBackup()
 }
 
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {

@@ -86,7 +86,7 @@ func TestGeneration_TheLatestLeadsAfterAReturnToTheControllers(t *testing.T) {
 			master.send("first")
 			stale := []*member{master.startFollower(1), master.startFollower(2)}
 			master.stop()
-			require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2))
+			require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2, ""))
 			settings := joining(startController(t, freeport.Addr(t)).ControllerAddr())
 			for _, m := range stale {
 				m.stop()
@@ -147,7 +147,7 @@ func TestGeneration_ARestoredMasterGivesWayToTheStandby(t *testing.T) {
 	standby.start("brokerId=0", "brokerRole=ASYNC_MASTER", "asyncLearner=false")
 	require.Equal(t, standby.status().Generation, 1)
 	standby.stop()
-	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 1))
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 1, ""))
 	master.start()
 	master.send("restored")
 	standby.start("namesrvAddr=")
@@ -180,7 +180,7 @@ func TestGeneration_OfARestoredStoreReachesItsSlaves(t *testing.T) {
 	slave.stop()
 
 	// The slave has a later epoch than the restored store, which knows no peer.
-	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2))
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: master.dir}, 2, ""))
 	master.start()
 	assert.Equal(t, master.status().Mode, replica.Alone)
 	master.send("second")
@@ -196,7 +196,7 @@ func TestGeneration_OfARestoredSlaveDeposesNobody(t *testing.T) {
 	master := startFirstMember(t)
 	slave := master.startFollower(1)
 	slave.stop()
-	require.NoError(t, replica.RaiseGeneration(region.OS{Root: slave.dir}, 2))
+	require.NoError(t, replica.RaiseGeneration(region.OS{Root: slave.dir}, 2, ""))
 	slave.start()
 	slave.awaitFollowing(master)
 	master.send("first")

@@ -90,7 +90,7 @@ func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
 	o, own := u.opts, u.savedState()
 	c.link = link{
 		Writer: c.Writer, Owner: own.Owner, TimeMs: clock.WallMillis(o.Clock), SilenceMs: max(silenceMs, 3*o.IntervalMs),
-		StoreEpoch: o.Store.Epoch(), RoleEpoch: o.Role.Epoch(), Origin: o.Origin,
+		StoreEpoch: o.Store.Epoch(), RoleEpoch: o.Role.Epoch(), BackupID: o.Role.BackupID(), Origin: o.Origin,
 	}
 	if c.Start, err = positionIn(o.Store, safeEnd(o.Store)); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
 	if err != nil || head == nil {
 		return err
 	}
-	if r := own.Restored; r != nil && r.Raised && len(r.Before) > 0 && c.Writer.generation() > head.Writer.generation() {
+	if r := own.Restored; r != nil && len(r.Before) > 0 && u.inGroupOf(head) && r.Generation > head.Writer.generation() {
 		return u.linkTo(c, slices.Clone(r.Before), r.Position, true)
 	}
 	end, err := c.catalog.ending(ctx, head)
@@ -130,6 +130,11 @@ func (c *catalog) checkUnused(ctx context.Context) error {
 	return err
 }
 
+// inGroupOf tells a writer's replicas from the copies of its store, which share its log and count epochs of their own.
+func (u *Uploader) inGroupOf(l *link) bool {
+	return l.BackupID == "" || l.BackupID == u.opts.Role.BackupID()
+}
+
 // mayFollow returns a *refusal unless this store is that of the last writer, or its successor in a group.
 func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *ending) error {
 	o := u.opts
@@ -138,7 +143,8 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 		return err
 	}
 	// Brokers that began behind a RocketMQ master have epochs of their own.
-	related := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
+	sameLog := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
+	related := sameLog && u.inGroupOf(head)
 	later := u.generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
 	// The epochs begin again when a group returns to its controllers. If the last writer comes back instead, its epoch wins.
 	rejoined := end.closed && !differs && o.Role.HasReplicas() && o.Role.Epoch() < head.RoleEpoch
@@ -191,10 +197,8 @@ var errRival = errors.New("another server claims the backup at the same time")
 // claim makes this store the writer; see the package comment.
 func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	a := u.opts.Archive
-	if u.savedState().Owner == "" {
-		if err := u.editState(func(s *state) { s.Owner = rand.Text() }); err != nil {
-			return nil, err
-		}
+	if err := u.nameOwner(); err != nil {
+		return nil, err
 	}
 	c, err := u.examine(ctx)
 	if err != nil {

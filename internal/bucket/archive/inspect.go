@@ -37,13 +37,19 @@ func (a *Archive) Summarize(ctx context.Context) (Summary, error) {
 	return c.summarize(ctx)
 }
 
-func (c *catalog) summarize(ctx context.Context) (Summary, error) {
-	s := Summary{Cluster: c.Cluster, Broker: c.Broker}
+// latestState returns the snapshots from which a restore without a time can begin, and where that restore ends.
+func (c *catalog) latestState(ctx context.Context) ([]snapshot, *ending, error) {
 	l, usable, err := c.choose(ctx, latest)
 	if err != nil {
-		return s, err
+		return nil, nil, err
 	}
 	end, err := c.ending(ctx, l)
+	return usable, end, err
+}
+
+func (c *catalog) summarize(ctx context.Context) (Summary, error) {
+	s := Summary{Cluster: c.Cluster, Broker: c.Broker}
+	usable, end, err := c.latestState(ctx)
 	if err != nil {
 		return s, err
 	}

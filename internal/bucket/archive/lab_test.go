@@ -162,12 +162,17 @@ type server struct {
 	source   *backup.Source
 	uploader *Uploader
 	grouped  bool
+	elected  bool
+	backupID string
 
 	mu                           sync.Mutex // guards the fields below
 	generation, epoch, outranked int64
 }
 
-func (l *lab) newServer() *server { return &server{lab: l, dir: fixture.MemoryDir(l)} }
+func (l *lab) newServer() *server {
+	dir := fixture.MemoryDir(l)
+	return &server{lab: l, dir: dir, backupID: dir}
+}
 
 // startServer returns a master whose first snapshot is in the bucket.
 func (l *lab) startServer() *server {
@@ -295,6 +300,7 @@ func (s *server) promoteCopy(end int64) *server {
 	require.Value(next.store.Append(0, log.Bytes()))(l)
 	require.NoError(l, errors.Join(next.store.Lead(), next.Apply(Part{Body: []byte(s.note())})))
 	next.generation, next.epoch = s.generation, s.epoch+1
+	next.backupID = s.backupID
 	next.assemble()
 	next.uploader.Start()
 	return next
@@ -313,6 +319,8 @@ func (s *server) locked(get *int64) int64 {
 	return *get
 }
 
+func (s *server) BackupID() string  { return s.backupID }
+func (s *server) Started() bool     { return true }
 func (s *server) Leads() bool       { return true }
 func (s *server) HasReplicas() bool { return s.grouped }
 func (s *server) Generation() int64 { return s.locked(&s.generation) }
@@ -356,10 +364,12 @@ func (l *lab) restored(atMs int64) *server {
 
 // prepare is what a server does before it opens its store.
 func (s *server) prepare(restores bool) error {
-	start := Start{Restore: *s.restore(0), Restores: restores, Step: func(string) {}, Raise: func(generation int64) error {
-		s.generation = generation
+	start := Start{Restore: *s.restore(0), Restores: restores, Elected: s.elected, Step: func(string) {}}
+	start.Raise = func(generation int64, backupID string) error {
+		s.generation, s.backupID = generation, backupID
 		return nil
-	}}
+	}
+	start.MarkCopy = func() error { return start.Raise(0, "copy") }
 	return start.Prepare(context.Background())
 }
 

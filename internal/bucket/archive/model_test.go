@@ -72,6 +72,13 @@ var modelEvents = map[string]func(*model){
 			m.replaced = append(m.replaced, rival)
 		}
 	},
+	"promoted copy": func(m *model) {
+		fork := m.restored(0)
+		fork.generation, fork.epoch = m.master.generation+m.rand.Int64N(2), m.master.epoch+1
+		if fork.start() == nil {
+			m.replaced = append(m.replaced, fork)
+		}
+	},
 	"restore": func(m *model) { at := m.someTime(); m.wantRestore(at, m.states[at]) },
 }
 

@@ -246,15 +246,46 @@ func TestStart_OfARestoredStoreOutlastsAnOutage(t *testing.T) {
 func TestStart_ThatHasFailedGivesNoRightOverTheWriter(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		s.stop()
-		next := l.restored(0)
-		for range 2 { // each start fails at a port
-			require.NoError(l, errors.Join(next.prepare(false), Admit(next.dir)))
+		next, joining, late := l.restored(0), l.restored(0), l.restored(0)
+		joining.elected, late.elected = true, true
+		for _, failing := range []*server{next, next, joining} { // each start fails at a port
+			require.NoError(l, errors.Join(failing.prepare(false), Admit(failing.dir)))
 		}
 		require.NoError(l, s.start())
 		s.seconds(2)
 		assert.ErrorIs(l, next.prepare(false), errBeside)
+		require.NoError(l, joining.prepare(false))
+		assert.Equal(l, joining.generation, 0)
 		s.stop()
+		assert.ErrorContains(l, late.prepare(false), "repeat wheelmq restore")
+		require.Value(late.restore(0).Run(context.Background()))(l)
+		assert.NoError(l, late.prepare(false))
+
+		oldest := require.Value(l.archive.writers(context.Background(), linksDir))(l)[0]
+		l.bucket.set(func() { l.bucket.objects[nameOf(linksDir, oldest)].data[20] ^= 1 })
 		assert.ErrorContains(l, next.prepare(false), "has gained messages")
+	})
+}
+
+func TestStart_OfARestoredStoreThatHasBecomeASlave(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		master, slave := l.restored(0), l.restored(0)
+		slave.elected = true
+		require.NoError(l, errors.Join(master.prepare(false), slave.prepare(false), master.start(), Admit(slave.dir), slave.open(true)))
+		slave.assemble()
+		slave.uploader.StandBy()
+		master.seconds(1)
+		master.stop()
+		slave.kill()
+		require.NoError(l, slave.prepare(false))
+		assert.Equal(l, slave.generation, master.generation)
+
+		slave.generation++ // by a change of the site
+		require.NoError(l, slave.start())
+		slave.sync()
+		head := require.Value(require.Value(l.archive.catalog(context.Background()))(l).head(context.Background()))(l)
+		assert.Len(l, head.Before, 2, "ancestors")
 	})
 }
 

@@ -25,8 +25,8 @@ type Start struct {
 	Slave    bool // by its configuration
 	// Elected means that controllers choose the master, so the broker may be about to join one that runs.
 	Elected bool
-	// Raise gives the store a generation.
-	Raise func(generation int64) error
+	// Raise gives the store a generation, and the backup ID of the writer that it replaces.
+	Raise func(generation int64, backupID string) error
 	// MarkCopy keeps the store from leading until it has followed a master.
 	MarkCopy func() error
 	// Step receives what the start waits for.
@@ -79,8 +79,8 @@ func (s *Start) prepare(ctx context.Context) error {
 		return nil // Admit refuses it; a store that was finished once goes on below
 	case !empty && !unfinished && own.Restored == nil:
 		return nil
-	case !empty && !unfinished && own.Restored.Raised && (own.Owner != "" || s.Elected):
-		return nil // without an owner it has never led, so the last writer may have returned
+	case !empty && !unfinished && own.Restored.Generation > 0 && own.Owner != "":
+		return nil // without an owner it has never run, so the last writer may have returned
 	}
 	s.Step("reading the backup")
 	s.announce.Do(func() {
@@ -110,7 +110,7 @@ func (s *Start) prepare(ctx context.Context) error {
 		err = s.restoreUntilSilence(ctx)
 	default:
 		err = s.awaitSilence(ctx)
-		if err == nil && own.Restored.Latest && !s.Elected {
+		if err == nil && own.Restored.Latest {
 			err = s.checkCurrent(ctx, own.Restored)
 		}
 	}
@@ -122,20 +122,30 @@ func (s *Start) prepare(ctx context.Context) error {
 	} else if err != nil {
 		return err
 	}
-	return s.raise(ctx)
+	return s.raise(ctx, head.BackupID)
 }
 
-// checkCurrent refuses a restore of the latest state that has fallen behind. It cannot catch up, because a server has opened it.
+// checkCurrent refuses a restore of the latest state that has fallen behind.
 func (s *Start) checkCurrent(ctx context.Context, r *restored) error {
-	now, err := s.Archive.Summarize(ctx)
-	if errors.Is(err, ErrDamaged) || errors.Is(err, ErrNoState) {
-		return nil // no other restore would succeed
+	c, err := s.Archive.catalog(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil && len(r.Before) > 0 && now.ToMs > r.Before[len(r.Before)-1].TimeMs && now.LogEnd > r.Position.LogEnd {
-		return refuse("backupTo has gained messages since this store was restored and opened, and lacks what this store has taken since: "+
-			"keep this store and restore the backup into an empty one, %s", newPrefix)
+	_, end, err := c.latestState(ctx)
+	if err == nil {
+		err = end.damage
 	}
-	return err
+	switch {
+	case errors.Is(err, ErrDamaged), errors.Is(err, ErrNoState):
+		s.Log.WithError(err).Warn("the store starts as it was restored, because the backup's latest state cannot be restored")
+		return nil
+	case err != nil, len(r.Before) == 0, end.TimeMs <= r.Before[len(r.Before)-1].TimeMs, end.LogEnd <= r.Position.LogEnd:
+		return err
+	case hasProgress(s.Dir):
+		return refuse("backupTo has gained messages since this store was restored: repeat wheelmq restore, which adds them, %s", newPrefix)
+	}
+	return refuse("backupTo has gained messages since this store was restored and opened, and lacks what this store has taken since: "+
+		"keep this store and restore the backup into an empty one, %s", newPrefix)
 }
 
 func (s *Start) beginEmpty(ctx context.Context, c *catalog) error {
@@ -265,7 +275,7 @@ func (a *Archive) awaitSilence(ctx context.Context) error {
 }
 
 // raise puts a restored store above every writer of the backup, so that one which comes back stops.
-func (s *Start) raise(ctx context.Context) error {
+func (s *Start) raise(ctx context.Context, backupID string) error {
 	claims, err := s.Archive.writers(ctx, claimsDir)
 	if err != nil {
 		return err
@@ -277,9 +287,9 @@ func (s *Start) raise(ctx context.Context) error {
 	for _, ancestor := range own.Restored.Before {
 		claims = append(claims, ancestor.Writer)
 	}
-	if err := s.Raise(slices.Max(append(claims, "")).generation() + 1); err != nil {
+	own.Restored.Generation = slices.Max(append(claims, "")).generation() + 1
+	if err := s.Raise(own.Restored.Generation, backupID); err != nil {
 		return err
 	}
-	own.Restored.Raised = true
 	return save(s.tree.WriteFile, stateFile, &own)
 }

@@ -19,7 +19,7 @@ const (
 
 // state is stateFile.
 type state struct {
-	// Owner is random, and tells this store from its replicas and its backups.
+	// Owner is random, and tells this store from its replicas and its backups. A restored store has none until a start has succeeded.
 	Owner string `json:"owner,omitempty"`
 	// Writer is the store's last one, and Segments how many that had begun when it last wrote one without log. With the
 	// log they tell the store from an old copy of its directory.
@@ -34,8 +34,8 @@ type restored struct {
 	StoreEpoch uint64   `json:"storeEpoch,string"`
 	Before     []step   `json:"before"`
 	Position   position `json:"position"`
-	Latest     bool     `json:"latest,omitempty"` // the operator has named no time
-	Raised     bool     `json:"raised,omitempty"` // the store has a generation above the bucket's
+	Latest     bool     `json:"latest,omitempty"`     // the operator has named no time
+	Generation int64    `json:"generation,omitempty"` // above the bucket's; 0 until the last writer was found silent
 }
 
 // load reports whether the file exists.

@@ -3,6 +3,7 @@ package archive
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -34,6 +35,10 @@ const (
 
 // Role is the broker's place in its group.
 type Role interface {
+	// BackupID is equal on a master and the brokers that have followed that master. No backup of a store has the ID.
+	BackupID() string
+	// Started reports whether the server's start has succeeded.
+	Started() bool
 	Leads() bool
 	HasReplicas() bool
 	Generation() int64
@@ -113,9 +118,27 @@ func (u *Uploader) Start() {
 	u.tasks.Go(u.run)
 }
 
-func (u *Uploader) run(ctx context.Context) {
-	for !u.opts.Role.Leads() && u.tasks.Sleep(ctx, pollMs) == nil { // the role follows the promotion
+// StandBy is the start of a broker that does not lead yet. Its next start then treats a restored store as any other.
+func (u *Uploader) StandBy() {
+	if !u.restored {
+		return
 	}
+	u.tasks.Go(func(ctx context.Context) {
+		if u.await(ctx, u.opts.Role.Started) {
+			u.warnUnsaved(u.nameOwner())
+		}
+	})
+}
+
+// await reports whether a condition holds before the context ends.
+func (u *Uploader) await(ctx context.Context, holds func() bool) bool {
+	for !holds() && u.tasks.Sleep(ctx, pollMs) == nil {
+	}
+	return holds()
+}
+
+func (u *Uploader) run(ctx context.Context) {
+	u.await(ctx, u.opts.Role.Leads) // the role follows the promotion
 	for pauseMs := int64(0); u.tasks.Sleep(ctx, pauseMs) == nil; {
 		pauseMs = min(max(2*pauseMs, firstPauseMs), maxPauseMs)
 		c, err := u.claim(ctx)
@@ -260,6 +283,13 @@ func (u *Uploader) editState(edit func(*state)) error {
 		u.state.Owner = owner // the next start would take a link with an unsaved owner for another store's
 	}
 	return err
+}
+
+func (u *Uploader) nameOwner() error {
+	if u.savedState().Owner != "" {
+		return nil
+	}
+	return u.editState(func(s *state) { s.Owner = cmp.Or(s.Owner, rand.Text()) })
 }
 
 func (u *Uploader) warnUnsaved(err error) {
