@@ -107,11 +107,11 @@ func (b *Broker) backupRole() backupRole { return backupRole{b.opts.Member, b.op
 
 func (r backupRole) Epoch() int64 { return r.Registration().Epoch }
 
-func (r backupRole) Started() bool { return r.started == nil || r.started() }
+func (r backupRole) Follows() bool { return new(r.Status()).Follows() }
 
 func (r backupRole) Leads() bool {
 	_, slave := r.Master()
-	return !slave && r.Started()
+	return !slave && (r.started == nil || r.started())
 }
 
 // usersPart carries the users, whose records in the log only a broker with the group's password can read.

@@ -82,9 +82,6 @@ func (m *Member) load() (err error) {
 		m.forgetCopy()
 	}
 	if !m.saved.LeftControllers {
-		if err := m.flush(); err != nil { // a full disk must not prevent the start
-			m.opts.Log.WithError(err).Warn("cannot save the broker's role")
-		}
 		return nil
 	}
 	if has, err := m.hasIdentity(); has || err != nil {

@@ -241,6 +241,9 @@ func (m *Member) Start() {
 	defer m.endTurn()
 	v := m.view()
 	if v.mode == Alone && !expectsSlaves(v.broker.Config()) {
+		if err := m.flush(); err != nil {
+			m.opts.Log.WithError(err).Warn("cannot save the broker's role")
+		}
 		return
 	}
 	m.activate()

@@ -154,13 +154,27 @@ func TestBucket_IsNotTakenOverByACopyWithOtherControllers(t *testing.T) {
 	forgotten := staging.addFollower(other, bucket)
 	await.Until(t, "a promotion", func() bool { return forgotten.promote(false) == nil })
 	forgotten.awaitWritable()
-	assert.ErrorContains(t, forgotten.Control().Broker().SyncBackup(await.Deadline(t)), "backup of another store")
+	assert.ErrorContains(t, forgotten.Control().Broker().SyncBackup(await.Deadline(t)), "has not followed a master")
 
 	require.NoError(t, replica.MarkCopy(region.OS{Root: twin}))
 	slave := master.addFollower(controller, bucket, "storePathRootDir="+twin)
 	await.Until(t, "a promotion", func() bool { return slave.promote(false) == nil })
 	slave.awaitWritable()
 	slave.syncBackup()
+}
+
+func TestBucket_ARestoredSlaveBecomesAnOrdinaryOne(t *testing.T) {
+	t.Parallel()
+	controller := startController(t, freeport.Addr(t)).ControllerAddr()
+	master, dir := joinAsMaster(t, controller, newBucket(t)), t.TempDir()
+	master.send("first")
+	master.syncBackup()
+	from := require.Value(archive.Open(master.Control().Broker().Config()))(t)
+	require.Value(new(broker.NewRestore(from, dir, testlog.Quiet())).Run(t.Context()))(t)
+	restored := func() bool { return strings.Contains(fixture.Text(t, dir+"/config/wheelmqBackup.json"), "restored") }
+	require.True(t, restored())
+	master.addFollower(controller, newBucket(t), "storePathRootDir="+dir)
+	await.Until(t, "the end of the restore's mark", func() bool { return !restored() })
 }
 
 func TestBucket_ThatIsAwayDelaysNoSend(t *testing.T) {

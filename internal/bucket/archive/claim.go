@@ -151,6 +151,10 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	switch {
 	case related && (later || rejoined):
 		return nil
+	case sameLog && later && own.Restored != nil && !differs: // restored with a slave's settings, and promoted
+	case sameLog && !related && own.Owner != head.Owner:
+		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; "+
+			"otherwise restore the backup, %s", newPrefix)
 	case own.Owner != head.Owner:
 		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
 			"if this broker group has lost its stores, stop it and restore that backup, %s", newPrefix)
@@ -160,10 +164,11 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 		return r
 	case differs:
 		return refuse("this store is an old copy, and lacks messages that backupTo has: restore the backup into an empty store, %s", newPrefix)
+	case !u.inGroupOf(head):
 	case own.Writer > head.Writer, own.Writer == head.Writer && (!end.idle || own.Segments >= end.Segments):
 		return nil
 	}
-	// This is a copy of the writer's directory, or a full disk has refused the state.
+	// This is a copy of the writer's store, or that store has lost a part of its state.
 	now, err := o.Archive.now(ctx)
 	if err == nil && !end.silent(head, now) {
 		return errBeside
@@ -197,8 +202,10 @@ var errRival = errors.New("another server claims the backup at the same time")
 // claim makes this store the writer; see the package comment.
 func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	a := u.opts.Archive
-	if err := u.nameOwner(); err != nil {
-		return nil, err
+	if u.savedState().Owner == "" {
+		if err := u.editState(func(s *state) { s.Owner = rand.Text() }); err != nil {
+			return nil, err
+		}
 	}
 	c, err := u.examine(ctx)
 	if err != nil {
@@ -242,7 +249,7 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	if err := a.putJSON(ctx, nameOf(linksDir, c.Writer), &c.link); err != nil {
 		return nil, err
 	}
-	u.warnUnsaved(u.editState(func(s *state) { s.Restored = nil }))
+	u.forgetRestore()
 	return c, nil
 }
 

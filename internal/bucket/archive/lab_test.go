@@ -163,6 +163,7 @@ type server struct {
 	uploader *Uploader
 	grouped  bool
 	elected  bool
+	follows  bool
 	backupID string
 
 	mu                           sync.Mutex // guards the fields below
@@ -212,6 +213,15 @@ func (s *server) start() error {
 	}
 	s.uploader.Start()
 	return nil
+}
+
+// standBy runs a broker that does not lead for a while.
+func (s *server) standBy() {
+	require.NoError(s.lab, errors.Join(Admit(s.dir), s.open(true)))
+	s.assemble()
+	s.uploader.StandBy()
+	time.Sleep(time.Second)
+	s.kill()
 }
 
 func (s *server) assemble() {
@@ -320,7 +330,7 @@ func (s *server) locked(get *int64) int64 {
 }
 
 func (s *server) BackupID() string  { return s.backupID }
-func (s *server) Started() bool     { return true }
+func (s *server) Follows() bool     { return s.follows }
 func (s *server) Leads() bool       { return true }
 func (s *server) HasReplicas() bool { return s.grouped }
 func (s *server) Generation() int64 { return s.locked(&s.generation) }

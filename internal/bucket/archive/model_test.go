@@ -5,6 +5,8 @@ import (
 	"flag"
 	"fmt"
 	"maps"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -74,6 +76,7 @@ var modelEvents = map[string]func(*model){
 	},
 	"promoted copy": func(m *model) {
 		fork := m.restored(0)
+		require.NoError(m, os.Remove(filepath.Join(fork.dir, stateFile))) // as on a slave of the restored store
 		fork.generation, fork.epoch = m.master.generation+m.rand.Int64N(2), m.master.epoch+1
 		if fork.start() == nil {
 			m.replaced = append(m.replaced, fork)

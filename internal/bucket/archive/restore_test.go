@@ -251,6 +251,7 @@ func TestStart_ThatHasFailedGivesNoRightOverTheWriter(t *testing.T) {
 		for _, failing := range []*server{next, next, joining} { // each start fails at a port
 			require.NoError(l, errors.Join(failing.prepare(false), Admit(failing.dir)))
 		}
+		joining.standBy()
 		require.NoError(l, s.start())
 		s.seconds(2)
 		assert.ErrorIs(l, next.prepare(false), errBeside)
@@ -271,13 +272,10 @@ func TestStart_OfARestoredStoreThatHasBecomeASlave(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		s.stop()
 		master, slave := l.restored(0), l.restored(0)
-		slave.elected = true
-		require.NoError(l, errors.Join(master.prepare(false), slave.prepare(false), master.start(), Admit(slave.dir), slave.open(true)))
-		slave.assemble()
-		slave.uploader.StandBy()
-		master.seconds(1)
+		slave.elected, slave.follows = true, true
+		require.NoError(l, errors.Join(master.prepare(false), slave.prepare(false), master.start()))
+		slave.standBy()
 		master.stop()
-		slave.kill()
 		require.NoError(l, slave.prepare(false))
 		assert.Equal(l, slave.generation, master.generation)
 
@@ -316,18 +314,42 @@ func TestStart_NoticesAWriterThatReturnsDuringTheRestore(t *testing.T) {
 	})
 }
 
-func TestStart_ForgetsTheRestoreOfAReplica(t *testing.T) {
+func TestStart_ForgetsARestoreBesideARunningWriter(t *testing.T) {
 	withMaster(t, func(l *lab, _ *server) {
-		for _, start := range []*Start{{Elected: true, MarkCopy: func() error { return nil }}, {Slave: true}} {
-			start.Restore, start.Step = *l.restored(0).restore(0), func(string) {}
-			require.NoError(l, start.Prepare(context.Background()))
-			l.goAway()
-			start.Elected, start.Slave = true, false
-			ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-			assert.NoError(l, start.Prepare(ctx))
-			cancel()
-			l.comeBack()
-		}
+		start := Start{Restore: *l.restored(0).restore(0), Elected: true, MarkCopy: func() error { return nil }, Step: func(string) {}}
+		require.NoError(l, start.Prepare(context.Background()))
+		l.goAway()
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		assert.NoError(l, start.Prepare(ctx))
+	})
+}
+
+func TestStart_AsAStandbyReplacesOnlyASilentWriter(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		stale := l.restored(0)
+		s.send(1)
+		s.sync()
+		standby := l.restored(0)
+		require.NoError(l, (&Start{Restore: *standby.restore(0), Slave: true}).Prepare(context.Background()))
+		standby.standBy()
+		standby.generation, stale.generation = 1, 1 // by a change of the site
+		assert.ErrorIs(l, standby.start(), errBeside)
+		s.stop()
+		assert.ErrorContains(l, stale.start(), "has not followed")
+		require.NoError(l, standby.start())
+		standby.sync()
+		assert.ErrorContains(l, s.start(), "has replaced this store")
+	})
+}
+
+func TestStart_WithoutTheRoleFileWaitsForSilence(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.kill()
+		s.backupID = "new"
+		assert.ErrorIs(l, s.start(), errBeside)
+		time.Sleep(time.Minute)
+		assert.NoError(l, s.start())
 	})
 }
 

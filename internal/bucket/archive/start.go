@@ -71,16 +71,14 @@ func (s *Start) prepare(ctx context.Context) error {
 	switch {
 	case err != nil:
 		return refuse("%v", err)
-	case s.Slave:
-		return s.forgetRestore(own)
-	case empty && s.Elected:
+	case s.Slave, empty && s.Elected:
 		return nil
 	case unfinished && !s.Restores && own.Restored == nil:
 		return nil // Admit refuses it; a store that was finished once goes on below
 	case !empty && !unfinished && own.Restored == nil:
 		return nil
 	case !empty && !unfinished && own.Restored.Generation > 0 && own.Owner != "":
-		return nil // without an owner it has never run, so the last writer may have returned
+		return nil // without an owner it has never led, so the last writer may have returned
 	}
 	s.Step("reading the backup")
 	s.announce.Do(func() {
@@ -118,7 +116,8 @@ func (s *Start) prepare(ctx context.Context) error {
 		if err := s.MarkCopy(); err != nil {
 			return err
 		}
-		return s.forgetRestore(own)
+		own.Restored = nil
+		return save(s.tree.WriteFile, stateFile, &own)
 	} else if err != nil {
 		return err
 	}
@@ -184,15 +183,6 @@ func (s *Start) restoreLoneStore(ctx context.Context, c *catalog, head *link) er
 			"as a slave, or run wheelmq restore if the whole group is lost", s.Archive.Broker)
 	}
 	return s.restoreUntilSilence(ctx)
-}
-
-// forgetRestore makes a restored store an ordinary replica.
-func (s *Start) forgetRestore(own state) error {
-	if own.Restored == nil {
-		return nil
-	}
-	own.Restored = nil
-	return save(s.tree.WriteFile, stateFile, &own)
 }
 
 // isEmpty reports whether no server has opened a directory as its store.

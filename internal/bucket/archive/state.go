@@ -19,13 +19,13 @@ const (
 
 // state is stateFile.
 type state struct {
-	// Owner is random, and tells this store from its replicas and its backups. A restored store has none until a start has succeeded.
+	// Owner is random, and tells this store from its replicas and its backups.
 	Owner string `json:"owner,omitempty"`
 	// Writer is the store's last one, and Segments how many that had begun when it last wrote one without log. With the
 	// log they tell the store from an old copy of its directory.
 	Writer   writerName `json:"writer,omitempty"`
 	Segments int64      `json:"segments,omitempty"`
-	// Restored holds until the next link.
+	// Restored holds until the store has a link or follows a master.
 	Restored *restored `json:"restored,omitempty"`
 }
 

@@ -3,7 +3,6 @@ package archive
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"sync"
@@ -37,8 +36,8 @@ const (
 type Role interface {
 	// BackupID is equal on a master and the brokers that have followed that master. No backup of a store has the ID.
 	BackupID() string
-	// Started reports whether the server's start has succeeded.
-	Started() bool
+	// Follows reports whether the broker copies a master's log.
+	Follows() bool
 	Leads() bool
 	HasReplicas() bool
 	Generation() int64
@@ -118,27 +117,20 @@ func (u *Uploader) Start() {
 	u.tasks.Go(u.run)
 }
 
-// StandBy is the start of a broker that does not lead yet. Its next start then treats a restored store as any other.
+// StandBy is the start of a broker that does not lead yet. A restored store that follows a master becomes an ordinary replica.
 func (u *Uploader) StandBy() {
-	if !u.restored {
-		return
-	}
 	u.tasks.Go(func(ctx context.Context) {
-		if u.await(ctx, u.opts.Role.Started) {
-			u.warnUnsaved(u.nameOwner())
+		for u.savedState().Restored != nil && !u.running.Load() && u.tasks.Sleep(ctx, pollMs) == nil {
+			if u.opts.Role.Follows() {
+				u.forgetRestore()
+			}
 		}
 	})
 }
 
-// await reports whether a condition holds before the context ends.
-func (u *Uploader) await(ctx context.Context, holds func() bool) bool {
-	for !holds() && u.tasks.Sleep(ctx, pollMs) == nil {
-	}
-	return holds()
-}
-
 func (u *Uploader) run(ctx context.Context) {
-	u.await(ctx, u.opts.Role.Leads) // the role follows the promotion
+	for !u.opts.Role.Leads() && u.tasks.Sleep(ctx, pollMs) == nil { // the role follows the promotion
+	}
 	for pauseMs := int64(0); u.tasks.Sleep(ctx, pauseMs) == nil; {
 		pauseMs = min(max(2*pauseMs, firstPauseMs), maxPauseMs)
 		c, err := u.claim(ctx)
@@ -285,12 +277,7 @@ func (u *Uploader) editState(edit func(*state)) error {
 	return err
 }
 
-func (u *Uploader) nameOwner() error {
-	if u.savedState().Owner != "" {
-		return nil
-	}
-	return u.editState(func(s *state) { s.Owner = cmp.Or(s.Owner, rand.Text()) })
-}
+func (u *Uploader) forgetRestore() { u.warnUnsaved(u.editState(func(s *state) { s.Restored = nil })) }
 
 func (u *Uploader) warnUnsaved(err error) {
 	if u.saving.Note(err) {
