@@ -62,7 +62,7 @@ func TestBucket_RestoresAnEmptyServerWithItsUsersAndSettings(t *testing.T) {
 	assert.Len(t, m.Health().Findings, 0)
 	other := startMember(t)
 	other.stop()
-	assert.ErrorContains(t, other.refusal(bucket, key), "has replaced this store")
+	assert.ErrorContains(t, other.refusal(bucket, key), "backup of another store")
 }
 
 func TestBucket_FollowsTheElections(t *testing.T) {

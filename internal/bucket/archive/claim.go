@@ -26,6 +26,11 @@ func refuse(format string, args ...any) *refusal { return &refusal{why: fmt.Spri
 
 var errBeside = refuse("another server still writes this backup: stop that server, start this one without backupTo, " + newPrefix)
 
+func refuseOtherStore() *refusal {
+	return refuse("backupTo holds the backup of another store, or of a later master of this group: "+
+		"if this broker group has lost its stores, stop it and restore that backup, %s", newPrefix)
+}
+
 // A claim is what a store would write, given the bucket's state.
 type claim struct {
 	link
@@ -50,17 +55,31 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 		return nil, err
 	}
 	c.top = slices.Max(append(slices.Clone(claims), c.catalog.last()))
-	if generation := c.top.generation(); generation > u.generation() {
-		r := refuse("a restored store or another site has replaced this store and writes its backup: "+
-			"empty the store and restore it, start it as a slave, %s", newPrefix)
-		r.outranked = generation
-		return nil, r
+	if c.top.generation() > u.generation() {
+		return nil, u.yieldToGeneration(ctx, c, claims)
 	}
 	if err := u.yieldToClaims(ctx, claims, c.catalog.last()); err != nil {
 		return nil, err
 	}
 	c.Writer = c.top.successor(u.generation())
 	return c, u.continueHead(ctx, c)
+}
+
+// yieldToGeneration refuses a store of a lower generation. Only the group that has written the backup is replaced: a copy serves on.
+func (u *Uploader) yieldToGeneration(ctx context.Context, c *claim, claims []writerName) error {
+	if !slices.Contains(claims, u.savedState().Writer) {
+		head, err := c.catalog.head(ctx)
+		if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, errUnreadable) {
+			return err
+		}
+		if head != nil && !u.inGroupOf(head) && !slices.Contains(head.FormerIDs, u.opts.Role.BackupID()) {
+			return refuseOtherStore()
+		}
+	}
+	r := refuse("a restored store or another site has replaced this store and writes its backup: "+
+		"empty the store and restore it, start it as a slave, %s", newPrefix)
+	r.outranked = c.top.generation()
+	return r
 }
 
 // claimant is the content of a claim.
@@ -104,6 +123,10 @@ func (u *Uploader) continueHead(ctx context.Context, c *claim) (err error) {
 	}
 	if err != nil || head == nil {
 		return err
+	}
+	c.FormerIDs = head.FormerIDs
+	if !u.inGroupOf(head) {
+		c.FormerIDs = append(c.FormerIDs, head.BackupID)
 	}
 	if r := own.Restored; r != nil && len(r.Before) > 0 && u.inGroupOf(head) && r.Generation > head.Writer.generation() {
 		return u.linkTo(c, slices.Clone(r.Before), r.Position, true)
@@ -156,8 +179,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; "+
 			"otherwise restore the backup, %s", newPrefix)
 	case own.Owner != head.Owner:
-		r := refuse("backupTo holds the backup of another store, or of a later master of this group: "+
-			"if this broker group has lost its stores, stop it and restore that backup, %s", newPrefix)
+		r := refuseOtherStore()
 		if u.restored && related && head.RoleEpoch <= o.Role.Epoch() { // two restores have started at once
 			r.outranked = u.generation() + 1
 		}

@@ -264,7 +264,7 @@ func TestStart_ThatHasFailedGivesNoRightOverTheWriter(t *testing.T) {
 
 		oldest := require.Value(l.archive.writers(context.Background(), linksDir))(l)[0]
 		l.bucket.set(func() { l.bucket.objects[nameOf(linksDir, oldest)].data[20] ^= 1 })
-		assert.ErrorContains(l, next.prepare(false), "has gained messages")
+		assert.ErrorContains(l, next.prepare(true), "has gained messages")
 	})
 }
 
@@ -339,7 +339,34 @@ func TestStart_AsAStandbyReplacesOnlyASilentWriter(t *testing.T) {
 		assert.ErrorContains(l, stale.start(), "has not followed")
 		require.NoError(l, standby.start())
 		standby.sync()
+		standby.stop()
+		require.NoError(l, standby.start())
+		standby.sync()
+		formerSlave := l.newServer()
+		formerSlave.backupID = s.backupID
+		assert.ErrorContains(l, formerSlave.start(), "has replaced this store")
+		s.backupID = "lost"
 		assert.ErrorContains(l, s.start(), "has replaced this store")
+		assert.ErrorContains(l, l.newServer().start(), "backup of another store")
+	})
+}
+
+func TestStart_BesideAWriterDoesNotReplaceItAtItsRestart(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		byHand, unattended := l.restored(0), l.newServer()
+		require.ErrorIs(l, byHand.prepare(false), errBeside)
+		require.ErrorIs(l, unattended.prepare(true), errBeside)
+		s.stop()
+		assert.ErrorContains(l, byHand.prepare(false), "start once with backupRestore=true")
+		result := make(chan error, 1)
+		go func() { result <- unattended.prepare(true) }()
+		time.Sleep(20 * time.Second)
+		require.NoError(l, s.start())
+		assert.ErrorIs(l, <-result, errBeside)
+		s.stop()
+		require.NoError(l, errors.Join(byHand.prepare(true), byHand.start()))
+		byHand.stop()
+		assert.NoError(l, byHand.prepare(false))
 	})
 }
 

@@ -33,6 +33,7 @@ type Start struct {
 	Step func(string)
 
 	announce sync.Once
+	beside   bool // see state
 }
 
 // Prepare returns when the store may be opened. It waits for a bucket that is away, because only the bucket knows whether
@@ -66,6 +67,7 @@ func (s *Start) prepare(ctx context.Context) error {
 	if err == nil {
 		_, err = load(s.tree, stateFile, &own)
 	}
+	s.beside = own.Beside
 	empty := !restoring && isEmpty(s.Dir)
 	unfinished := restoring && !p.Finished
 	switch {
@@ -103,6 +105,9 @@ func (s *Start) prepare(ctx context.Context) error {
 		err = s.restoreLoneStore(ctx, c, head)
 	case own.Restored != nil && own.Restored.StoreEpoch != head.StoreEpoch:
 		return nil // the claim refuses it
+	case own.Beside && !s.Restores:
+		return refuse("another server wrote backupTo at an earlier start of this restored store: "+
+			"to replace that server, stop it and start once with backupRestore=true; for a copy, remove backupTo, %s", newPrefix)
 	case restoring && (!p.Finished || (p.AtMs == latest && !s.Elected)):
 		s.AtMs = p.AtMs
 		err = s.restoreUntilSilence(ctx)
@@ -112,16 +117,20 @@ func (s *Start) prepare(ctx context.Context) error {
 			err = s.checkCurrent(ctx, own.Restored)
 		}
 	}
-	if errors.Is(err, errBeside) && s.Elected && !unfinished {
+	switch {
+	case err == nil:
+		return s.raise(ctx, head.BackupID)
+	case !errors.Is(err, errBeside):
+		return err
+	case s.Elected && !unfinished:
 		if err := s.MarkCopy(); err != nil {
 			return err
 		}
 		own.Restored = nil
 		return save(s.tree.WriteFile, stateFile, &own)
-	} else if err != nil {
-		return err
 	}
-	return s.raise(ctx, head.BackupID)
+	own.Beside = true
+	return errors.Join(err, save(s.tree.WriteFile, stateFile, &own))
 }
 
 // checkCurrent refuses a restore of the latest state that has fallen behind.
@@ -201,7 +210,7 @@ func (s *Start) restoreUntilSilence(parent context.Context) error {
 	silent := make(chan struct{})
 	go func() {
 		defer close(silent)
-		if err := s.Archive.awaitSilence(ctx); err != nil {
+		if err := s.Archive.awaitSilence(ctx, s.beside); err != nil {
 			cancel(err)
 		}
 	}()
@@ -212,7 +221,7 @@ func (s *Start) restoreUntilSilence(parent context.Context) error {
 	s.awaitWriter = func() error {
 		s.Step(waitsForSilence)
 		<-silent
-		return cmp.Or(context.Cause(ctx), s.Archive.awaitSilence(ctx)) // the writer may have come back during a long restore
+		return cmp.Or(context.Cause(ctx), s.Archive.awaitSilence(ctx, s.beside)) // the writer may have come back during a long restore
 	}
 	done, err := s.run(ctx)
 	if errors.Is(err, errStartOver) {
@@ -231,11 +240,12 @@ const waitsForSilence = "waiting until the last writer of the backup has been si
 
 func (s *Start) awaitSilence(ctx context.Context) error {
 	s.Step(waitsForSilence)
-	return s.Archive.awaitSilence(ctx)
+	return s.Archive.awaitSilence(ctx, s.beside)
 }
 
-// awaitSilence returns when the last writer is gone, or errBeside.
-func (a *Archive) awaitSilence(ctx context.Context) error {
+// awaitSilence returns when the last writer is gone, or errBeside. With outwaitRestart, a writer that has stopped in order gets
+// as much time to return as one that was killed.
+func (a *Archive) awaitSilence(ctx context.Context, outwaitRestart bool) error {
 	var began time.Time
 	for {
 		now, err := a.now(ctx)
@@ -253,9 +263,14 @@ func (a *Archive) awaitSilence(ctx context.Context) error {
 		if err != nil || head == nil {
 			return err
 		}
-		switch end, err := c.ending(ctx, head); {
-		case err != nil || end.silent(head, now):
+		end, err := c.ending(ctx, head)
+		if err != nil {
 			return err
+		}
+		end.closed = end.closed && !outwaitRestart
+		switch {
+		case end.silent(head, now):
+			return nil
 		case end.modified.Sub(began) > stopLimit: // an earlier segment may be the last of a server that was stopping
 			return errBeside
 		case !tasks.Pause(ctx, millis(lookMs)):

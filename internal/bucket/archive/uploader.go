@@ -277,7 +277,9 @@ func (u *Uploader) editState(edit func(*state)) error {
 	return err
 }
 
-func (u *Uploader) forgetRestore() { u.warnUnsaved(u.editState(func(s *state) { s.Restored = nil })) }
+func (u *Uploader) forgetRestore() {
+	u.warnUnsaved(u.editState(func(s *state) { s.Restored, s.Beside = nil, false }))
+}
 
 func (u *Uploader) warnUnsaved(err error) {
 	if u.saving.Note(err) {
