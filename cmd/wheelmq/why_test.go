@@ -105,17 +105,19 @@ func TestWhy_PagesThroughTheStoryOfAKey(t *testing.T) {
 	l, a := newCopyLab(t)
 	first := printed[admin.Sent](l, "send orig x --in 1h -p WMQ_TIMER_KEY=k").MsgID
 	second := printed[admin.Sent](l, "send orig x -p WMQ_TIMER_KEY=k").MsgID
-	l.expect(0, "", "send orig x -p WMQ_TIMER_KEY=k --count 40")
+	l.expect(0, "", fmt.Sprint("send orig x -p WMQ_TIMER_KEY=k --count ", admin.MaxFound))
 	l.expect(0, "by message "+second, "why "+first)
-	var page explain.Explanation
-	await.Until(t, "the timer service's own records fill the page", func() bool {
-		page = printed[explain.Explanation](l, "why k")
-		return page.Story[0].MsgID != first
-	})
+	page := printed[explain.Explanation](l, "why k")
 	assert.Contains(t, page.Story[0].Sentence, "reached its topic")
-	l.expect(0, "story: "+first, "why k --to "+instantText(page.EarlierMs))
-	earlier := regexp.MustCompile(`to=\d+`).FindString(l.visit(a, "GET /console/find?q=k", http.StatusOK, page.MsgID))
-	l.visit(a, "GET /console/find?q=k&"+earlier, http.StatusOK, first)
+	l.visit(a, "GET /console/find?q=k", http.StatusOK, page.MsgID, fmt.Sprint("to=", page.EarlierMs))
+	var toMs int64
+	for page.Story[0].MsgID != first { // the broker's own removals between the sends may fill a further page
+		require.True(t, page.EarlierMs != 0 && page.EarlierMs != toMs, "the pages end at %d", page.EarlierMs)
+		toMs = page.EarlierMs
+		page = printed[explain.Explanation](l, "why k --to "+instantText(toMs))
+	}
+	l.expect(0, "story: "+first, "why k --to "+instantText(toMs))
+	l.visit(a, fmt.Sprint("GET /console/find?q=k&to=", toMs), http.StatusOK, first)
 }
 
 func TestWhy_CallsUnknownWhatNoIndexShows(t *testing.T) {
