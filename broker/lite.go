@@ -15,7 +15,7 @@ func (b *Broker) assembleLite() error {
 	o := b.opts
 	s, err := lite.New(lite.Options{
 		Store: b.store, Offsets: b.offsets, EachOffset: b.lightOffsets.Each, Topics: b.topics, Groups: b.groups, Polls: b.polls,
-		Expiry: lateExpiry{b},
+		Expiry: lateExpiry{b}, OffsetReplays: b.lightOffsets.Replays,
 		Config: b.tables(), Clock: o.Clock, WireClock: o.WireClock, Stall: b.stall(), Due: b.popDue, Standby: o.Standby,
 		Differences: o.Differences, Log: o.Log.WithField("part", "lite"), Metrics: o.Metrics, Settings: liteSettings(o.Config),
 	})

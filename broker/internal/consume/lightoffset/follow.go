@@ -9,6 +9,7 @@ import (
 // follow reads the records that the table lacks. After a rewrite it rebuilds the table, so that dropped offsets disappear.
 func (t *Table) follow() {
 	l := &t.log
+	defer l.replays.Add(1)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	// Without a readable header the replay begins earlier than it must, and reports the record.

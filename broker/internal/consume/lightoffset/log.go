@@ -29,6 +29,7 @@ const (
 type logState struct {
 	queue    logstate.Queue
 	keepFrom atomic.Int64 // header.from, for readers without mu
+	replays  atomic.Int64
 	failure  tasks.Failure
 	damage   tasks.Failure
 
@@ -48,6 +49,9 @@ func (t *Table) Arrived(store.Arrival) {
 		t.loop.Wake()
 	}
 }
+
+// Replays grows whenever a slave has applied records of its master.
+func (t *Table) Replays() int64 { return t.log.replays.Load() }
 
 // Promote reads the rest of the old master's records.
 func (t *Table) Promote() error {

@@ -58,7 +58,15 @@ type lagCache struct {
 }
 
 // lagVersion changes whenever a lag may have changed.
-type lagVersion struct{ changes, logStart, logEnd, rules, nowMs, topicTTLs int64 }
+type lagVersion struct{ changes, logStart, logEnd, replays, rules, nowMs, topicTTLs int64 }
+
+func (s *Service) lagVersion() lagVersion {
+	version := lagVersion{changes: s.changes.Load(), logStart: s.opts.Store.MinCommitLogOffset(), rules: s.opts.Store.RulesVersion()}
+	if s.standby.Load() {
+		version.logEnd, version.replays = s.opts.Store.Published(), s.opts.OffsetReplays()
+	}
+	return version
+}
 
 // A measurement of more than smallMeasurement pairs is reused for pairs/pairsPerMs ms.
 const smallMeasurement, pairsPerMs = 2000, 50
@@ -80,10 +88,7 @@ func (s *Service) Lag(groupName string) Lag {
 	c := &s.lags
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	version := lagVersion{changes: s.changes.Load(), logStart: s.opts.Store.MinCommitLogOffset(), rules: s.opts.Store.RulesVersion()}
-	if s.standby.Load() {
-		version.logEnd = s.opts.Store.Published() // the offsets come through the log
-	}
+	version := s.lagVersion()
 	if config != nil && s.mayExpire(subscription.LiteParent(config)) {
 		version.nowMs, version.topicTTLs = s.opts.Clock.NowMillis(), s.opts.Topics.MessageTTLChanges()
 	}

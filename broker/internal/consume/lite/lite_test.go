@@ -35,12 +35,27 @@ func openWith(t *testing.T, offsets int) (*rig.Rig, *Service, *Client) {
 	light := lightoffset.New(lightoffset.Options{Store: r.Store, WireClock: r.Clock, Log: r.Log, Limit: offsets})
 	s := rig.Made(New(Options{
 		Store: r.Store, Topics: r.Topics, Groups: r.Groups, Polls: r.Polls(), Config: r.Config, Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
-		Offsets: rig.Made(offset.New(offset.Options{Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Config: r.Config, Light: light})),
-		Due:     func() {}, EachOffset: light.Each, Differences: r.Differences, Settings: Settings{MaxSubscriptions: 2, ExpiryCheckMs: 1000},
+		Offsets:       rig.Made(offset.New(offset.Options{Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Config: r.Config, Light: light})),
+		OffsetReplays: light.Replays,
+		Due:           func() {}, EachOffset: light.Each, Differences: r.Differences, Settings: Settings{MaxSubscriptions: 2, ExpiryCheckMs: 1000},
 	}))
 	c, _, err := s.Join(r.Group("L", "+lite.bind.topic=P"), []byte("c"))
 	r.Must(errors.Join(err, s.ask(remoting.LitePartialAdd, "a", "b")))
 	return r, s, c
+}
+
+func TestLag_OnASlaveFollowsOffsetsThatAreAppliedLate(t *testing.T) {
+	r, master, _ := open(t)
+	opts := lightoffset.Options{Store: r.Store, WireClock: r.Clock, Log: r.Log, Standby: true}
+	light, o := lightoffset.New(opts), master.opts
+	o.Offsets = rig.Made(offset.New(offset.Options{Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Config: r.Config, Light: light}))
+	o.Standby, o.EachOffset, o.OffsetReplays = true, light.Each, light.Replays
+	slave := rig.Made(New(o))
+	master.opts.Offsets.Commit([]byte("L"), []byte(queueA), 0, 1)
+	r.Must(master.opts.Offsets.SaveAll())
+	r.Is(slave.Lag("L").Messages, 0)
+	r.Must(light.Promote())
+	r.Is(slave.Lag("L").Messages, 1)
 }
 
 func (s *Service) ask(action string, names ...string) error {

@@ -32,6 +32,8 @@ type Options struct {
 	Groups  *subscription.Table
 	Polls   *longpoll.Service
 	Expiry  Expiry // may be nil
+	// OffsetReplays grows when a slave has applied offsets, which is a moment after the log has them.
+	OffsetReplays func() int64
 	// EachOffset visits the offsets of all groups in all light queues.
 	EachOffset  func(visit func(group, queue string, offset int64))
 	Config      persist.Dir // holds the saved sets; may be nil

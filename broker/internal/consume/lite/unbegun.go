@@ -30,8 +30,8 @@ func (s *Service) Unbegun() ([]remoting.Backlog, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	groups := s.liteGroups()
-	version := lagVersion{changes: s.changes.Load(), logEnd: s.opts.Store.Published(), logStart: s.opts.Store.MinCommitLogOffset()}
-	version.rules = s.opts.Store.RulesVersion()
+	version := s.lagVersion()
+	version.logEnd = s.opts.Store.Published()
 	for parent := range subscribingGroups(groups) {
 		if s.mayExpire(parent) {
 			version.nowMs, version.topicTTLs = s.opts.Clock.NowMillis(), s.opts.Topics.MessageTTLChanges()
