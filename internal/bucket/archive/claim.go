@@ -56,7 +56,7 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 	}
 	c.top = slices.Max(append(slices.Clone(claims), c.catalog.last()))
 	if c.top.generation() > u.generation() {
-		return nil, u.yieldToGeneration(ctx, c, claims)
+		return nil, u.yieldToGeneration(ctx, c)
 	}
 	if err := u.yieldToClaims(ctx, claims, c.catalog.last()); err != nil {
 		return nil, err
@@ -66,13 +66,17 @@ func (u *Uploader) examine(ctx context.Context) (c *claim, err error) {
 }
 
 // yieldToGeneration refuses a store of a lower generation. Only the group that has written the backup is replaced: a copy serves on.
-func (u *Uploader) yieldToGeneration(ctx context.Context, c *claim, claims []writerName) error {
-	if !slices.Contains(claims, u.savedState().Writer) {
-		head, err := c.catalog.head(ctx)
-		if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, errUnreadable) {
+func (u *Uploader) yieldToGeneration(ctx context.Context, c *claim) error {
+	head, err := c.catalog.head(ctx)
+	if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, errUnreadable) {
+		return err
+	}
+	if head != nil && !u.inGroupOf(head) && !u.wasInGroupOf(head) {
+		stopped, err := c.catalog.writers(ctx, stopsDir)
+		if err != nil {
 			return err
 		}
-		if head != nil && !u.inGroupOf(head) && !slices.Contains(head.FormerIDs, u.opts.Role.BackupID()) {
+		if !slices.Contains(stopped, u.savedState().Writer) {
 			return refuseOtherStore()
 		}
 	}
@@ -158,6 +162,10 @@ func (u *Uploader) inGroupOf(l *link) bool {
 	return l.BackupID == "" || l.BackupID == u.opts.Role.BackupID()
 }
 
+func (u *Uploader) wasInGroupOf(l *link) bool {
+	return slices.Contains(l.FormerIDs, u.opts.Role.BackupID())
+}
+
 // mayFollow returns a *refusal unless this store is that of the last writer, or its successor in a group.
 func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *ending) error {
 	o := u.opts
@@ -167,17 +175,19 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	}
 	// Brokers that began behind a RocketMQ master have epochs of their own.
 	sameLog := head.StoreEpoch == o.Store.Epoch() || (!differs && end.LogEnd > o.Store.MinCommitLogOffset())
-	related := sameLog && u.inGroupOf(head)
-	later := u.generation() > head.Writer.generation() || o.Role.Epoch() > head.RoleEpoch
+	outranks := u.generation() > head.Writer.generation()
+	related := sameLog && (u.inGroupOf(head) || (outranks && u.wasInGroupOf(head)))
+	later := outranks || o.Role.Epoch() > head.RoleEpoch
 	// The epochs begin again when a group returns to its controllers. If the last writer comes back instead, its epoch wins.
 	rejoined := end.closed && !differs && o.Role.HasReplicas() && o.Role.Epoch() < head.RoleEpoch
 	switch {
 	case related && (later || rejoined):
 		return nil
-	case sameLog && later && own.Restored != nil && !differs: // restored with a slave's settings, and promoted
+	case sameLog && later && own.Restored != nil && (outranks || !differs): // restored with a slave's settings, and promoted
+		end.closed = false // a mere restart of the writer must not let a drill take over
 	case sameLog && !related && own.Owner != head.Owner:
-		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; "+
-			"otherwise restore the backup, %s", newPrefix)
+		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; " +
+			"otherwise give backupTo a new prefix")
 	case own.Owner != head.Owner:
 		r := refuseOtherStore()
 		if u.restored && related && head.RoleEpoch <= o.Role.Epoch() { // two restores have started at once

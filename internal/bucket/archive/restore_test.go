@@ -327,21 +327,23 @@ func TestStart_ForgetsARestoreBesideARunningWriter(t *testing.T) {
 
 func TestStart_AsAStandbyReplacesOnlyASilentWriter(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
-		stale := l.restored(0)
+		stale, standby := l.restored(0), l.restored(0)
 		s.send(1)
 		s.sync()
-		standby := l.restored(0)
 		require.NoError(l, (&Start{Restore: *standby.restore(0), Slave: true}).Prepare(context.Background()))
 		standby.standBy()
-		standby.generation, stale.generation = 1, 1 // by a change of the site
+		standby.generation, stale.epoch = 1, 1 // by a change of the site, and by a promotion
 		assert.ErrorIs(l, standby.start(), errBeside)
 		s.stop()
+		assert.ErrorIs(l, standby.start(), errBeside)
+		time.Sleep(time.Minute)
 		assert.ErrorContains(l, stale.start(), "has not followed")
 		require.NoError(l, standby.start())
 		standby.sync()
 		standby.stop()
 		require.NoError(l, standby.start())
 		standby.sync()
+		standby.seconds(30) // its cleaning takes the old claims
 		formerSlave := l.newServer()
 		formerSlave.backupID = s.backupID
 		assert.ErrorContains(l, formerSlave.start(), "has replaced this store")
@@ -373,10 +375,15 @@ func TestStart_BesideAWriterDoesNotReplaceItAtItsRestart(t *testing.T) {
 func TestStart_WithoutTheRoleFileWaitsForSilence(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		s.kill()
+		former := s.backupID
 		s.backupID = "new"
 		assert.ErrorIs(l, s.start(), errBeside)
 		time.Sleep(time.Minute)
-		assert.NoError(l, s.start())
+		require.NoError(l, s.start())
+		s.sync()
+		standby := l.restored(0)
+		standby.backupID, standby.generation = former, 1
+		assert.NoError(l, standby.start(), "a standby that has missed the new ID")
 	})
 }
 

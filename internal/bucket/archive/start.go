@@ -129,6 +129,9 @@ func (s *Start) prepare(ctx context.Context) error {
 		own.Restored = nil
 		return save(s.tree.WriteFile, stateFile, &own)
 	}
+	if !s.Restores {
+		err = fmt.Errorf("%w; to replace that server, the next start needs backupRestore=true", err)
+	}
 	own.Beside = true
 	return errors.Join(err, save(s.tree.WriteFile, stateFile, &own))
 }
