@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
-	"github.com/wheelmq/wheelmq/internal/bucket"
 )
 
 // A refusal is why a store must not write to the bucket, with the ways out.
@@ -196,7 +194,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 		return r
 	case differs:
 		return refuse("this store is an old copy, and lacks messages that backupTo has: restore the backup into an empty store, %s", newPrefix)
-	case !u.inGroupOf(head):
+	case !u.inGroupOf(head): // the role file is gone
 	case own.Writer > head.Writer, own.Writer == head.Writer && (!end.idle || own.Segments >= end.Segments):
 		return nil
 	}
@@ -283,28 +281,4 @@ func (u *Uploader) claim(ctx context.Context) (*claim, error) {
 	}
 	u.forgetRestore()
 	return c, nil
-}
-
-// silenceMs is three heartbeats.
-const silenceMs = 3 * heartbeatMs
-
-// silent reports whether a writer is gone, at a time of the bucket's clock.
-func (e *ending) silent(l *link, now time.Time) bool {
-	return e.closed || now.Sub(e.modified) > millis(l.SilenceMs)
-}
-
-// now reads the bucket's clock, which has timed the writer's segments.
-func (a *Archive) now(ctx context.Context) (time.Time, error) {
-	name := probesDir + rand.Text()
-	if err := a.putJSON(ctx, name, name); err != nil {
-		return time.Time{}, err
-	}
-	listed, err := retried(ctx, func() ([]bucket.Object, error) { return a.bucket.List(ctx, probesDir, "") })
-	_ = a.bucket.Delete(ctx, name) // the writer reports a bucket that forbids this
-	for _, o := range listed {
-		if o.Name == name {
-			return o.Modified, nil
-		}
-	}
-	return time.Time{}, errors.Join(err, errors.New("the bucket does not list an object that it has taken"))
 }

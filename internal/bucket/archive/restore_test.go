@@ -372,6 +372,18 @@ func TestStart_BesideAWriterDoesNotReplaceItAtItsRestart(t *testing.T) {
 	})
 }
 
+func TestStart_WaitsForAWriterThatHasOnlyItsLink(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.stop()
+		next := l.restored(0)
+		l.refuse("PUT", segmentsDir)
+		require.NoError(l, s.start())
+		time.Sleep(3 * time.Second)
+		time.AfterFunc(10*time.Second, l.comeBack)
+		assert.ErrorIs(l, next.prepare(false), errBeside)
+	})
+}
+
 func TestStart_WithoutTheRoleFileWaitsForSilence(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		s.kill()

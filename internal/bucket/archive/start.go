@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/sparse"
@@ -244,42 +243,6 @@ const waitsForSilence = "waiting until the last writer of the backup has been si
 func (s *Start) awaitSilence(ctx context.Context) error {
 	s.Step(waitsForSilence)
 	return s.Archive.awaitSilence(ctx, s.beside)
-}
-
-// awaitSilence returns when the last writer is gone, or errBeside. With outwaitRestart, a writer that has stopped in order gets
-// as much time to return as one that was killed.
-func (a *Archive) awaitSilence(ctx context.Context, outwaitRestart bool) error {
-	var began time.Time
-	for {
-		now, err := a.now(ctx)
-		if err != nil {
-			return err
-		}
-		if began.IsZero() {
-			began = now
-		}
-		c, err := a.catalog(ctx)
-		if err != nil {
-			return err
-		}
-		head, err := c.head(ctx)
-		if err != nil || head == nil {
-			return err
-		}
-		end, err := c.ending(ctx, head)
-		if err != nil {
-			return err
-		}
-		end.closed = end.closed && !outwaitRestart
-		switch {
-		case end.silent(head, now):
-			return nil
-		case end.modified.Sub(began) > stopLimit: // an earlier segment may be the last of a server that was stopping
-			return errBeside
-		case !tasks.Pause(ctx, millis(lookMs)):
-			return ctx.Err()
-		}
-	}
 }
 
 // raise puts a restored store above every writer of the backup, so that one which comes back stops.

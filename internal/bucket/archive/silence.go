@@ -1,0 +1,71 @@
+package archive
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/bucket"
+)
+
+// silenceMs is three heartbeats.
+const silenceMs = 3 * heartbeatMs
+
+// silent reports whether a writer is gone, at a time of the bucket's clock.
+func (e *ending) silent(l *link, now time.Time) bool {
+	return e.closed || now.Sub(e.modified) > millis(l.SilenceMs)
+}
+
+// now reads the bucket's clock, which has timed the writer's segments.
+func (a *Archive) now(ctx context.Context) (time.Time, error) {
+	name := probesDir + rand.Text()
+	if err := a.putJSON(ctx, name, name); err != nil {
+		return time.Time{}, err
+	}
+	listed, err := retried(ctx, func() ([]bucket.Object, error) { return a.bucket.List(ctx, probesDir, "") })
+	_ = a.bucket.Delete(ctx, name) // the writer reports a bucket that forbids this
+	for _, o := range listed {
+		if o.Name == name {
+			return o.Modified, nil
+		}
+	}
+	return time.Time{}, errors.Join(err, errors.New("the bucket does not list an object that it has taken"))
+}
+
+// awaitSilence returns when the last writer is gone, or errBeside. With outwaitRestart, a writer that has stopped in order gets
+// as much time to return as one that was killed.
+func (a *Archive) awaitSilence(ctx context.Context, outwaitRestart bool) error {
+	var began time.Time
+	for {
+		now, err := a.now(ctx)
+		if err != nil {
+			return err
+		}
+		if began.IsZero() {
+			began = now
+		}
+		c, err := a.catalog(ctx)
+		if err != nil {
+			return err
+		}
+		head, err := c.head(ctx)
+		if err != nil || head == nil {
+			return err
+		}
+		end, err := c.ending(ctx, head)
+		if err != nil {
+			return err
+		}
+		end.closed = end.closed && !outwaitRestart
+		switch {
+		case end.silent(head, now):
+			return nil
+		case end.modified.Sub(began) > stopLimit: // an earlier segment may be the last of a server that was stopping
+			return errBeside
+		case !tasks.Pause(ctx, millis(lookMs)):
+			return ctx.Err()
+		}
+	}
+}
