@@ -181,7 +181,8 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	switch {
 	case related && (later || rejoined):
 		return nil
-	case sameLog && later && own.Restored != nil && (outranks || !differs): // restored with a slave's settings, and promoted
+	case sameLog && later && own.Restored != nil && (outranks || !differs) && !u.hasSeenWriter(end):
+		// This store was restored with a slave's settings, and promoted.
 		end.closed = false // a mere restart of the writer must not let a drill take over
 	case sameLog && !related && own.Owner != head.Owner:
 		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; " +

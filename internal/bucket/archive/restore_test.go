@@ -353,6 +353,21 @@ func TestStart_AsAStandbyReplacesOnlyASilentWriter(t *testing.T) {
 	})
 }
 
+func TestStart_AsAStandbyBesideAWriterNeverReplacesIt(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		drill := l.restored(0)
+		drill.generation = 1
+		require.NoError(l, errors.Join(Admit(drill.dir), drill.open(false)))
+		drill.assemble()
+		drill.uploader.Start()
+		time.Sleep(time.Minute)
+		s.kill()
+		time.Sleep(time.Hour)
+		drill.wantHealth("has not followed")
+		assert.NoError(l, s.start())
+	})
+}
+
 func TestStart_BesideAWriterDoesNotReplaceItAtItsRestart(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		byHand, unattended := l.restored(0), l.newServer()

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"errors"
@@ -16,6 +17,15 @@ const silenceMs = 3 * heartbeatMs
 // silent reports whether a writer is gone, at a time of the bucket's clock.
 func (e *ending) silent(l *link, now time.Time) bool {
 	return e.closed || now.Sub(e.modified) > millis(l.SilenceMs)
+}
+
+// hasSeenWriter reports whether the backup has grown while this restored store has waited for the claim.
+func (u *Uploader) hasSeenWriter(end *ending) bool {
+	u.firstSeen = cmp.Or(u.firstSeen, end.step)
+	if u.firstSeen != end.step && !u.savedState().Beside {
+		u.warnUnsaved(u.editState(func(s *state) { s.Beside = true }))
+	}
+	return u.savedState().Beside
 }
 
 // now reads the bucket's clock, which has timed the writer's segments.

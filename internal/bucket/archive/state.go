@@ -27,7 +27,7 @@ type state struct {
 	Segments int64      `json:"segments,omitempty"`
 	// Restored holds until the store has a link or follows a master.
 	Restored *restored `json:"restored,omitempty"`
-	// Beside is set once a running writer has prevented the start of this restored store, which may thus be a mere copy.
+	// Beside is set once a running writer has prevented the start or the claim of this restored store, which may thus be a mere copy.
 	Beside bool `json:"beside,omitempty"`
 }
 

@@ -67,9 +67,10 @@ type Options struct {
 
 // An Uploader keeps the archive of a master current. It is safe for concurrent use.
 type Uploader struct {
-	opts     Options
-	tasks    *tasks.Group
-	restored bool // the store was at the start
+	opts      Options
+	tasks     *tasks.Group
+	restored  bool // the store was at the start
+	firstSeen step // see hasSeenWriter; only a claim uses it
 
 	stateMu sync.Mutex // guards state
 	state   state
