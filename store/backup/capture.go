@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
@@ -34,7 +35,7 @@ func (s *Snapshot) capture(log Log) (err error) {
 	}
 	for _, f := range s.files {
 		if path.Dir(f.Name) == carried.Dir {
-			f.Length, f.Version = f.Size, fmt.Sprintf("%s-%x", path.Base(f.Name), f.modified.UnixNano())
+			f.Length, f.Version = f.Size, path.Base(f.Name)+"-"+f.stamp()
 		}
 	}
 	if err := s.captureTables(false); err != nil {
@@ -146,13 +147,17 @@ func (s *Snapshot) captureLog() error {
 		}
 		f.Length = min(f.Size, s.summary.LogEnd-start)
 		if f.Length == f.Size {
-			// A restored store keeps its epoch and may fill the same file differently, hence the time.
-			f.Version = fmt.Sprintf("%x-%x", start, f.modified.UnixNano())
+			// A restored store keeps its epoch and may fill the same file differently, hence the stamp.
+			f.Version = fmt.Sprintf("%x-%s", start, f.stamp())
 		}
 		s.files = append(s.files, f)
 	}
 	return err
 }
+
+// stamp tells a file from its namesakes. The time alone can be equal on replicas whose logs have parted, because a write
+// to a mapped page that is dirty already does not change the time.
+func (f *liveFile) stamp() string { return fmt.Sprintf("%x-%x", f.modified.UnixNano(), f.inode) }
 
 // isForeign reports whether an entry of a running store is a backup, or a link that leads nowhere.
 func isForeign(at string) bool {
@@ -173,7 +178,8 @@ func list(root, dir string, without ...string) (files []*liveFile, err error) {
 	err = stray.Files(root, dir, skip, func(name string, info fs.FileInfo) {
 		if path.Ext(name) != ".tmp" && !os.SameFile(info, lock) {
 			described := file{Name: name, Size: info.Size(), Length: unmeasured}
-			files = append(files, &liveFile{file: described, path: filepath.Join(root, name), modified: info.ModTime()})
+			inode := info.Sys().(*syscall.Stat_t).Ino
+			files = append(files, &liveFile{file: described, path: filepath.Join(root, name), modified: info.ModTime(), inode: inode})
 		}
 	})
 	return files, err

@@ -164,6 +164,7 @@ type liveFile struct {
 	file
 	path     string
 	modified time.Time
+	inode    uint64
 
 	removed, released atomic.Bool
 
