@@ -178,12 +178,13 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	later := outranks || o.Role.Epoch() > head.RoleEpoch
 	// The epochs begin again when a group returns to its controllers. If the last writer comes back instead, its epoch wins.
 	rejoined := end.closed && !differs && o.Role.HasReplicas() && o.Role.Epoch() < head.RoleEpoch
+	outwaitRestart := false
 	switch {
 	case related && (later || rejoined):
 		return nil
 	case sameLog && later && own.Restored != nil && (outranks || !differs) && !u.hasSeenWriter(end):
 		// This store was restored with a slave's settings, and promoted.
-		end.closed = false // a mere restart of the writer must not let a drill take over
+		outwaitRestart = true // a mere restart of the writer must not let a drill take over
 	case sameLog && !related && own.Owner != head.Owner:
 		return refuse("this broker has not followed a master that wrote backupTo: if the last such master is in this group, promote that one; " +
 			"otherwise give backupTo a new prefix")
@@ -201,7 +202,7 @@ func (u *Uploader) mayFollow(ctx context.Context, own state, head *link, end *en
 	}
 	// This is a copy of the writer's store, or that store has lost a part of its state.
 	now, err := o.Archive.now(ctx)
-	if err == nil && !end.silent(head, now) {
+	if err == nil && !end.silent(head, now, outwaitRestart) {
 		return errBeside
 	}
 	return err

@@ -14,12 +14,13 @@ import (
 // silenceMs is three heartbeats.
 const silenceMs = 3 * heartbeatMs
 
-// silent reports whether a writer is gone, at a time of the bucket's clock.
-func (e *ending) silent(l *link, now time.Time) bool {
-	return e.closed || now.Sub(e.modified) > millis(l.SilenceMs)
+// silent reports whether a writer is gone, at a time of the bucket's clock. With outwaitRestart, a writer that has stopped in
+// order gets as much time to return as one that was killed.
+func (e *ending) silent(l *link, now time.Time, outwaitRestart bool) bool {
+	return (e.closed && !outwaitRestart) || now.Sub(e.modified) > millis(l.SilenceMs)
 }
 
-// hasSeenWriter reports whether the backup has grown while this restored store has waited for the claim.
+// hasSeenWriter reports whether the backup has grown while this restored store has waited for the claim, and saves a yes.
 func (u *Uploader) hasSeenWriter(end *ending) bool {
 	u.firstSeen = cmp.Or(u.firstSeen, end.step)
 	if u.firstSeen != end.step && !u.savedState().Beside {
@@ -44,8 +45,7 @@ func (a *Archive) now(ctx context.Context) (time.Time, error) {
 	return time.Time{}, errors.Join(err, errors.New("the bucket does not list an object that it has taken"))
 }
 
-// awaitSilence returns when the last writer is gone, or errBeside. With outwaitRestart, a writer that has stopped in order gets
-// as much time to return as one that was killed.
+// awaitSilence returns when the last writer is gone, or errBeside.
 func (a *Archive) awaitSilence(ctx context.Context, outwaitRestart bool) error {
 	var began time.Time
 	for {
@@ -68,9 +68,8 @@ func (a *Archive) awaitSilence(ctx context.Context, outwaitRestart bool) error {
 		if err != nil {
 			return err
 		}
-		end.closed = end.closed && !outwaitRestart
 		switch {
-		case end.silent(head, now):
+		case end.silent(head, now, outwaitRestart):
 			return nil
 		case end.modified.Sub(began) > stopLimit: // an earlier segment may be the last of a server that was stopping
 			return errBeside
