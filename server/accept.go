@@ -50,7 +50,10 @@ func (s *Server) run(l net.Listener) {
 			pause = minAcceptPause
 			continue
 		}
-		if pause == minAcceptPause && !s.stopping.Load() {
+		if s.stopping.Load() {
+			return
+		}
+		if pause == minAcceptPause {
 			s.opts.Log.WithError(err).WithField("addr", s.addr.String()).Error("cannot accept connections; retrying")
 		}
 		if l != nil && !descriptors.Exhausted(err) {

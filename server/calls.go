@@ -50,6 +50,8 @@ func (s *Server) Call(ctx context.Context, c remoting.Conn, code int32, ext *rem
 
 // Call is Server.Call on this connection.
 func (c *conn) Call(ctx context.Context, code int32, ext *remoting.ExtWriter, body []byte) (*remoting.Command, error) {
+	c.Await(1) // another client may wait for the answer
+	defer c.Await(-1)
 	return c.server.Call(ctx, c, code, ext, body)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/transport"
 )
 
 func TestStart_PortTaken_ErrorNamesIt(t *testing.T) {
@@ -113,6 +114,26 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	assert.Equal(t, c.mustReceive().Opaque, 9, "opaque")
 	c.mustEnd()
 	require.NoError(t, errors.Join(c.Conn.Close(), <-closed))
+}
+
+// The replies have left before the stop. A reset would make the Go client drop those that it has not read.
+func TestClose_ResetsNoClient(t *testing.T) {
+	t.Parallel()
+	s, _ := startTLS(t, transport.Permissive, Options{RefusedAtStop: []int32{codeEcho}, longerDrain: deadline})
+	clients := []*client{dial(t, s), dial(t, s).secured()}
+	for _, c := range clients {
+		c.call(codeEcho)
+	}
+	closed := beginClose(t, s)
+	await.Until(t, "the port is closed", func() bool { return !s.Listening() })
+	for _, c := range clients {
+		c.mustEnd()
+		for range 100 { // more than the sockets hold
+			c.send(request(codeEcho, 2, 0, make([]byte, 128<<10)))
+		}
+		require.NoError(t, c.Close())
+	}
+	require.NoError(t, <-closed)
 }
 
 // TestGone has a client send requests that wait for the worker, and leave: what it sent oneway is done, as

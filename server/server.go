@@ -134,7 +134,7 @@ func (s *Server) openConns() []*conn {
 }
 
 // Close stops accepting requests, finishes the running ones, writes their replies and closes every connection. It
-// waits for workers until ctx ends, for deferred replies up to AnswerLimit, and one more second for slow clients. No
+// waits for workers until ctx ends, for deferred replies up to AnswerLimit, and one more second for clients to close. No
 // goroutine of the server outlives it. It is safe to call twice or without Start.
 func (s *Server) Close(ctx context.Context) error {
 	s.closeOnce.Do(func() { s.closeErr = s.close(ctx) })
@@ -153,9 +153,13 @@ func (s *Server) close(ctx context.Context) error {
 	return err
 }
 
+// beginStop closes the port: a refused connection fails a request at once, but an accepted one only at its timeout.
 func (s *Server) beginStop() {
 	s.stopping.Store(true)
 	s.keepLoopsAwake() // for good
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_ = s.listener.Close() // it may have failed
 }
 
 // Abort closes every connection at once. It waits for running requests and discards their replies.
@@ -171,14 +175,11 @@ func (s *Server) Abort() {
 	})
 }
 
-// end closes the port first, so that the loops know every connection when they close theirs.
+// end waits for the last accept, so that the loops know every connection when they close theirs.
 func (s *Server) end() {
 	s.probing.Lock()
 	close(s.stop)
 	s.probing.Unlock()
-	s.mu.Lock()
-	_ = s.listener.Close() // it may have failed
-	s.mu.Unlock()
 	<-s.accepted
 	err := s.loopGroup.Stop()
 	for _, l := range s.loops.Range {

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/panjf2000/gnet/v2"
@@ -26,6 +27,7 @@ const streamBuffer = 32 << 10
 type stream struct {
 	socket net.Conn
 	wakeup chan struct{}
+	ended  atomic.Bool // a stop has ended the output, so writes fail
 
 	mu      sync.Mutex // keeps the frames of reader and writer apart
 	secured net.Conn   // set by the handshake, before any write
@@ -191,7 +193,7 @@ func (st *stream) write(vector ...[]byte) (err error) {
 
 // writeSecured writes to a stream. A failure may leave half a frame behind, so it closes the socket at once.
 func (c *conn) writeSecured(vector ...[]byte) {
-	if err := c.stream.write(vector...); err != nil {
+	if err := c.stream.write(vector...); err != nil && !c.stream.ended.Load() {
 		c.close(causePeer, err.Error())
 		_ = c.stream.socket.Close()
 	}

@@ -34,6 +34,9 @@ const (
 	silenceTime = 2 * time.Minute // before a client's first byte, and after its last
 )
 
+// closeTime is how long a client may take to read its last replies and close. Tests raise it.
+var closeTime = time.Second
+
 // A tenure is the time of one master. Its context ends when another registers.
 type tenure struct {
 	addr string
@@ -136,7 +139,9 @@ func (r *Relay) accept() {
 }
 
 func (r *Relay) serve(client net.Conn) {
-	defer closeWith(r.ctx, client)()
+	defer client.Close()
+	keepOpen := context.AfterFunc(r.ctx, func() { _ = client.Close() })
+	defer keepOpen()
 	// Only remoting and TLS pass. That also stops a relay that is led to itself, at its own PROXY header.
 	const remotingStart, tlsStart = 0x00, 0x16
 	first := make([]byte, 1)
@@ -150,19 +155,34 @@ func (r *Relay) serve(client net.Conn) {
 		r.fail(err)
 		return
 	}
-	defer closeWith(t.ctx, master)()
-	defer closeWith(t.ctx, client)()
+	defer master.Close()
 	if err := introduce(master, client, first); err != nil {
 		r.fail(err)
 		return
 	}
+	keepOpen()
+	r.pass(client.(*net.TCPConn), master.(*net.TCPConn), t)
+}
+
+// pass copies both ways until one side closes or the tenure ends. Like a broker that stops, the relay lets the client
+// close first: after a reset, the Go client drops the replies that it has not read.
+func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
+	var requests sync.WaitGroup
+	defer requests.Wait()
+	ctx, end := context.WithCancel(t.ctx)
+	defer end()
+	context.AfterFunc(ctx, func() {
+		_ = master.Close()
+		_ = client.SetDeadline(time.Now().Add(closeTime))
+	})
 	// Either end sees an error of the copies as a closed connection.
 	var left atomic.Bool
-	r.wg.Go(func() {
+	requests.Go(func() {
 		_, _ = io.Copy(master, client)
 		left.Store(true)
-		_ = master.(*net.TCPConn).CloseWrite() // the master still reads the last oneway requests
+		_ = master.CloseWrite() // the master still reads the last oneway requests
 		_ = master.SetReadDeadline(time.Now().Add(silenceTime))
+		_, _ = io.Copy(io.Discard, client)
 	})
 	if n, _ := io.CopyN(client, master, 1); n > 0 {
 		r.problem.Note(nil)
@@ -170,15 +190,7 @@ func (r *Relay) serve(client net.Conn) {
 	} else if !left.Load() && t.ctx.Err() == nil {
 		r.fail(fmt.Errorf("%s closed a connection unanswered: under access control its trustedProxies must list this host", t.addr))
 	}
-}
-
-// closeWith closes conn when ctx ends or the returned function is called.
-func closeWith(ctx context.Context, conn net.Conn) func() {
-	stop := context.AfterFunc(ctx, func() { _ = conn.Close() })
-	return func() {
-		stop()
-		_ = conn.Close()
-	}
+	_ = client.CloseWrite()
 }
 
 // dial connects to the master, and waits for the next one if it is dead.

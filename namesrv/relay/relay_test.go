@@ -18,7 +18,10 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
 )
 
-func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+func TestMain(m *testing.M) {
+	closeTime = await.Patience
+	goleak.VerifyTestMain(m)
+}
 
 type lab struct {
 	*testing.T
@@ -55,6 +58,11 @@ func (l *lab) send(text string) *net.TCPConn {
 	return client.(*net.TCPConn)
 }
 
+func (l *lab) endsWithoutReset(client net.Conn) {
+	require.Value(io.ReadAll(client))(l)
+	require.Value(client.Write(make([]byte, 16<<20)))(l) // more than the sockets hold
+}
+
 func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	l := newLab(t)
 	assert.False(t, l.relay.Usable(), "usable before any master")
@@ -65,7 +73,7 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	_, err = first.Read(make([]byte, 1)) // a relay that is still dialling would go on to the next master
 	require.NoError(t, err)
 	next := l.elect()
-	_, _ = io.ReadAll(stuck) // until the relay closes it
+	l.endsWithoutReset(stuck)
 
 	client := l.send("\x00second")
 	_ = client.CloseWrite()
@@ -88,7 +96,7 @@ func TestRelay_LedToItself_ReportsIt(t *testing.T) {
 	l := newLab(t)
 	l.master.Store(l.relay.listener.Addr().String())
 	await.Until(t, "the report", func() bool {
-		_, _ = io.ReadAll(l.send("\x00"))
+		l.endsWithoutReset(l.send("\x00"))
 		return strings.Contains(l.relay.Health().Reason, "unanswered")
 	})
 }
