@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/metrics"
@@ -119,10 +120,8 @@ func (s *Server) Start() {
 }
 
 // Close stops the expiry loop and the relays, and unregisters the metrics.
-func (s *Server) Close() (err error) {
-	for _, r := range s.relays {
-		err = errors.Join(err, r.Close())
-	}
+func (s *Server) Close() error {
+	err := errors.Join(tasks.Map(collect.ByKey(s.relays), openRelay.Close)...)
 	s.tasks.Stop()
 	if s.opts.Metrics != nil {
 		for _, g := range s.gauges {

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -34,7 +35,7 @@ const (
 	silenceTime = 2 * time.Minute // before a client's first byte, and after its last
 )
 
-// closeTime is how long a client may take to read its last replies and close. Tests raise it.
+// closeTime is how long a master may take for its last replies, and then a client to close. Tests raise it.
 var closeTime = time.Second
 
 // A tenure is the time of one master. Its context ends when another registers.
@@ -73,7 +74,7 @@ func Listen(addr string, master func() string, log logrus.FieldLogger) (*Relay, 
 	return r, nil
 }
 
-// Close closes the port and all connections.
+// Close closes the port, passes on the last replies and closes all connections.
 func (r *Relay) Close() error {
 	r.cancel()
 	defer r.wg.Wait()
@@ -167,30 +168,38 @@ func (r *Relay) serve(client net.Conn) {
 // pass copies both ways until one side closes or the tenure ends. Like a broker that stops, the relay lets the client
 // close first: after a reset, the Go client drops the replies that it has not read.
 func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
-	var requests sync.WaitGroup
-	defer requests.Wait()
-	ctx, end := context.WithCancel(t.ctx)
-	defer end()
-	context.AfterFunc(ctx, func() {
-		_ = master.Close()
-		_ = client.SetDeadline(time.Now().Add(closeTime))
-	})
-	// Either end sees an error of the copies as a closed connection.
+	var copies sync.WaitGroup // either end sees their errors as a closed connection
+	defer copies.Wait()
 	var left atomic.Bool
-	requests.Go(func() {
-		_, _ = io.Copy(master, client)
-		left.Store(true)
-		_ = master.CloseWrite() // the master still reads the last oneway requests
-		_ = master.SetReadDeadline(time.Now().Add(silenceTime))
+	copies.Go(func() {
+		if _, err := io.Copy(master, client); !errors.Is(err, os.ErrDeadlineExceeded) {
+			left.Store(true)
+			_ = master.CloseWrite() // the master still reads the last oneway requests
+			_ = master.SetReadDeadline(time.Now().Add(silenceTime))
+		}
 		_, _ = io.Copy(io.Discard, client)
 	})
-	if n, _ := io.CopyN(client, master, 1); n > 0 {
-		r.problem.Note(nil)
-		_, _ = io.Copy(client, master)
-	} else if !left.Load() && t.ctx.Err() == nil {
-		r.fail(fmt.Errorf("%s closed a connection unanswered: under access control its trustedProxies must list this host", t.addr))
+	repliesEnded := make(chan struct{})
+	copies.Go(func() {
+		defer close(repliesEnded)
+		if n, _ := io.CopyN(client, master, 1); n > 0 {
+			r.problem.Note(nil)
+			_, _ = io.Copy(client, master)
+		} else if !left.Load() && t.ctx.Err() == nil {
+			r.fail(fmt.Errorf("%s closed a connection unanswered: under access control its trustedProxies must list this host", t.addr))
+		}
+		_ = client.CloseWrite()
+	})
+	select {
+	case <-repliesEnded:
+	case <-t.ctx.Done():
 	}
-	_ = client.CloseWrite()
+	if r.ctx.Err() != nil { // the master goes on, and answers the requests that have passed
+		_ = master.SetWriteDeadline(time.Now())
+		tasks.PauseOr(context.Background(), closeTime, repliesEnded)
+	}
+	_ = master.Close()
+	_ = client.SetDeadline(time.Now().Add(closeTime))
 }
 
 // dial connects to the master, and waits for the next one if it is dead.

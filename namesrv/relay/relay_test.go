@@ -2,6 +2,7 @@ package relay
 
 import (
 	"bufio"
+	"errors"
 	"io"
 	"net"
 	"strings"
@@ -90,6 +91,22 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	_ = conn.Close()
 	got, _ := io.ReadAll(client)
 	assert.Equal(t, string(got), "answer", "after a lost registration the client read")
+}
+
+func TestRelay_PassesOnRepliesWhileItStops(t *testing.T) {
+	l := newLab(t)
+	master := l.elect()
+	client := l.send("\x00request")
+	conn, err := master.Accept()
+	l.keep(conn, err)
+	require.Value(io.WriteString(conn, "1"))(t)
+	require.Value(client.Read(make([]byte, 1)))(t)
+	closed := await.Go(l.relay.Close)
+	require.Value(client.Write(make([]byte, 64<<20)))(t) // the master reads no more, so the relay must drop this
+	require.Value(io.WriteString(conn, "2"))(t)
+	require.NoError(t, conn.(*net.TCPConn).CloseWrite())
+	assert.Equal(t, string(require.Value(io.ReadAll(client))(t)), "2", "the last reply")
+	require.NoError(t, errors.Join(client.Close(), <-closed))
 }
 
 func TestRelay_LedToItself_ReportsIt(t *testing.T) {
