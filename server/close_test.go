@@ -119,7 +119,7 @@ func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 // The replies have left before the stop. A reset would make the Go client drop those that it has not read.
 func TestClose_ResetsNoClient(t *testing.T) {
 	t.Parallel()
-	s, _ := startTLS(t, transport.Permissive, Options{RefusedAtStop: []int32{codeEcho}, longerDrain: deadline})
+	s, _ := startTLS(t, transport.Permissive, Options{RefusedAtStop: []int32{codeEcho}, IdleTimeout: time.Hour, longerDrain: deadline})
 	clients := []*client{dial(t, s), dial(t, s).secured()}
 	for _, c := range clients {
 		c.call(codeEcho)
@@ -134,6 +134,14 @@ func TestClose_ResetsNoClient(t *testing.T) {
 		require.NoError(t, c.Close())
 	}
 	require.NoError(t, <-closed)
+}
+
+func TestClose_WaitsForNoSilentClient(t *testing.T) {
+	t.Parallel()
+	s := start(t, Options{IdleTimeout: time.Hour, longerDrain: time.Hour}, testRoutes(nil, nil))
+	dial(t, s).call(codeEcho)
+	s.tick.Add(recentTicks + 1)
+	require.NoError(t, await.Receive(t, "the stop", beginClose(t, s)))
 }
 
 // TestGone has a client send requests that wait for the worker, and leave: what it sent oneway is done, as

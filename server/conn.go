@@ -233,6 +233,8 @@ func (c *conn) touch() {
 	}
 }
 
+func (c *conn) silentTicks() int64 { return c.server.tick.Load() - c.lastTick.Load() }
+
 // finish runs on the loop when the socket is gone.
 func (c *conn) finish(err error) (cause, reason string) {
 	c.mu.Lock()

@@ -18,17 +18,18 @@ const drainLimit = time.Second
 // drops the replies that it has not read, and sends their messages again.
 func (s *Server) drain(ctx context.Context) {
 	if s.opts.AnswerLimit != nil {
-		s.drainUntil(ctx, s.opts.AnswerLimit(), func() bool { return !slices.ContainsFunc(s.openConns(), (*conn).awaits) })
+		s.drainWhile(ctx, s.opts.AnswerLimit(), (*conn).awaits)
 	}
-	s.drainUntil(ctx, max(drainLimit, s.opts.longerDrain), func() bool { return s.Connections() == 0 })
+	s.drainWhile(ctx, max(drainLimit, s.opts.longerDrain), (*conn).mayHaveUnread)
 }
 
-func (s *Server) drainUntil(ctx context.Context, limit time.Duration, done func() bool) {
+// drainWhile ends idle connections for as long as any connection is open and busy.
+func (s *Server) drainWhile(ctx context.Context, limit time.Duration, busy func(*conn) bool) {
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
 		s.endIdleConns(ctx)
-		if done() || ctx.Err() != nil {
+		if !slices.ContainsFunc(s.openConns(), busy) || ctx.Err() != nil {
 			return
 		}
 		time.Sleep(2 * time.Millisecond)
@@ -64,6 +65,11 @@ func (s *Server) endIdleConns(ctx context.Context) {
 }
 
 func (c *conn) awaits() bool { return c.awaited.Load() > 0 }
+
+// mayHaveUnread looks for a reply at each step of its way to the client. A long silent client, which may be dead, has none.
+func (c *conn) mayHaveUnread() bool {
+	return c.awaits() || c.unwritten.Load() > 0 || c.buffered.Load() > 0 || c.silentTicks() <= recentTicks
+}
 
 // endIdleOutput runs on the loop, where no handler is about to defer a reply. Later replies are dropped.
 func (c *conn) endIdleOutput() {

@@ -94,17 +94,21 @@ func (s *Server) release(c *conn, err error) {
 	}
 }
 
-// idleTicks is the number of ticks per IdleTimeout.
-const idleTicks = 8
+const (
+	idleTicks   = 64 // per IdleTimeout
+	sweepTicks  = 8  // between two searches for idle connections
+	recentTicks = 2  // by default longer than the 3 s that a client waits for a reply
+)
 
 // OnTick implements gnet.EventHandler: it closes idle connections. Counting ticks costs
 // the traffic no clock reading, and a machine that slept finds nobody idle.
 func (e *engine) OnTick() (time.Duration, gnet.Action) {
 	s := e.s
-	now := s.tick.Add(1)
-	for _, c := range s.openConns() {
-		if now-c.lastTick.Load() > idleTicks {
-			c.close(causeIdle, "no traffic for "+s.opts.IdleTimeout.String())
+	if s.tick.Add(1)%sweepTicks == 0 {
+		for _, c := range s.openConns() {
+			if c.silentTicks() > idleTicks {
+				c.close(causeIdle, "no traffic for "+s.opts.IdleTimeout.String())
+			}
 		}
 	}
 	return max(s.opts.IdleTimeout/idleTicks, time.Millisecond), gnet.None
