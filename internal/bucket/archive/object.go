@@ -2,6 +2,7 @@ package archive
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -214,11 +215,11 @@ func (a *Archive) each(ctx context.Context, objects []bucket.Object, use func(i 
 		}
 		got := <-ahead[0]
 		ahead, size = ahead[1:], size-objects[i].Size
-		if got.err == nil {
-			got.err = use(i, got.body)
+		if err := cmp.Or(got.err, ctx.Err()); err != nil {
+			return err
 		}
-		if got.err != nil {
-			return got.err
+		if err := use(i, got.body); err != nil {
+			return err
 		}
 	}
 	return nil

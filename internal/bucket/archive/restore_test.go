@@ -79,6 +79,21 @@ func TestRestore_NamesALostLink(t *testing.T) {
 	})
 }
 
+func TestEach_UsesNoFetchedObjectAfterAnInterrupt(t *testing.T) {
+	withMaster(t, func(l *lab, s *server) {
+		s.seconds(3)
+		ctx, interrupt := context.WithCancel(context.Background())
+		segments := require.Value(l.bucket.List(ctx, segmentsDir, ""))(l)
+		err := l.archive.each(ctx, segments, func(i int, _ []byte) error {
+			assert.Equal(l, i, 0, "the segment")
+			time.Sleep(time.Second) // the others arrive
+			interrupt()
+			return nil
+		})
+		assert.ErrorIs(l, err, context.Canceled)
+	})
+}
+
 func TestRestore_TakesAnEarlierSnapshotForADamagedOne(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		s.send(100)
