@@ -38,6 +38,10 @@ const (
 var wider = map[string]count{
 	// The library's goroutines split reads and writes, and grow their stacks. One more call for each message still fails.
 	"a gRPC send": {instructions: 0.06, calls: 0.2},
+	// A slower machine saves and samples the consumers' offsets more often in a run, and settle cannot tell those loops apart.
+	"pulls of 32":                    {instructions: 0.06},
+	"a pop with its acknowledgement": {instructions: 0.08},
+	"a delivery to 20 groups":        {instructions: 0.06},
 	// The clock decides how many checkpoints of the keys fall into a run.
 	"a dedup key":   {instructions: 0.15},
 	"a keyed timer": {instructions: 0.07},
