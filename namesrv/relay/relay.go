@@ -35,8 +35,12 @@ const (
 	silenceTime = 2 * time.Minute // before a client's first byte, and after its last
 )
 
-// closeTime is how long a master may take for its last replies, and then a client to close. Tests raise it.
-var closeTime = time.Second
+// Tests raise these limits.
+var (
+	// answerTime is how long a stopping relay passes on replies. It is short, because the relay drops requests meanwhile.
+	answerTime = 100 * time.Millisecond
+	closeTime  = time.Second // for a client to read its last replies and close
+)
 
 // A tenure is the time of one master. Its context ends when another registers.
 type tenure struct {
@@ -196,7 +200,7 @@ func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
 	}
 	if r.ctx.Err() != nil { // the master goes on, and answers the requests that have passed
 		_ = master.SetWriteDeadline(time.Now())
-		tasks.PauseOr(context.Background(), closeTime, repliesEnded)
+		tasks.PauseOr(context.Background(), answerTime, repliesEnded)
 	}
 	_ = master.Close()
 	_ = client.SetDeadline(time.Now().Add(closeTime))

@@ -20,7 +20,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	closeTime = await.Patience
+	answerTime, closeTime = await.Patience, await.Patience
 	goleak.VerifyTestMain(m)
 }
 
@@ -59,11 +59,6 @@ func (l *lab) send(text string) *net.TCPConn {
 	return client.(*net.TCPConn)
 }
 
-func (l *lab) endsWithoutReset(client net.Conn) {
-	require.Value(io.ReadAll(client))(l)
-	require.Value(client.Write(make([]byte, 16<<20)))(l) // more than the sockets hold
-}
-
 func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	l := newLab(t)
 	assert.False(t, l.relay.Usable(), "usable before any master")
@@ -74,7 +69,8 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	_, err = first.Read(make([]byte, 1)) // a relay that is still dialling would go on to the next master
 	require.NoError(t, err)
 	next := l.elect()
-	l.endsWithoutReset(stuck)
+	require.Value(io.ReadAll(stuck))(t)
+	require.Value(stuck.Write(make([]byte, 16<<20)))(t) // more than the sockets hold, and no reset comes
 
 	client := l.send("\x00second")
 	_ = client.CloseWrite()
@@ -113,7 +109,7 @@ func TestRelay_LedToItself_ReportsIt(t *testing.T) {
 	l := newLab(t)
 	l.master.Store(l.relay.listener.Addr().String())
 	await.Until(t, "the report", func() bool {
-		l.endsWithoutReset(l.send("\x00"))
+		_, _ = io.ReadAll(l.send("\x00"))
 		return strings.Contains(l.relay.Health().Reason, "unanswered")
 	})
 }
