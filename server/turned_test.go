@@ -42,7 +42,7 @@ func TestTurned_IsObserved(t *testing.T) {
 	block := make(chan struct{})
 	pending := make(chan *remoting.Pending, 1)
 	seen := &outcomes{}
-	opts := Options{Observer: seen, RefusedAtStop: []int32{inline}}
+	opts := Options{Observer: seen, RefusedAtStop: []int32{inline}, longerDrain: deadline}
 	opts.Pools[remoting.Admin] = Pool{Workers: 1, Queue: 1}
 	s := start(t, opts, []remoting.Route{
 		{Code: held, Name: "HELD", Class: remoting.Admin, Handler: func(*remoting.Exchange) error { <-block; return nil }},
@@ -61,5 +61,6 @@ func TestTurned_IsObserved(t *testing.T) {
 	c.send(request(inline, 11, 0, nil))
 	await.Until(t, "the stopping server's refusal is told", func() bool { return seen.of("INLINE", remoting.ServiceNotAvailable) == 1 })
 	later.Send()
+	require.NoError(t, c.Close())
 	require.NoError(t, <-closed)
 }
