@@ -38,6 +38,8 @@ const (
 var wider = map[string]count{
 	// The library's goroutines split reads and writes, and grow their stacks. One more call for each message still fails.
 	"a gRPC send": {instructions: 0.06, calls: 0.2},
+	// Periodic work falls on few messages here. The pipelined sends guard the same code.
+	"a send": {instructions: 0.05},
 	// A slower machine saves and samples the consumers' offsets more often in a run, and settle cannot tell those loops apart.
 	"pulls of 32":                    {instructions: 0.06},
 	"a pop with its acknowledgement": {instructions: 0.08},
