@@ -31,8 +31,9 @@ import (
 )
 
 // newGroup returns a pair whose master logs its changes, and whose slave has its first copy.
-func newGroup(t *testing.T) *pair {
-	master, slave := parallelLab(t), newLab(t)
+func newGroup(t *testing.T) *pair { return groupOf(t, parallelLab(t), newLab(t)) }
+
+func groupOf(t *testing.T, master, slave *lab) *pair {
 	master.grouped, slave.grouped = true, true
 	p := pairOf(t, master, slave)
 	p.sync()
@@ -250,7 +251,9 @@ func TestChanges_SlaveIsNotSyncedBeforeItHasTheUsers(t *testing.T) {
 func frozen(l *lab) { l.wireClock = clock.NewVirtual(startMs) }
 
 func TestChanges_CostTheSameAmongManyTopics(t *testing.T) {
-	p := newGroup(t)
+	master := parallelLab(t)
+	frozen(master)
+	p := groupOf(t, master, newLab(t))
 	p.master.addTopics(5000)
 	p.during(func(c *slavesync.Client) {
 		before, _ := p.master.disk.ReadFile("config/topics.json")
@@ -259,10 +262,10 @@ func TestChanges_CostTheSameAmongManyTopics(t *testing.T) {
 		after, _ := p.master.disk.ReadFile("config/topics.json")
 		p.ship()
 		require.NoError(p.t, c.Sync(t.Context()))
-		logged, served := p.master.broker.Store().LogEnd()-end, p.served.Load()
-		if logged > 1000 || served > 2000 || !bytes.Equal(before, after) || p.slave.broker.Topics().GetString("new") == nil {
-			t.Errorf("%d bytes logged, %d served; topics.json has %d after %d", logged, served, len(after), len(before))
-		}
+		assert.AtMost(t, p.master.broker.Store().LogEnd()-end, 1000, "bytes logged")
+		assert.AtMost(t, p.served.Load(), 2000, "bytes served")
+		assert.True(t, bytes.Equal(before, after), "topics.json was written at once")
+		await.Until(t, "the slave applies the change", func() bool { return p.slave.broker.Topics().GetString("new") != nil })
 	})
 }
 
