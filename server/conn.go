@@ -42,7 +42,7 @@ type conn struct {
 	dead      atomic.Bool  // no more frames are taken
 	buffered  atomic.Int64 // bytes of the backlog that the socket has not taken
 	unwritten atomic.Int64 // frames that were queued and are not yet written
-	awaited   atomic.Int64 // requests whose answers are deferred and not yet sent
+	awaited   atomic.Int64 // what a stop waits for: deferred answers, calls to the client, and a stream's running work
 
 	mu     sync.Mutex // guards what follows
 	queue  []item
