@@ -49,7 +49,7 @@ QEMU := qemu-aarch64-static
 # QEMU gives SIGBUS no address, cannot map terabytes, and ignores MADV_RANDOM.
 NOT_EMULATED := TestStore_CutFile_|TestCutLogFile_|TestBrokenStore_|TestOS_NoSpace_|TestQueue_AShortOne
 # The tests go back to this release, and upgrade from it.
-LAST_RELEASE := 024f170a
+LAST_RELEASE := 99f2919a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
 # Pinned separately from the server's dependencies.
 STATICCHECK := go tool -modfile=$(CURDIR)/tools/lint.mod staticcheck
