@@ -58,6 +58,8 @@ func (w *walled) WallMillis() int64 { return w.NowMillis() + w.ahead.Load() }
 
 // lab is a timer service over a store on a memory disk, with a clock that the test turns.
 type lab struct {
+	stallSend atomic.Pointer[func()] // runs once, between the admission of a send and its append
+
 	t        rig.Reporter
 	disk     *region.Memory
 	clock    *clock.Virtual
@@ -128,7 +130,7 @@ func (l *lab) open() {
 			Enabled: !l.off, MaxDelayMs: l.maxDays * 86_400_000, PrecisionMs: 1000, CongestNum: 1 << 31, Virtual: l.virtual, Clock: l.time(), Differences: differences,
 			Service: func() *timer.Service { return l.service }, Notices: l.notices,
 			MaxNames: l.maxNames, NameFits: func(topic, key string, limit int64) bool { return l.service.NameFits(topic, key, limit) },
-		})}))
+		})}), l.afterAdmission)
 	parked := rig.Made(park.New(park.Options{Appender: l.appender, Log: log, Differences: differences, QueueLength: func() int64 { return 0 }}))
 	var door timer.Appender = l.appender
 	if l.door != nil {
@@ -298,4 +300,14 @@ func inParallel(t *testing.T, name string, test func(*testing.T)) {
 		t.Parallel()
 		test(t)
 	})
+}
+
+func (l *lab) afterAdmission(_ *message.Record, origin appender.Origin) error {
+	if origin != appender.FromClient {
+		return nil
+	}
+	if stall := l.stallSend.Swap(nil); stall != nil {
+		(*stall)()
+	}
+	return nil
 }

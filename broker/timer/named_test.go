@@ -370,3 +370,31 @@ func TestSeries_WhoseLaterMatchesAreAllSkipped_EndsAfterAStart(t *testing.T) {
 	assert.Equal(t, l.count("T"), 1)
 	assert.Equal(t, l.service.Count(), 0)
 }
+
+// The send plans the run of second 1, which is delivered before the send is stored.
+func TestSeries_SentAgainJustBeforeARun_DeliversItOnce(t *testing.T) {
+	cron := []property{name("k"), repeats("* * * * * *")}
+	for title, c := range map[string]struct {
+		series    []property
+		overtaken bool // by another send
+	}{
+		"cron":              {cron, false},
+		"overtaken":         {cron, true},
+		"kept":              {append(cron, keep), true},
+		"anchored interval": {[]property{name("k"), repeats("@every 1s"), at(startMs + 1000)}, false},
+	} {
+		t.Run(title, func(t *testing.T) {
+			l := parallelLab(t)
+			l.send("T", "m", c.series...)
+			l.settleAt(startMs + 999)
+			l.stallSend.Store(new(func() {
+				l.settleAt(startMs + 1000)
+				if c.overtaken {
+					l.send("T", "m", cron...)
+				}
+			}))
+			l.send("T", "m", c.series...)
+			l.expectBy(2500, "m+1000 m+2000 ", 1)
+		})
+	}
+}

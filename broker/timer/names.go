@@ -195,14 +195,14 @@ func (n *names) enqueue(v *message.View, p *timerRecord, commitLogOffset int64, 
 		if movedMs := t.dueMs - t.plan.at; sup == nil && movedMs != 0 && movedMs != spread.By(v.Properties) {
 			n.state.rescheduled.update(v, p)
 		}
-		n.claim(holder, t, sup, sup == nil && holder != nil && message.PropertyValue(v.Properties, message.PropertyJob) != nil)
+		n.claim(holder, t, sup, v.StoreTimestamp, sup == nil && holder != nil && message.PropertyValue(v.Properties, message.PropertyJob) != nil)
 	}
 	return nil
 }
 
 // claim decides between a new record and the holder of its name. A send always wins. A next run or a change wins only
 // against the record that it was made from, and a message that an undone job restored only if the name is free.
-func (n *names) claim(old, t *named, sup *message.Supersedes, restored bool) {
+func (n *names) claim(old, t *named, sup *message.Supersedes, storedMs int64, restored bool) {
 	from := t.plan.follows
 	if sup != nil {
 		from = sup.LogOffset
@@ -212,7 +212,7 @@ func (n *names) claim(old, t *named, sup *message.Supersedes, restored bool) {
 	switch {
 	case old == nil, old.id.CommitLogOffset == from, restored && (old.phase == phaseEnded || n.handled(old)):
 	case from == noOffset && !restored:
-		t.plan.served = n.servedMeanwhile(old, t)
+		t.plan.served = n.servedMeanwhile(old, t) || n.repeatsRun(old, t, storedMs)
 		n.replace(old)
 	case sup != nil && old.plan.follows == from && !old.plan.kept:
 		return // a run was moved while its topic refused it; the series has already continued

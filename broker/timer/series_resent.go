@@ -131,11 +131,55 @@ func (n *names) servedMeanwhile(old, t *named) bool {
 	return !old.plan.kept && old.plan.follows >= t.plan.follows
 }
 
+// repeatsRun reports whether old, which holds the name, has already served the first run of the send t. That happens if t
+// was planned just before the run, and stored or enqueued after it. storedMs is the store timestamp of t; the current time
+// would give another result in a replay.
+func (n *names) repeatsRun(old, t *named, storedMs int64) bool {
+	if t.plan.rule == "" {
+		return false
+	}
+	if !t.plan.wall {
+		storedMs -= clock.WallOffsetMillis(n.clock)
+	}
+	if old.plan.at > t.plan.at && storedMs >= t.plan.at {
+		rule, shared := n.sharedRule(old, t)
+		if !shared {
+			return false
+		}
+		next, ok := rule.Next(t.plan.at, storedMs)
+		return ok && next == old.plan.at
+	}
+	served := old.plan.served || old.phase == phaseContinued || n.handled(old) || (old.phase == phaseEnded && storedMs >= old.dueMs)
+	return served && n.sameRun(old, t)
+}
+
+// sameRun reports whether the send t has planned the run that old stands for. A run that was fired early does not count.
+func (n *names) sameRun(old, t *named) bool {
+	if old.plan.at != t.plan.at || old.dueMs < t.dueMs {
+		return false
+	}
+	_, shared := n.sharedRule(old, t)
+	return shared
+}
+
+// sharedRule returns the rule of the send t, and whether t continues the schedule of old. An interval that starts at once
+// asks for a new run.
+func (n *names) sharedRule(old, t *named) (rule repeat.Rule, shared bool) {
+	rule, err := repeat.Parse(t.plan.rule)
+	if err != nil || old.plan.wall != t.plan.wall || !rule.Means(old.plan.rule) {
+		return rule, false
+	}
+	return rule, rule.Calendar() || t.plan.kept || t.plan.taken < t.plan.due(t.plan.at).OnWall(clock.WallOffsetMillis(n.clock))
+}
+
 // serveHeir is servedMeanwhile for a standby, which learns only after the send that its master has delivered old. If the table
 // cannot be read, a promotion may repeat the run.
 func (n *names) serveHeir(old *named) {
 	t, _ := n.get(old.name)
-	if t == nil || t.phase != phaseWaiting || !t.plan.kept || t.plan.follows != old.id.CommitLogOffset {
+	if t == nil || t.phase != phaseWaiting {
+		return
+	}
+	if inherits := t.plan.kept && t.plan.follows == old.id.CommitLogOffset; !inherits && !n.sameRun(old, t) {
 		return
 	}
 	served := *t
