@@ -71,7 +71,7 @@ func logOffset(q *store.ConsumeQueue, at int64) int64 {
 func (s *Service) owns(r *row, sp *span, stored string, v *message.View) bool {
 	if isRetry(stored) {
 		foreign := retries.Ambiguous(stored) && retries.IsForeign(v, r.Group)
-		return !foreign && !s.isOrdinary(r, stored, v)
+		return !foreign && !s.isOrdinary(r, stored, v) && s.ownsRetry(sp, v)
 	}
 	return string(laneOf(v)) == sp.Name
 }

@@ -192,6 +192,9 @@ func (g *group) decideIn(state *row, sp *span, r *decide.Record, how decide.How)
 	if !retry && (string(laneOf(&r.View)) != sp.Name || lightname.Is(r.Stored)) {
 		return decide.LeaveOut
 	}
+	if retry && !g.s.ownsRetry(sp, &r.View) {
+		return g.leaveOut()
+	}
 	open := sp.To == endless
 	if !open {
 		left := sp.leftIn(k)

@@ -103,6 +103,9 @@ func (s *Service) closeUnwanted(ctx context.Context, name string, d lane.Declara
 	err := s.writeBarred(ctx, g, func(r *row) bool {
 		s.noteGiven(g, r, r.last())
 		r.last().To = here
+		if r.sharesRetries() {
+			r.shareRetriesUntil(here) // the base gets all later retries anyway
+		}
 		return true
 	})
 	if err == nil {
@@ -156,10 +159,14 @@ func (r *row) endRetries() int64 {
 
 func (s *Service) open(ctx context.Context, r *row, d lane.Declaration) error {
 	name, earlier := r.Group, !r.settled()
+	shares := r.Released == 0 && r.claimsRetries() && s.expectsRetries(s.groups.Get(name), s.opts.Clock.NowMillis())
 	r.Base, r.Name = d.Base, d.Name
 	r.Released = 0
 	retriesFrom := r.endRetries()
 	r.Spans = append(r.Spans, span{Base: d.Base, Name: d.Name, From: here, To: endless, RetriesFrom: retriesFrom, RetriesTo: endless})
+	if shares {
+		r.shareRetriesUntil(endless)
+	}
 	for _, known := range s.topicsOf(d.Base) {
 		r.list(known)
 	}

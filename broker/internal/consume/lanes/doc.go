@@ -15,8 +15,9 @@
 // queue, and applies its filter.
 //
 // A popped message in flight stays with the member, and becomes a retry unless acknowledged. The lane's retry topics are
-// handed over like the other queues, and again whenever a retry arrives, until the lane is opened again. A group that
-// ceases to be a lane is released: the base still gets the retries of the lane's messages (release.go).
+// handed over like the other queues, and again whenever a retry arrives. After a reopening, only the retries of earlier
+// messages are handed over (reopen.go). A group that ceases to be a lane is released: the base still gets the retries of
+// the lane's messages (release.go).
 //
 // Invariants:
 //   - A message with the lane's name that enters its queue within a span belongs to the lane. The base leaves such

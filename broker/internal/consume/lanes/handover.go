@@ -51,6 +51,9 @@ func (s *Service) handOver(ctx context.Context, g *group, now int64, p *due.Plan
 	if err := s.endRelease(ctx, g, now, p); err != nil {
 		return err
 	}
+	if err := s.endSharing(ctx, g, now, p); err != nil {
+		return err
+	}
 	m := &move{s: s, ctx: ctx, group: g, row: g.row.Load().clone()}
 	waiting := make(map[queueKey]bool)
 	for i := range m.row.Spans {
@@ -73,7 +76,7 @@ func (s *Service) handOver(ctx context.Context, g *group, now int64, p *due.Plan
 
 // span hands over the queues of a span. To keep the order, it skips the queues in waiting, which an earlier span holds up.
 func (m *move) span(sp *span, waiting map[queueKey]bool) error {
-	settled, done := true, sp.RetriesTo != endless
+	settled, done := true, sp.RetriesTo != endless && sp.LateTo != endless
 	for _, q := range m.s.queuesOf(m.row, sp) {
 		finished, err := m.queue(sp, q, waiting)
 		if err != nil {
@@ -264,7 +267,7 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 		parked := string(v.Topic) == message.TopicParked
 		if parked || (message.Addressee(v.Properties) != nil && !message.IsDerived(string(v.Topic))) {
 			from, _ := message.PropertyGet(v.Properties, lane.PropertyLeft)
-			if r.account(from) && !parked {
+			if s.account(r, from) && !parked {
 				r.HandedOver++
 			}
 		}
@@ -282,7 +285,7 @@ func (s *Service) recoverCopies(ctx context.Context, g *group) error {
 }
 
 // account records the progress that a copy's lane.PropertyLeft shows, and reports whether the copy is of this lane.
-func (r *row) account(value []byte) bool {
+func (s *Service) account(r *row, value []byte) bool {
 	src, ok := lane.ParseSource(value)
 	if !ok || string(src.Group) != r.Group {
 		return false
@@ -290,7 +293,10 @@ func (r *row) account(value []byte) bool {
 	k := queueKey{string(src.Topic), src.QueueID}
 	for i := range r.Spans {
 		sp := &r.Spans[i]
-		if from, to := sp.bounds(k.Topic); src.At >= from && src.At < to && !sp.Done {
+		if from, to := sp.bounds(k.Topic); src.At < from || src.At >= to || sp.Done {
+			continue
+		}
+		if !isRetry(k.Topic) || s.ownsRetryAt(sp, src.At) {
 			sp.begin(k).passed(src.At)
 			return true
 		}

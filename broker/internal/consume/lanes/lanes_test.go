@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -299,7 +300,7 @@ func TestClose_HandsOverNothingThatABroadcastHasGot(t *testing.T) {
 func TestRecovery_CountsACopyForItsOwnLaneAndSpan(t *testing.T) {
 	state := row{Group: "L", Spans: []span{{From: 0, To: 10, Done: true}, {From: 10, To: 20}, {From: 20, To: 30}}}
 	for from, counts := range map[string]bool{"L T 3 5": false, "L T 3 12": true, "L T 3 10": true, "M T 3 15": false, "L T 3 30": false} {
-		assert.Equal(t, state.account([]byte(from)), counts, from)
+		assert.Equal(t, new(Service).account(&state, []byte(from)), counts, from)
 	}
 	assert.DeepEqual(t, state.Spans[1].Left, []leftover{{queueKey: queueKey{"T", 3}, Held: 10, Given: 10, Cut: true, Next: 13}})
 }
@@ -501,4 +502,37 @@ func TestHandOver_KeepsTheOrderOfTwoOpeningsAndSparesATopicMadeAnew(t *testing.T
 	r.Topic("T")
 	r.Must(s.work())
 	r.Is(r.Bodies(message.TopicParked), "[orphan]")
+}
+
+func TestReopening_LeavesEarlierRetriesToTheBase(t *testing.T) {
+	for name, closesAgain := range map[string]bool{"stays open": false, "closes again": true} {
+		t.Run(name, func(t *testing.T) {
+			rig.EachRefusal(t, func(r *rig.Rig) {
+				s, waiting := open(r), map[string]int64{"%RETRY%L": 1}
+				s.opts.DelayedIn = func([]string) map[string]int64 { return waiting }
+				retryOf := func(body string, original int64) *decide.Record {
+					props := "RETRY_TOPIC=T ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, rig.Host, original))
+					return &decide.Record{View: *r.Put("%RETRY%L", body, props), Stored: "%RETRY%L"}
+				}
+				first := r.Store.LogEnd()
+				s.edit(r, "L", "+lane.state=closed")
+				s.edit(r, "L", "+lane.state=open")
+				own, earlier := retryOf("own", r.Store.LogEnd()), retryOf("earlier", first)
+				want := "[earlier]"
+				if closesAgain {
+					s.closeLane(r)
+					want = "[earlier own]"
+				}
+				r.Retry(s.work)
+				clear(waiting)
+				require.NoError(t, s.work())
+				assert.Equal(t, fmt.Sprint(r.Bodies("T")), want)
+				assert.False(t, s.HandsOver("L"))
+				if !closesAgain {
+					assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(own), decide.Take)
+					assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(earlier), decide.LeaveOut)
+				}
+			})
+		})
+	}
 }

@@ -41,14 +41,19 @@ func (s *Service) endRelease(ctx context.Context, g *group, now int64, p *due.Pl
 	if r.Released == 0 || !r.claimsRetries() {
 		return nil
 	}
-	// A new master may not have counted the waiting retries yet.
-	if r.holds() || s.waitingRetries(r) > 0 || now < g.returnBy {
+	if s.expectsRetries(g, now) {
 		p.WakeAtWire(s.opts.WireClock.NowMillis() + membersPollMs)
 		return nil
 	}
 	r = r.clone()
 	r.endRetries()
 	return s.write(ctx, r)
+}
+
+// expectsRetries reports whether the messages of a closed span may still become retries.
+func (s *Service) expectsRetries(g *group, now int64) bool {
+	r := g.row.Load()
+	return r.holds() || s.waitingRetries(r) > 0 || now < g.returnBy // a new master may not have counted the waiting retries yet
 }
 
 // waitingRetries counts the retries of a lane's group that are not due yet.

@@ -44,6 +44,10 @@ type span struct {
 	// The retries in [RetriesFrom, RetriesTo) belong to the span. That range ends with the next opening, or by endRelease.
 	RetriesFrom int64 `json:"retriesFrom"`
 	RetriesTo   int64 `json:"retriesTo"`
+	// After a reopening, two spans share a range of retries (reopen.go). The range ends at LateTo of the earlier span, which
+	// equals SharedTo of the later one. Each has its own field, because the earlier span may leave the row first.
+	LateTo   int64 `json:"lateTo,omitempty"`
+	SharedTo int64 `json:"sharedTo,omitempty"`
 	// Left has the progress of the hand-over, by queue. In a queue without an entry the hand-over has not begun.
 	Left []leftover `json:"left,omitempty"`
 	// Settled means that the hand-over is complete except for retries. Done means that the retries are complete too.
@@ -91,7 +95,7 @@ func (r *row) place(at int64) {
 	resolve(&r.Released)
 	for i := range r.Spans {
 		s := &r.Spans[i]
-		for _, offset := range []*int64{&s.From, &s.To, &s.RetriesFrom, &s.RetriesTo, &s.CopiesTo} {
+		for _, offset := range []*int64{&s.From, &s.To, &s.RetriesFrom, &s.RetriesTo, &s.LateTo, &s.SharedTo, &s.CopiesTo} {
 			resolve(offset)
 		}
 	}
@@ -160,7 +164,7 @@ func (r *row) list(topic string) {
 // bounds returns the span's range in a topic or in a retry topic.
 func (s *span) bounds(topic string) (from, to int64) {
 	if isRetry(topic) {
-		return s.RetriesFrom, s.RetriesTo
+		return s.RetriesFrom, max(s.RetriesTo, s.LateTo)
 	}
 	return s.From, s.To
 }

@@ -156,7 +156,7 @@ func (s *Service) Arrived(a store.Arrival) {
 		if end < len(name) && name[end] != '_' && name[end] != '+' {
 			continue
 		}
-		if g := s.groups.Get(name[:end]); g != nil && g.row.Load().open() == nil {
+		if g := s.groups.Get(name[:end]); g != nil && (g.row.Load().open() == nil || g.row.Load().sharesRetries()) {
 			s.loop.Arrived()
 		}
 	}
