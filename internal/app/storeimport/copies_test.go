@@ -135,3 +135,27 @@ func TestCopies_OffsetsOfSeveralQueuesAndFiles(t *testing.T) {
 	require.NoError(t, j.findTables())
 	assert.Equal(t, j.tables[offsetTable].place, lightOffsetsFile+".bak")
 }
+
+// RocketMQ 5.3.0 writes no dataVersion to RocksDB.
+func TestCopies_TablesWithoutVersionsFollowTheQueues(t *testing.T) {
+	for name, c := range map[string]struct{ store, removed, want string }{
+		"switched to RocksDB": {"rocksdb", "", offsetsDir},
+		"switched back":       {"rocksdb-and-files", separateQueuesDir, offsetsFile},
+		"both are current":    {"rocksdb-and-files", "", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			j := newJob(t.Context(), options(t, recorded(t, c.store)))
+			for _, dir := range strings.Fields("config " + c.removed) {
+				require.NoError(t, os.RemoveAll(j.From+"/"+dir))
+			}
+			require.NoError(t, rocksdb.Write(region.OS{Root: j.From}, offsetsDir, map[string]string{"Orders@G": `{"offsetTable":{0:90}}`}))
+			fixture.Write(t, j.From+"/"+offsetsFile, `{"dataVersion":{"timestamp":1000},"offsetTable":{"Orders@G":{0:10}}}`)
+			if c.want == "" {
+				assert.ErrorContains(t, j.findTables(), "cannot tell which consumer offsets are current")
+				return
+			}
+			require.NoError(t, j.findTables())
+			assert.Equal(t, j.tables[offsetTable].place, c.want)
+		})
+	}
+}

@@ -19,6 +19,7 @@ type tableCopy struct {
 
 	version dataVersion
 	usedAt  int64 // the last change of any table in the same form, ms
+	undated bool  // nothing shows whether the copy is outdated
 }
 
 // tableFile is what the choice reads of any of the JSON files.
@@ -63,6 +64,9 @@ func (j *job) findTables() error {
 			}
 		}
 	}
+	if err := j.dateByQueues(forms[separateForm], forms[len(forms)-1]); err != nil {
+		return err
+	}
 	for table, all := range copies {
 		if len(all) == 0 {
 			continue
@@ -78,6 +82,32 @@ func (j *job) findTables() error {
 		}
 	}
 	return checkOffsets(j.tables[offsetTable], copies[offsetTable])
+}
+
+// dateByQueues orders the separate databases and the JSON files if the databases have no versions, as in RocketMQ 5.3.0.
+// In that release storeType switches the tables together with the queues, so the queues with the latest message decide.
+func (j *job) dateByQueues(separate, files form) error {
+	if separate == (form{}) || separate.usedAt() > 0 || files.usedAt() == 0 {
+		return nil
+	}
+	stored, err := j.newestQueueDatabase()
+	if stored == nil || err != nil {
+		return err
+	}
+	filed, err := surveyQueueFiles(j.from)
+	if err != nil {
+		return err
+	}
+	for _, c := range separate {
+		switch {
+		case c == nil, leads(filed.ordinary, stored.ordinary):
+		case leads(stored.ordinary, filed.ordinary):
+			c.usedAt = files.usedAt() + 1
+		default:
+			c.undated = true
+		}
+	}
+	return nil
 }
 
 func (f form) usedAt() (ms int64) {
@@ -138,7 +168,7 @@ func (j *job) readTableFile(name string) (*tableCopy, error) {
 // checkOffsets refuses a choice if a copy that is not older has a group further on.
 func checkOffsets(chosen *tableCopy, all []*tableCopy) error {
 	for _, rival := range all {
-		if rival == chosen || rival.changedAt() < chosen.changedAt() {
+		if rival == chosen || (!rival.undated && rival.changedAt() < chosen.changedAt()) {
 			continue
 		}
 		ours, ourErr := chosen.offsets()

@@ -39,6 +39,9 @@ func (j *job) family(dir, family string) rows {
 	return func(visit func(name, value []byte) error) error { return j.each(dir, family, visit) }
 }
 
+// separateForm is the index in rocksDBForms of the form with one database for each table.
+const separateForm = 2
+
 // rocksDBForms returns RocketMQ's three arrangements of RocksDB.
 func (j *job) rocksDBForms() []form {
 	in := func(dir, family, versions string) *tableCopy {
@@ -52,7 +55,7 @@ func (j *job) rocksDBForms() []form {
 	return []form{
 		{v2(v2Topics, j.v2Named(v2Topics)), v2(v2Groups, j.v2Named(v2Groups)), v2(v2Offsets, j.v2Offsets)},
 		{single("topic"), single("subscriptionGroup"), single("consumerOffset")},
-		{separate(topicsDir), separate(groupsDir), separate(offsetsDir)},
+		separateForm: {separate(topicsDir), separate(groupsDir), separate(offsetsDir)},
 	}
 }
 

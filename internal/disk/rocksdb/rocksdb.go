@@ -91,7 +91,7 @@ func (d directory) each(family string, visit func(key, value []byte) error) erro
 // replay reads the write-ahead logs that the tables do not cover.
 func (d directory) replay(files map[string]uint64, m *manifest) (*memtable, error) {
 	var logs []uint64
-	if m.ours {
+	if m.ours && m.family != noFamily {
 		logs = append(logs, m.logNumber)
 	}
 	for name, number := range files {
