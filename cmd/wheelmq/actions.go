@@ -37,6 +37,9 @@ func (t *adminClient) perform(cmd *cobra.Command, action *operations.Action, arg
 	if err != nil {
 		return nil, err
 	}
+	if pagedLists[action] != "" {
+		return t.callPaged(cmd, action, values, got)
+	}
 	return t.call(cmd, action, values, nil, got)
 }
 

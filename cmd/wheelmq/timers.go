@@ -89,7 +89,7 @@ func (t *adminClient) page(cmd *cobra.Command, more url.Values) (page control.Pe
 		return page, nil, err
 	}
 	maps.Copy(values, more)
-	body, err = t.call(cmd, operations.ListPending, values, nil, &page)
+	body, err = t.callPaged(cmd, operations.ListPending, values, &page)
 	if page.Scanned != "" {
 		cmd.PrintErrln(oneLine("wheelmq: no index could answer, so the search read other messages too: " + page.Scanned))
 	}
