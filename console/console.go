@@ -126,7 +126,7 @@ func requireTLS(next http.Handler) http.Handler {
 	})
 }
 
-// Start listens and serves. It is called once.
+// Start listens and serves. It may be repeated only after an error.
 func (c *Console) Start() error {
 	l, err := net.Listen("tcp", c.opts.Addr)
 	if err != nil {

@@ -3,8 +3,10 @@ package node
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
+	"syscall"
 	"time"
 
 	"github.com/wheelmq/wheelmq/clock"
@@ -17,7 +19,7 @@ import (
 
 // exportMetrics starts the exporter that metricsExporterType names. A server runs without it, so a failure is only logged.
 func (i *Instance) exportMetrics() {
-	onlyNameServer := i.cfg.WithoutBroker && i.ports.grpc == 0 && !i.cfg.runsController()
+	onlyNameServer := !i.servesMessages() && !i.cfg.runsController()
 	labels, _ := i.cfg.MetricsLabels() // the configuration warns of the invalid ones
 	source := scrape.Source(i.gather).With(labels)
 	var err error
@@ -34,17 +36,47 @@ func (i *Instance) exportMetrics() {
 	}
 }
 
+// servesMessages reports whether the server is a broker or a proxy.
+func (i *Instance) servesMessages() bool { return !i.cfg.WithoutBroker || i.ports.grpc != 0 }
+
 func (i *Instance) listenForPrometheus(source scrape.Source) error {
 	c := console.New(console.Options{
 		Addr: hostPort(cmp.Or(i.cfg.MetricsPromExporterHost, i.cfg.BindAddress), i.cfg.MetricsPromExporterPort), Health: reporter{i},
 		Metrics: source, Log: i.log, Acceptor: i.transport.HTTP.Unshared(), Filter: i.httpFilter(), Memory: i.budget,
 	})
-	if err := c.Start(); err != nil {
+	err := c.Start()
+	if errors.Is(err, syscall.EADDRINUSE) && i.servesMessages() && claimPort(i.cfg.MetricsPromExporterPort) {
+		err = c.Start()
+	}
+	if err != nil {
 		return fmt.Errorf("metricsPromExporterPort: %w", err)
 	}
 	i.log.WithField("addr", c.Addr()).Info("serving /metrics on metricsPromExporterPort")
 	i.closeExporter = c.Close
+	if !i.servesMessages() {
+		i.offerMetricsPort(c)
+	}
 	return nil
+}
+
+// offerMetricsPort closes a controller's exporter when a broker on this host needs its port.
+func (i *Instance) offerMetricsPort(c *console.Console) {
+	withdraw, err := offerPort(i.cfg.MetricsPromExporterPort, func() {
+		i.log.Warn("leaving metricsPromExporterPort to a broker on this host: scrape /metrics on httpPort, or give the controller another port")
+		ctx, cancel := context.WithTimeout(context.Background(), claimTimeout/2)
+		defer cancel()
+		if err := c.Close(ctx); err != nil {
+			i.log.WithError(err).Warn("interrupted a scrape")
+		}
+	})
+	if err != nil {
+		i.log.WithError(err).Info("a broker on this host cannot take over metricsPromExporterPort, and needs another port")
+		return
+	}
+	i.closeExporter = func(ctx context.Context) error {
+		withdraw()
+		return c.Close(ctx)
+	}
 }
 
 func (i *Instance) pushToCollector(source scrape.Source) error {
