@@ -41,6 +41,12 @@ func (t *TopicCounts[T]) OfBytes(name []byte) *TopicCount[T] {
 	return t.last
 }
 
+// Forget removes the count of a topic.
+func (t *TopicCounts[T]) Forget(name string) {
+	delete(t.byName, name)
+	t.last = nil
+}
+
 // All returns the counts by topic, including those that fell to 0. The caller must not modify the map.
 func (t *TopicCounts[T]) All() map[string]*TopicCount[T] { return t.byName }
 

@@ -166,6 +166,10 @@ func (s *Service) PendingOf() map[string]int64 {
 	defer s.mu.Unlock()
 	counts := make(map[string]int64, len(s.topics.All()))
 	for name, c := range s.topics.All() {
+		if c.Pending == 0 && s.opts.Topics.Get([]byte(name)) == nil { // a deleted topic must not keep its metric
+			s.topics.Forget(name)
+			continue
+		}
 		counts[name] = c.Pending
 	}
 	return counts

@@ -316,6 +316,11 @@ func (s *Service) collectStats() *stats {
 	}
 	replaced := s.names.replacedByTopic()
 	for name, t := range s.state.topics.All() {
+		// Timers outlive their topic until they are parked, so the deletion itself is too early to remove the series.
+		if t.Pending == 0 && s.opts.Topics.Get([]byte(name)) == nil {
+			s.state.topics.Forget(name)
+			continue
+		}
 		st.topicStats[name] = t.Stats
 		if pending := t.Pending - replaced[name]; pending > 0 {
 			st.topics[name] = TopicPending{Messages: pending, ChangedAtMs: t.Stats.changedAt}

@@ -2,10 +2,12 @@ package transaction
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -71,7 +73,7 @@ func (s *Service) register() error {
 		s.opts.Health.Register("transactions", s.check)
 	}
 	return metrics.Register(s.opts.Metrics, "transaction",
-		s.counts.table(),
+		s.counts.table(s.opts.Topics),
 		metrics.Gauge("wheelmq_transaction_open", "Half messages that are neither committed nor rolled back.", s.Open),
 		metrics.Counter("wheelmq_transaction_checks_total", "Transaction checks sent to producers.", s.counts.asked.Load),
 		metrics.Counter("wheelmq_transaction_unreadable_total",
@@ -80,7 +82,7 @@ func (s *Service) register() error {
 }
 
 // table exports the counts by topic.
-func (c *counts) table() *scrape.Table {
+func (c *counts) table(topics *topic.Table) *scrape.Table {
 	return &scrape.Table{
 		Labels: []string{"topic"},
 		Columns: []scrape.Column{
@@ -93,8 +95,18 @@ func (c *counts) table() *scrape.Table {
 				Help: "Time from a half message to its commit.",
 			},
 		},
-		Read: c.addRows,
+		Read: func(rows *scrape.Rows) {
+			c.forgetDeleted(topics)
+			c.addRows(rows)
+		},
 	}
+}
+
+// forgetDeleted removes the counts of deleted topics, once their transactions have ended.
+func (c *counts) forgetDeleted(topics *topic.Table) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.DeleteFunc(c.topics, func(name string, t *topicCounts) bool { return t.open.Load() == 0 && topics.GetString(name) == nil })
 }
 
 func (c *counts) addRows(rows *scrape.Rows) {
