@@ -2,6 +2,7 @@ package broker_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,7 +74,7 @@ func TestInheritedProperties_HaveNoEffect(t *testing.T) {
 func TestInheritedProperties_OfPopsAndLiteTopicsAreDropped(t *testing.T) {
 	l := labWithT(t)
 	for _, inherited := range [][]string{
-		{"ORIGIN_GROUP", "G"}, {"1ST_POP_TIME", "1"}, {"ORIGIN_MESSAGE_ID", "A"}, {"INNER_MULTI_DISPATCH", "%LMQ%$P$a", "CLUSTER", "c"},
+		{"1ST_POP_TIME", "1"}, {"INNER_MULTI_DISPATCH", "%LMQ%$P$a", "CLUSTER", "c"},
 	} {
 		l.sendTimer("T", "m", inherited...)
 		stored, _ := l.lastOf("T")
@@ -92,4 +93,27 @@ func TestInheritedProperties_YieldToTheClientsOwnDelay(t *testing.T) {
 	l.sendTimer("T", "later", append(inherited, "TIMER_DELIVER_MS", fmt.Sprint(startMs+3_600_000))...)
 	l.advance(time.Minute)
 	l.same(l.delivered("T"), "level+6000")
+}
+
+func TestOriginProperties_ReachConsumersButNoRetry(t *testing.T) {
+	for name, retry := range map[string]func(l *lab, offset int64){
+		"send-back": func(l *lab, offset int64) { l.sendBack("G", offset) },
+		"resend": func(l *lab, offset int64) {
+			l.sendBack("G", offset) // creates the group
+			l.advance(time.Minute)
+			l.resend(offset, "G")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := labWithT(t)
+			l.sendTimer("T", "m", "ORIGIN_MESSAGE_ID", "mine", "ORIGIN_GROUP", "G")
+			stored, offset := l.lastOf("T")
+			assert.Contains(t, fmt.Sprint(stored), "ORIGIN_MESSAGE_ID mine ORIGIN_GROUP G")
+			retry(l, offset)
+			l.advance(time.Minute)
+			stored, _ = l.lastOf("%RETRY%G")
+			assert.False(t, slices.Contains(stored, "mine") || slices.Contains(stored, "ORIGIN_GROUP"), "the retry has %q", stored)
+			assert.True(t, l.broker.Topics().GetString("%RETRY%G_T") == nil, "the message was taken for a popped one")
+		})
+	}
 }

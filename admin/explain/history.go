@@ -166,7 +166,11 @@ func (h *history) groupOf(m *admin.Message) string {
 	if group, dead := topicname.CutDeadLetter(m.Topic); dead {
 		return group
 	}
-	return cmp.Or(m.Properties[message.PropertyOriginGroup], topicname.RetryGroup(m.Topic, h.topic))
+	// A message, or a retry that a client has written, may carry a producer's ORIGIN_GROUP.
+	if group := m.Properties[message.PropertyOriginGroup]; group != "" && topicname.MayBeRetryOf(m.Topic, group) {
+		return group
+	}
+	return topicname.RetryGroup(m.Topic, h.topic)
 }
 
 // recordsOf returns the records without the waiting retries of other groups.

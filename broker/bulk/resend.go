@@ -178,8 +178,10 @@ func (s *Service) target(v *message.View, group string) (config *topic.Config, e
 		if s.opts.ReadAs != nil {
 			name = s.opts.ReadAs(group, name, v)
 		}
+		// A producer can set ORIGIN_GROUP, but not 1ST_POP_TIME.
 		popper, _ := message.PropertyGet(v.Properties, message.PropertyOriginGroup)
-		if name, err = s.opts.RetryTopic(group, name, string(popper) == group && !unverified.Is(v)); err != nil {
+		_, popped := message.PropertyGet(v.Properties, message.PropertyFirstPopTime)
+		if name, err = s.opts.RetryTopic(group, name, popped && string(popper) == group && !unverified.Is(v)); err != nil {
 			return nil, err
 		}
 	}

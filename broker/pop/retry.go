@@ -96,7 +96,7 @@ func (c *copier) properties(r *revival, v *message.View) {
 	if v.ReconsumeTimes == 0 || !popped {
 		firstPop = strconv.AppendInt(digits[:0], r.popTime, 10)
 	}
-	c.props = copies.Properties(c.props[:0], v.Properties, property.PopRetry, message.PropertyFirstPopTime)
+	c.props = copies.ForRetry(c.props[:0], v, property.PopRetry, message.PropertyFirstPopTime)
 	c.props = message.PropertyAppend(c.props, message.PropertyRetryTopic, provenance.RetryTopic(v))
 	c.props = message.PropertyAppend(c.props, message.PropertyFirstPopTime, firstPop)
 	if topicTTL := c.s.opts.MessageTTL; topicTTL != nil {

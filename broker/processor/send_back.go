@@ -177,9 +177,9 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 		Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp, BornHost: v.BornHost, StoreHost: s.StoreHost,
 		ReconsumeTimes: v.ReconsumeTimes + 1, Body: v.Body,
 	}
-	props := copies.Properties(nil, v.Properties, property.Retry, message.PropertyWait)
+	props := copies.ForRetry(nil, v, property.Retry, message.PropertyWait)
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, provenance.RetryTopic(v))
-	if _, ok := message.PropertyGet(v.Properties, message.PropertyOriginMessageID); !ok {
+	if _, ok := message.PropertyGet(props, message.PropertyOriginMessageID); !ok {
 		props = message.PropertyAppend(props, message.PropertyOriginMessageID, message.AppendOffsetID(nil, v.StoreHost, v.CommitLogOffset))
 	}
 	props = ttl.ForRetry(props, v, s.Topics.MessageTTL(provenance.RetryTopic(v)))

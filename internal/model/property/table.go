@@ -84,8 +84,8 @@ var Table = []Row{
 	{"RECONSUME_TIME", Client, 0, Resend | Import, "a client's count of retries"},
 	{"MAX_RECONSUME_TIMES", Client, 0, Resend | Import, "a client's limit of retries"},
 	{"RETRY_TOPIC", Broker, 0, anew | Retry | PopRetry | MoveRetry, "the original topic of a retry or dead letter"},
-	{"ORIGIN_MESSAGE_ID", Broker, Steers | Identifies, Import, "the ID of a retry's original"},
-	{"ORIGIN_GROUP", Broker, Steers, anew | PopRetry | MoveRetry, "the group whose pop is retried"},
+	{"ORIGIN_MESSAGE_ID", Broker, Identifies, Import, "the ID of a retry's original"},
+	{"ORIGIN_GROUP", Broker, 0, anew | PopRetry | MoveRetry, "the group whose pop is retried"},
 	{"1ST_POP_TIME", Broker, Steers, Resend | Import, "the time of the first pop"},
 	{"POP_CK", Broker, 0, anew, "the handle of a pop"},
 

@@ -26,7 +26,7 @@ func (s *Send) Own() (props []byte, dropped bool) {
 	level, transaction, lite := s.level(), s.Transaction(), s.liteQueue()
 	inherited := func(name []byte) bool {
 		switch string(name) {
-		case message.PropertyOriginMessageID, message.PropertyOriginGroup, message.PropertyFirstPopTime:
+		case message.PropertyFirstPopTime:
 			return true
 		case message.PropertyDelay:
 			return level

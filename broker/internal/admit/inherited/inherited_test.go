@@ -21,7 +21,7 @@ func TestOwn_DropsOnlyWhatWouldActAgain(t *testing.T) {
 		own, inherited string
 		inBatch        bool
 	}{
-		{"K=v", "ORIGIN_MESSAGE_ID=1 ORIGIN_GROUP=G 1ST_POP_TIME=1", false},
+		{"ORIGIN_MESSAGE_ID=1 ORIGIN_GROUP=G", "1ST_POP_TIME=1", false},
 		{"DELAY=3", "", true},
 		{"REAL_TOPIC=T DELAY=3", "", false},
 		{"REAL_TOPIC=T WMQ_SPREAD=1m", "DELAY=3", false},

@@ -38,6 +38,15 @@ func Properties(dst, props []byte, kind property.Copy, replaced ...string) []byt
 	})
 }
 
+// ForRetry is Properties for a copy of v in a retry or dead-letter topic. There the broker relies on the ORIGIN properties,
+// so the copy does not inherit those of a producer. replaced may be empty.
+func ForRetry(dst []byte, v *message.View, kind property.Copy, replaced string) []byte {
+	if topicname.Is(v.Topic, topicname.Derived) {
+		return Properties(dst, v.Properties, kind, replaced)
+	}
+	return Properties(dst, v.Properties, kind, replaced, message.PropertyOriginMessageID, message.PropertyOriginGroup)
+}
+
 // AppendReadFrom appends PropertyReadFrom if stored is a light queue, or the topic of a light queue's retries.
 func AppendReadFrom(props []byte, stored string) []byte {
 	if _, popped, ok := topicname.SplitRetry(stored); ok {
@@ -53,7 +62,7 @@ func AppendReadFrom(props []byte, stored string) []byte {
 // The property mark says why.
 func DeadLetter(v *message.View, letters, stored, mark, value string) message.Record {
 	const room = 256 // for the added properties
-	props := Properties(make([]byte, 0, len(v.Properties)+room), v.Properties, property.Retry, ttl.PropertyExpired)
+	props := ForRetry(make([]byte, 0, len(v.Properties)+room), v, property.Retry, ttl.PropertyExpired)
 	props = AppendReadFrom(props, stored)
 	props = message.PropertyAppend(props, message.PropertyRetryTopic, ttl.Origin(v.Topic, v.Properties))
 	if _, ok := message.PropertyGet(props, message.PropertyOriginMessageID); !ok {
@@ -65,7 +74,13 @@ func DeadLetter(v *message.View, letters, stored, mark, value string) message.Re
 // Into returns the copy with which a delivered message, a retry or a dead letter enters a topic again. The copy's
 // properties are appended to first. Into may wait for the disk.
 func Into(s *store.Store, target *topic.Config, v *message.View, kind property.Copy, first []byte) message.Record {
-	rec := v.RecordFor(target.TopicName, queueOf(s, target, v, kind), Properties(first, v.Properties, kind))
+	var props []byte
+	if topicname.IsRetry(target.TopicName) {
+		props = ForRetry(first, v, kind, "")
+	} else {
+		props = Properties(first, v.Properties, kind)
+	}
+	rec := v.RecordFor(target.TopicName, queueOf(s, target, v, kind), props)
 	rec.SysFlag &^= message.SysFlagTransactionMask // the copy commits no transaction
 	return rec
 }

@@ -132,13 +132,13 @@ func TestDeadLetter_NamesItsOriginAndIsMadeOncePerMessage(t *testing.T) {
 	r.Group("G", "+expired.to.dlq=true")
 	s := open(r)
 	const stale = " RETRY_TOPIC=U WMQ_TTL_EXPIRED=1 DELAY=1 TIMER_DELAY_SEC=1 TIMER_DELAY_MS=1 TIMER_DELIVER_MS=1"
-	for own, id := range map[string]string{"K=v": "[0-9A-F]{32}", "K=v ORIGIN_MESSAGE_ID=first": "first"} {
+	for _, own := range []string{"K=v", "K=v ORIGIN_MESSAGE_ID=mine ORIGIN_GROUP=mine"} {
 		r.Must(r.Store.DeleteTopic("T")) // so both have the offset 0
 		record, end := &decide.Record{View: *r.Put("T", "m", own+stale), Group: "G", Stored: "T"}, r.Store.LogEnd()
 		r.Advance(1000)
 		r.Is(s.Describe("G", r.Queue("T"), 0), &remoting.Expiry{AtMs: s.now(), Over: true})
 		s.Decide(record)
-		origin := "(RETRY_TOPIC.T.|ORIGIN_MESSAGE_ID." + id + ".){2}"
+		origin := "(RETRY_TOPIC.T.|ORIGIN_MESSAGE_ID.[0-9A-F]{32}.){2}"
 		r.Says(string(r.At(end).Properties), fmt.Sprint("^K.v.", origin, "WMQ_TTL_EXPIRED.", s.now(), ".?$"))
 		s.ledger.newerRuns = maxAllRuns / 2
 		s.DeleteGroup("other")
