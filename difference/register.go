@@ -162,6 +162,7 @@ const (
 	DenyFollowsMessages
 	InheritedPropertiesDropped
 	ValuesBounded
+	MigrationGrantsLess
 	count
 )
 
@@ -174,7 +175,7 @@ var register = [count]Difference{
 	BatchDelayRefused:          {Name: "batch-delay-refused", Real: "a delay or timer property inside a batch is ignored: the message is visible at once", Ours: "code 13 with a remark; a timer that Java's autoBatch lets into a batch is served", Fixed: true},
 	DefaultQueueNums:           {Name: "default-queue-nums", Real: "a send to a new topic without defaultTopicQueueNums fails with a NullPointerException text", Ours: "the topic is created with the broker's default", Fixed: true},
 	RetryRouteAtFirstQuery:     {Name: "retry-route-at-first-query", Real: "the route of a new group's retry topic is 17 until the group's first heartbeat", Ours: "with auto-creation on, a route query gets the route that the topic will have, so a first retry does not wait 30 s; the heartbeat creates the topic"},
-	AdvertiseReachedAddress:    {Name: "advertise-reached-address", Real: "the broker advertises one guessed address", Ours: "unless brokerIP1 is set, route answers carry the address through which that client reached the server"},
+	AdvertiseReachedAddress:    {Name: "advertise-reached-address", Real: "the broker advertises one guessed address", Ours: "unless brokerIP1 is set, route answers carry the address through which that client reached the server; the message track of RocketMQ's tools gets the address in message IDs"},
 	SharedPorts:                {Name: "shared-ports", Real: "name server, broker and proxy answer only on their own ports", Ours: "every port serves all of them and HTTP, unless sharePorts=false", Fixed: true},
 	DelayToTheMillisecond:      {Name: "delay-to-the-millisecond", Real: "levels are polled every 100 ms", Ours: "a level is delivered at its due millisecond", Fixed: true},
 	ParkedMessages:             {Name: "parked-messages", Real: "a due message whose target refuses it is skipped or blocks its level for ever", Ours: "it is parked in rmq_sys_wheelmq_parked and counted", Fixed: true},
@@ -210,7 +211,8 @@ var register = [count]Difference{
 	TimerToTheMillisecond:      {Name: "timer-to-the-millisecond", Real: "an any-time delayed message is delivered when its second is over, up to 1.1 s late", Ours: "it is delivered at its millisecond; TIMER_OUT_MS keeps the rounded value", Fixed: true},
 	TimerInstantsOnly:          {Name: "timer-instants-only", Real: "a delivered message keeps TIMER_DELAY_SEC or TIMER_DELAY_MS", Ours: "it carries the instant instead, as TIMER_DELIVER_MS, and neither TIMER_ENQUEUE_MS nor TIMER_DEQUEUE_MS: a consumer that forwards it delays it only by setting a delay again", Fixed: true},
 	TimerOutMsIsTheBrokers:     {Name: "timer-out-ms-is-the-brokers", Real: "a message whose client sets TIMER_OUT_MS, a forwarded one too, is delivered at once whatever delay it asks for", Ours: "TIMER_OUT_MS of a client is replaced, and the delay applies; a copy forwarded as it was received is delivered at once", Fixed: true},
-	InheritedPropertiesDropped: {Name: "inherited-properties-dropped", Real: "a message that is sent with the properties of a received one waits for that one's DELAY, whatever timer it asks for; it keeps TRAN_MSG, ORIGIN_MESSAGE_ID, ORIGIN_GROUP and 1ST_POP_TIME", Ours: "an inherited DELAY yields to a new timer; a retry's DELAY (written with a leading zero), another group's TRAN_MSG and the other three are dropped; a client's own DELAY still wins", Fixed: true},
+	MigrationGrantsLess:        {Name: "migration-grants-less", Real: "migrateAuthFromV1Enabled allows all actions for ALL and for any unknown permission", Ours: "ALL becomes Pub and Sub, and an unknown permission becomes Deny; both log a warning", Fixed: true},
+	InheritedPropertiesDropped: {Name: "inherited-properties-dropped", Real: "a message that is sent with the properties of a received one waits for that one's DELAY, whatever timer it asks for; it keeps TRAN_MSG, ORIGIN_MESSAGE_ID, ORIGIN_GROUP and 1ST_POP_TIME", Ours: "an inherited DELAY yields to a new timer; a retry's DELAY (written with a leading zero), another group's TRAN_MSG and 1ST_POP_TIME are dropped; the two ORIGIN properties reach consumers, but a retry or dead letter has only the broker's own; a client's own DELAY still wins", Fixed: true},
 	TimerNotOnRetries:          {Name: "timer-not-on-retries", Real: "timer properties of a message sent to a %RETRY% or %DLQ% topic delay it again", Ours: "they are ignored there, because the delay has already passed", Fixed: true},
 	TimerDelayOverflow:         {Name: "timer-delay-overflow", Real: "a TIMER_DELAY_SEC that overflows 64 bits as ms is delivered at once", Ours: "code 13, as everything beyond timerMaxDelaySec", Fixed: true},
 	TimerCongestionAtAdmission: {Name: "timer-congestion-at-admission", Real: "timerCongestNumEachSlot counts only messages already in the wheel, so a burst overshoots it, and refuses fewer as a slot fills", Ours: "it counts all admitted messages, and refuses a share that grows from none at the limit to all at twice the limit", Fixed: true},

@@ -14,6 +14,7 @@ type ACL struct {
 	// Warnings name what is valid and probably not intended. They contain no secrets.
 	Warnings []string
 
+	files    []File // for Migrate, which reads some permissions differently
 	white    addresses
 	accounts []*account
 }

@@ -9,6 +9,8 @@ import (
 
 // Migrate converts the accounts as migrateAuthFromV1Enabled does, and lists what the conversion changes.
 func (acl *ACL) Migrate() (list []users.User, changes []string) {
+	acl, _ = parse(acl.files, true) // Parse has accepted these files
+	changes = acl.Warnings
 	if len(acl.white) > 0 {
 		changes = append(changes, "globalWhiteRemoteAddresses is not migrated: clients there need credentials now")
 	}

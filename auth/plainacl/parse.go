@@ -21,8 +21,10 @@ var (
 )
 
 // Parse joins files into one ACL. An access key that is defined twice keeps its first definition.
-func Parse(files []File) (*ACL, error) {
-	p := parser{acl: new(ACL), defined: make(map[string]bool)}
+func Parse(files []File) (*ACL, error) { return parse(files, false) }
+
+func parse(files []File, migrating bool) (*ACL, error) {
+	p := parser{acl: &ACL{files: files}, defined: make(map[string]bool), migrating: migrating}
 	for _, file := range files {
 		p.document = document{path: file.Path}
 		top := p.mapping(p.open(file.Content), "globalWhiteRemoteAddresses", "accounts", "dataVersion")
@@ -41,8 +43,9 @@ func Parse(files []File) (*ACL, error) {
 
 type parser struct {
 	document
-	acl     *ACL
-	defined map[string]bool
+	acl       *ACL
+	defined   map[string]bool
+	migrating bool
 }
 
 func (p *parser) warn(n *yaml.Node, format string, args ...any) {
@@ -75,7 +78,7 @@ func (p *parser) white(n *yaml.Node, who string) addresses {
 	list, ok := parseAddresses(text)
 	if !ok {
 		p.fail(n, "want an address such as 10.0.0.1, 10.0.0.{1,3}, 10.0.*.* or 10.0.1-9.*; ACL 1.0 has no CIDR or host names")
-	} else if len(list) > 0 {
+	} else if len(list) > 0 && !p.migrating {
 		p.warn(n, "white address %s: from there %s may do everything without a password", text, who)
 	}
 	return list
@@ -104,7 +107,15 @@ func (p *parser) perms(a *account, list *yaml.Node, on func([]byte, auth.Actions
 
 func (p *parser) perm(n *yaml.Node, word string) auth.Actions {
 	granted, known := permWords[strings.TrimSpace(word)]
-	if !known {
+	switch {
+	case known:
+	case p.migrating && strings.TrimSpace(word) == "ALL":
+		// RocketMQ 4 denies ALL, but the migration of RocketMQ 5 allows it, and files are written for that.
+		p.warn(n, "permission ALL is migrated as PUB|SUB; a user that already exists keeps its rules")
+		return auth.Pub | auth.Sub
+	case p.migrating:
+		p.warn(n, "unknown permission %.10q is migrated as DENY: want DENY, PUB, SUB, PUB|SUB or ALL", word)
+	default:
 		p.warn(n, "permission %.10q counts as DENY, as in RocketMQ: want DENY, PUB, SUB or PUB|SUB", word)
 	}
 	return granted

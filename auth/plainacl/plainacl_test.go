@@ -30,10 +30,18 @@ func mustParse(t *testing.T, content string) *ACL {
 	return acl
 }
 
+// meaningOf returns an ACL without its source text.
+func meaningOf(t *testing.T, content string) *ACL {
+	t.Helper()
+	acl := mustParse(t, content)
+	acl.files = nil
+	return acl
+}
+
 func edited(old, new string) string { return strings.ReplaceAll(clean, old, new) }
 
 func TestSpellings(t *testing.T) {
-	want := mustParse(t, clean)
+	want := meaningOf(t, clean)
 	assert.Equal(t, want.accounts[0].secretKey, "00123456", "secret")
 	for _, content := range []string{
 		"\uFEFF" + edited("\n", " \r\n"), "# \xc8\xa8\xcf\xde\n" + clean, "---\n" + clean + "---\n",
@@ -42,7 +50,7 @@ func TestSpellings(t *testing.T) {
 		edited("defaultTopicPerm: PUB|SUB", "<<: {defaultTopicPerm: SUB|PUB, admin: No}"),
 		"globalWhiteRemoteAddresses:\n" + clean + "  whiteRemoteAddress:\ndataVersion:\n- {counter: 3}",
 	} {
-		got := mustParse(t, content)
+		got := meaningOf(t, content)
 		assert.True(t, reflect.DeepEqual(got, want), "%q reads differently", content)
 	}
 }
@@ -147,4 +155,29 @@ func FuzzParse(f *testing.F) {
 			acl.Migrate()
 		}
 	})
+}
+
+func TestOnlyTheMigrationReadsALL(t *testing.T) {
+	for word, want := range map[string]struct {
+		allowed bool
+		warning string
+	}{
+		"ALL": {true, "ALL is migrated as PUB|SUB"},
+		"all": {false, `"all" is migrated as DENY`},
+		"ANY": {false, `"ANY" is migrated as DENY`},
+	} {
+		t.Run(word, func(t *testing.T) {
+			acl := mustParse(t, strings.NewReplacer("PUB|SUB", word, "T=SUB", "T= "+word).Replace(clean))
+			list, changes := acl.Migrate()
+			assert.Contains(t, strings.Join(changes, "\n"), want.warning)
+			migrated, _ := auth.Compile(list[0].Policies)
+			for _, topic := range []string{"T", "unlisted"} {
+				for action, allowed := range map[auth.Actions]bool{auth.Pub: want.allowed, auth.Sub: want.allowed, auth.Delete: false} {
+					need, from := auth.OnTopic([]byte(topic), action), netip.IPv6Loopback()
+					assert.Equal(t, migrated.Decide(need, from) == auth.Allowed, allowed, "%s on %s", action, topic)
+					assert.NotEqual(t, acl.accounts[0].Decide(need, from), auth.Allowed, "with aclEnable")
+				}
+			}
+		})
+	}
 }
