@@ -35,6 +35,7 @@ type ToSend struct {
 	DeliverMs  int64 // due time in Unix milliseconds, or 0
 	QueueID    int32 // negative for round robin, or for the queue of the lite topic that Properties name
 	Body       []byte
+	Compressed bool // Body is in the zlib format
 }
 
 // Sent is the result of a send. For a delayed message it refers to the waiting record.
@@ -47,6 +48,8 @@ type Sent struct {
 	RecallHandle string `json:"recallHandle,omitempty"`
 	// Status is SEND_OK or a flush or replication problem; the message is stored in any case.
 	Status string `json:"status"`
+	// Cause explains a Status other than SEND_OK, if the broker does.
+	Cause string `json:"cause,omitempty"`
 	// Duplicate says that the broker has stored nothing. The other fields then describe the message that came first.
 	Duplicate bool `json:"duplicate,omitempty"`
 	// DueMs is left to the caller; see Sender.Due.
@@ -189,6 +192,9 @@ func (s *Sender) sendTo(ctx context.Context, queue sendQueue, m *ToSend, id stri
 		ProducerGroup: []byte(producerGroup), Topic: []byte(s.topic), DefaultTopic: []byte(message.TopicAutoCreate),
 		DefaultTopicQueueNums: defaultQueues, QueueID: queue.id, BornTimestamp: now, Properties: m.properties(id), MaxReconsumeTimes: -1,
 	}
+	if m.Compressed {
+		request.SysFlag = message.SysFlagCompressed
+	}
 	reply, err := s.c.exchange(ctx, queue.broker.Addr, remoting.SendMessageV2, request, m.Body)
 	if op, ok := errors.AsType[*net.OpError](err); ok && op.Op == "dial" {
 		return Sent{}, err
@@ -212,7 +218,7 @@ func (s *Sender) sendTo(ctx context.Context, queue sendQueue, m *ToSend, id stri
 	holder := s.holder(ctx, queue.broker, &head, duplicate)
 	return Sent{
 		MsgID: id, OffsetMsgID: head.MsgID, Broker: holder.Name, QueueID: head.QueueID, QueueOffset: head.QueueOffset,
-		RecallHandle: head.RecallHandle, Status: status, Duplicate: duplicate, to: holder,
+		RecallHandle: head.RecallHandle, Status: status, Cause: firstLine(reply.Remark), Duplicate: duplicate, to: holder,
 		delayed: leveled || message.HasTimer(request.Properties) || head.RecallHandle != "",
 	}, nil
 }

@@ -73,6 +73,13 @@ func (r *replicas) Grown() (awaited bool) {
 // Admit implements store.Replicas.
 func (r *replicas) Admit() error { return *r.tooFew.Load() }
 
+// TimeoutCause gives the store the reason for FlushSlaveTimeout.
+func (r *replicas) TimeoutCause() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.quorum.TimeoutCause()
+}
+
 // Slowest implements store.Replicas. It leaves out WheelMQ's slaves, which hold progress back by themselves.
 func (r *replicas) Slowest() int64 {
 	r.mu.Lock()

@@ -29,7 +29,7 @@ type PutResult struct {
 	CommitLogOffset int64  // bytes
 	StoreTimestamp  int64  // ms
 	Size            int32  // bytes of the record
-	Reason          string // the cause of a temporary refusal, for operators
+	Reason          string // the cause of a temporary refusal or a timeout, for operators
 	MaxBody         int    // for MessageIllegal and PropertiesSizeExceeded: maxMessageSize
 }
 

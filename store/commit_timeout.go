@@ -42,6 +42,9 @@ func (s *Store) watchLoop() {
 	}
 }
 
+// timeoutExplainer is optional for Replicas. TimeoutCause returns why puts are not confirmed, or "".
+type timeoutExplainer interface{ TimeoutCause() string }
+
 // timeOutPuts answers the puts that are past their deadline and returns the next deadline.
 func (s *Store) timeOutPuts(now int64) (next int64) {
 	late, next := s.takeLate(now)
@@ -51,6 +54,8 @@ func (s *Store) timeOutPuts(now int64) (next int64) {
 		if s.awaited() == nil || w.end() > s.HeldEnd() {
 			w.result.Status = FlushDiskTimeout
 			s.timeouts.Add(1)
+		} else if r, ok := s.awaited().Replicas.(timeoutExplainer); ok {
+			w.result.Reason = r.TimeoutCause()
 		}
 		w.done.PutDone(w.result)
 	}

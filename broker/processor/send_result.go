@@ -15,7 +15,7 @@ func (st *sendState) reply(reply *remoting.Reply, res store.PutResult) {
 	case store.FlushDiskTimeout:
 		reply.Code = remoting.FlushDiskTimeout
 	case store.FlushSlaveTimeout:
-		reply.Code = remoting.FlushSlaveTimeout
+		reply.Code, reply.Remark = remoting.FlushSlaveTimeout, res.Reason
 	case store.SlaveNotAvailable:
 		reply.Code = remoting.SlaveNotAvailable
 	}

@@ -187,6 +187,10 @@ func (p *manual) describe(s *Status, c *config.Config) {
 		s.add(health.Degraded, startOrLower("inSyncReplicas", have+1, s.BrokerName),
 			"sends time out and nothing new is delivered: %d slaves are connected, inSyncReplicas=%d needs %d",
 			have, s.Copies, s.Copies-1)
+		if p.m.hasLearner() {
+			s.add(health.Degraded, "remove asyncLearner from a slave that must count, and restart it",
+				"a slave with asyncLearner=true does not count as a copy")
+		}
 	case have < want:
 		s.add(health.Degraded, "start the others", "%d of %d slaves are connected", have, want)
 	}

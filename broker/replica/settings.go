@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
@@ -67,4 +68,10 @@ func copiesAmong(slaves []ha.Replica) (n int) {
 		n += int(oneIf(!r.Learner))
 	}
 	return n
+}
+
+// hasLearner reports whether a learner is connected.
+func (m *Member) hasLearner() bool {
+	server := m.view().server
+	return server != nil && slices.ContainsFunc(server.Status().Replicas, func(r ha.Replica) bool { return r.Learner })
 }

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -207,7 +208,9 @@ func TestLearner_IsNoCopyWithoutAController(t *testing.T) {
 	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=100")
 	learner := master.startFollower(1, "asyncLearner=true")
 	master.awaitProblem("0 slaves are connected")
-	master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "waits")
+	response := master.want(remoting.FlushSlaveTimeout, "", remoting.SendMessageV2, sendFields("T"), "waits")
+	assert.Contains(t, response.Remark, "asyncLearner=true")
+	assert.Contains(t, fmt.Sprint(master.status().Problems), "asyncLearner")
 	b := master.Control().Broker()
 	raised := *b.Config()
 	raised.InSyncReplicas = 3

@@ -70,9 +70,35 @@ func (q *Quorum) InSync() int {
 // Admit returns an error if too few brokers are in sync for a client's put.
 func (q *Quorum) Admit() error {
 	if n := q.InSync(); n < q.Rules.MinInSync {
-		return fmt.Errorf("%d in sync, minInSyncReplicas is %d", n, q.Rules.MinInSync)
+		err := fmt.Errorf("%d in sync, minInSyncReplicas is %d", n, q.Rules.MinInSync)
+		if q.hasLearner() {
+			return fmt.Errorf("%w; %s", err, learnerIsNoCopy)
+		}
+		return err
 	}
 	return nil
+}
+
+const learnerIsNoCopy = "a slave with asyncLearner=true does not count as a copy"
+
+func (q *Quorum) hasLearner() bool {
+	return slices.ContainsFunc(q.slaves, func(s *Slave) bool { return s.Learner })
+}
+
+// TimeoutCause explains why puts time out although a slave is connected, if the cause is that it is a learner. Otherwise
+// it returns "".
+func (q *Quorum) TimeoutCause() string {
+	copies := 0
+	for _, s := range q.slaves {
+		if !s.Learner {
+			copies++
+		}
+	}
+	if copies >= q.Rules.Copies || !q.hasLearner() {
+		return ""
+	}
+	return fmt.Sprintf("inSyncReplicas is %d, and %s: remove that setting, add a slave, or lower inSyncReplicas",
+		q.Rules.Copies+1, learnerIsNoCopy)
 }
 
 // Learn takes a set from the controller. A newer epoch also closes the open proposal, which can no longer be granted.
