@@ -234,10 +234,17 @@ func TestImport_SendsAllOrSaysWhereItStopped(t *testing.T) {
 	assert.Equal(t, len(ids), 8)
 }
 
-// A producer may store a compressed body that expands to nothing, or does not expand.
+func TestImport_RepeatsABodyThatExpandsToNothing(t *testing.T) {
+	_, at := serveInParallel(t, "--memory")
+	expect(t, 0, "sent: 1 message", "import -t e "+savedAs(t, `{"storeMs":1,"body":""}`)+at)
+	expect(t, 0, `"body":""`, "export e"+at)
+	expect(t, 1, "empty bodies", "import -t e "+savedAs(t, `{"text":""}`)+at)
+}
+
+// A producer may store a compressed body that does not expand, and a script may have removed a body.
 func TestImport_SkipsStoredLinesThatNoSendRepeats(t *testing.T) {
 	_, at := serveInParallel(t, "--memory")
-	file := savedAs(t, `{"storeMs":1,"body":""}`+"\n"+`{"storeMs":1,"body":"eA==","compressed":"GZIP"}`+"\n"+`{"text":"a"}`)
+	file := savedAs(t, `{"storeMs":1}`+"\n"+`{"storeMs":1,"body":"eA==","compressed":"GZIP"}`+"\n"+`{"text":"a"}`)
 	for _, want := range []string{"sent: 1 message", "warning: line 1: it has no", "warning: line 2: its body", "2 lines refused"} {
 		expect(t, exitDegraded, want, "import -t e --skip-refused "+file+at)
 	}

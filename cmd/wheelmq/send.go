@@ -206,6 +206,9 @@ func (f *sendFlags) sent(cmd *cobra.Command, s sendResult, alone bool) error {
 		out.row("record:", s.OffsetMsgID)
 		out.row("stored:", queue)
 		out.row("status:", s.Status)
+		if s.Cause != "" {
+			out.row("cause:", s.Cause)
+		}
 		if s.DueMs > 0 {
 			out.row("due:", instantText(s.DueMs))
 		}
@@ -345,11 +348,15 @@ func (f *sendFlags) openBodies(input io.Reader) (each func(bodyVisitor) error, e
 	}
 	if f.lines && file != nil && file.Size() > 0 { // a file in /proc has no size
 		_, err := input.(io.Seeker).Seek(0, io.SeekEnd) // a script may go on reading the same input
-		return func(visit bodyVisitor) error { return textlines.Each(io.NewSectionReader(file, 0, file.Size()), visit) }, err
+		return bodyPerLine(func() io.Reader { return io.NewSectionReader(file, 0, file.Size()) }), err
 	}
 	text, err := io.ReadAll(input)
 	if f.lines || len(text) == 0 {
-		return func(visit bodyVisitor) error { return textlines.Each(bytes.NewReader(text), visit) }, err
+		return bodyPerLine(func() io.Reader { return bytes.NewReader(text) }), err
 	}
 	return func(visit bodyVisitor) error { return visit(1, text) }, err
+}
+
+func bodyPerLine(open func() io.Reader) func(bodyVisitor) error {
+	return func(visit bodyVisitor) error { return textlines.EachVerbatim(open, visit) }
 }

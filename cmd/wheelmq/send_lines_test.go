@@ -42,3 +42,27 @@ func TestSend_UsesUpItsInput(t *testing.T) {
 	assert.Equal(t, count, 2)
 	assert.Equal(t, string(require.Value(io.ReadAll(input))(t)), "")
 }
+
+func TestSend_SplitsAtCarriageReturnsOnlyWithoutLineFeeds(t *testing.T) {
+	for name, c := range map[string]struct{ input, want string }{
+		"LF":     {"a\rb\nc\rd\n", "a\rb|c\rd|"},
+		"CRLF":   {"a\rb\r\nc", "a\rb|c|"},
+		"CR":     {"a\rb\r", "a|b|"},
+		"UTF-16": {"\xff\xfe\x0a\x4e\r\x00b\x00", "上|b|"}, // the first character contains the byte of LF
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := require.Value(os.Open(savedAs(t, c.input)))(t)
+			defer file.Close()
+			for _, input := range []io.Reader{file, strings.NewReader(c.input)} {
+				each, _, err := (&sendFlags{lines: true}).bodies(input)
+				require.NoError(t, err)
+				got := ""
+				require.NoError(t, each(func(_ int, body []byte) error {
+					got += string(body) + "|"
+					return nil
+				}))
+				assert.Equal(t, got, c.want)
+			}
+		})
+	}
+}

@@ -140,7 +140,7 @@ func explain(err error) error {
 
 func (l *Line) check() error {
 	switch {
-	case len(l.Body) == 0:
+	case l.Body == nil, len(l.Body) == 0 && !l.wasStored():
 		return errors.New(`it has no "text" and no "body": brokers refuse empty bodies`)
 	case l.Compressed != "":
 		return fmt.Errorf("its body is compressed with %.20s, and was too large or too damaged to decompress", l.Compressed)
@@ -171,11 +171,17 @@ func (l *Line) Redirect(topic string) {
 	l.Topic = topic
 }
 
+// emptyZlib is a zlib stream without content: the header, an empty final block and the checksum.
+const emptyZlib = "\x78\x9c\x03\x00\x00\x00\x00\x01"
+
 // ToSend returns the message of a line that Parse has read. It waits only if the line has DueMs or a delay.
 func (l *Line) ToSend() *admin.ToSend {
 	m := &admin.ToSend{
 		Tags: cmp.Or(l.Tags, l.Properties[message.PropertyTags]), Keys: cmp.Or(l.Keys, l.Properties[message.PropertyKeys]),
 		Properties: make(map[string]string), DeliverMs: l.DueMs, DelayMs: l.delayMs, QueueID: -1, Body: l.Body,
+	}
+	if len(l.Body) == 0 { // brokers accept an empty body only in compressed form, which is how the original was sent
+		m.Body, m.Compressed = []byte(emptyZlib), true
 	}
 	for name, value := range l.Properties {
 		if value != "" && !hasOwnField(name) && !(l.wasStored() && property.Import.Drops([]byte(name))) {

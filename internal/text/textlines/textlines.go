@@ -26,6 +26,27 @@ const (
 // Each calls visit for every line that is not blank, with its number from 1. A line ends with LF, CRLF or CR, has no byte
 // order mark, and is valid only during the call. Text in UTF-16 with a byte order mark becomes UTF-8.
 func Each(from io.Reader, visit func(number int, line []byte) error) error {
+	return each(from, splitLine, visit)
+}
+
+// EachVerbatim is Each for lines in which a lone CR may be content. A CR ends a line only if the text has no LF at all, so
+// EachVerbatim calls open twice, and reads up to the first LF in advance.
+func EachVerbatim(open func() io.Reader, visit func(number int, line []byte) error) error {
+	split := splitLine
+	findLF := func(data []byte, _ bool) (advance int, line []byte, err error) {
+		if bytes.IndexByte(data, '\n') < 0 {
+			return len(data), nil, nil
+		}
+		split = bufio.ScanLines
+		return 0, nil, bufio.ErrFinalToken
+	}
+	if err := each(open(), findLF, visit); err != nil { // findLF yields no line
+		return err
+	}
+	return each(open(), split, visit)
+}
+
+func each(from io.Reader, split bufio.SplitFunc, visit func(number int, line []byte) error) error {
 	buffered := bufio.NewReader(from)
 	head, err := buffered.Peek(len(markUTF16LE))
 	if err != nil && !errors.Is(err, io.EOF) {
@@ -37,7 +58,7 @@ func Each(from io.Reader, visit func(number int, line []byte) error) error {
 	}
 	lines := bufio.NewScanner(from)
 	lines.Buffer(nil, MaxLine)
-	lines.Split(splitLine)
+	lines.Split(split)
 	number := 0
 	for lines.Scan() && lines.Err() == nil { // after an error the scanner still yields the part that it has
 		number++
