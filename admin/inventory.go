@@ -10,13 +10,14 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/internal/model/userwire"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // An inventory is what operators have set up on one broker group, and where its consumer groups have offsets.
 type inventory struct {
 	Broker
-	topics    map[string]remoting.TopicConfig // of users
+	topics    map[string]remoting.TopicConfig // of users; see also dropPlainDerived
 	static    map[string]*remoting.TopicQueueMappingDetail
 	groups    map[string]remoting.SubscriptionGroupConfig
 	forbidden map[string]map[string]int32                       // by group and topic
@@ -41,7 +42,26 @@ func (c *Client) inventories(ctx context.Context, brokers []Broker) ([]*inventor
 		}
 		return nil
 	})
+	if err == nil {
+		dropPlainDerived(list)
+	}
 	return list, err
+}
+
+// dropPlainDerived leaves out the retry and dead-letter topics that have no attributes on any broker, because brokers create
+// those on demand. An attribute such as reserve.time is an operator's setting, which every broker group needs.
+func dropPlainDerived(list []*inventory) {
+	configured := make(map[string]bool)
+	for _, v := range list {
+		for name, topic := range v.topics {
+			if len(topic.Attributes) > 0 {
+				configured[name] = true
+			}
+		}
+	}
+	for _, v := range list {
+		maps.DeleteFunc(v.topics, func(name string, _ remoting.TopicConfig) bool { return message.IsDerived(name) && !configured[name] })
+	}
 }
 
 func (c *Client) readTopics(ctx context.Context, v *inventory) (err error) {
@@ -51,7 +71,7 @@ func (c *Client) readTopics(ctx context.Context, v *inventory) (err error) {
 	all, system, err := c.topicTable(ctx, v.Broker)
 	v.topics, v.static = all.TopicConfigTable, all.TopicQueueMappingDetailMap
 	maps.DeleteFunc(v.topics, func(name string, _ remoting.TopicConfig) bool {
-		return KindOf(name, system) != KindUser
+		return KindOf(name, system) == KindSystem
 	})
 	return err
 }

@@ -162,3 +162,19 @@ func TestSeveralGroups_UsersAndTLS(t *testing.T) {
 		assert.True(t, err == nil && reply.Body.Close() == nil && reply.StatusCode == status, "%s for a reader: %v, %v", path, reply, err)
 	}
 }
+
+func TestGrow_CopiesTheAttributesOfDeadLetterTopics(t *testing.T) {
+	l, _ := newLabOfOne(t)
+	for _, line := range []string{"%DLQ%missing --set reserve.time=90d", "%DLQ%differs --set reserve.time=90d", "%DLQ%plain"} {
+		l.expect(0, "", "topics create "+line)
+	}
+	b := l.join("broker-b")
+	l.topicOn("broker-b", "%DLQ%differs")
+	l.expect(0, "topic %DLQ%missing is missing on broker-b", "doctor")
+
+	growth := printed[admin.Growth](l, "grow broker-b")
+	assert.DeepEqual(t, growth.Copies, []admin.Item{{Kind: "topic", Name: "%DLQ%missing"}})
+	require.Equal(t, len(growth.Kept), 1)
+	assert.Contains(t, growth.Kept[0].Says, "reserve.time")
+	assert.Contains(t, callBroker(t, client.Dialer{}, b, remoting.GetAllTopicConfig, nil, ""), "reserve.time")
+}
