@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"net"
+	"net/http"
 	"strings"
 	"testing"
 
@@ -33,6 +34,9 @@ func TestDrain_EmptiesAGroup(t *testing.T) {
 	commit(t, b, "billing", "orders", 0)
 	l.expect(0, "is being drained", "drain broker-b --detach")
 	l.await("drain broker-b --status", "holds 1 unconsumed message; consumer group billing has 1 left in orders")
+	await.Until(t, "the Cluster page names the drain", func() bool {
+		return strings.Contains(l.visit(a, "GET /console/replicas", http.StatusOK), "wheelmq drain broker-b --status")
+	})
 	l.expect(0, "is not being drained", "drain broker-b --cancel")
 	commit(t, b, "billing", "orders", 1)
 	for range 2 {

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -98,6 +99,7 @@ type brokerRow struct {
 
 type clusterDetail struct {
 	Brokers  []brokerRow
+	Closed   []finding.Finding // the broker groups that are drained or closed by brokerPermission
 	Machines []operations.Machine
 	Replicas []replica.Status
 }
@@ -132,6 +134,9 @@ func loadCluster(r *request) (any, error) {
 	if d.Machines, err = r.cluster().Machines(patience); err != nil {
 		return nil, err
 	}
+	d.Closed = slices.DeleteFunc(r.cluster().Findings(r.ctx, r.view), func(f finding.Finding) bool {
+		return f.Kind != finding.Drain && (f.Kind != finding.Closed || f.Topic != "" || f.Group != "")
+	})
 	d.Replicas, err = replicasOf(r)
 	return d, err
 }
