@@ -40,7 +40,11 @@ func (b *Broker) assemble() error {
 		b.closers = append(b.closers, forwarder.Close)
 	}
 	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
-	b.router = remoting.NewRouter(b.keepingOwn(forwarder.Wrap(b.static.Wrap(routes))), remoting.RouterOptions{Before: before, Log: b.opts.Log})
+	public := b.keepingOwn(forwarder.Wrap(b.static.Wrap(routes)))
+	if b.opts.WrapRoutes != nil {
+		public = b.opts.WrapRoutes(slices.Clone(public))
+	}
+	b.router = remoting.NewRouter(public, remoting.RouterOptions{Before: before, Log: b.opts.Log})
 	b.localRouter = remoting.NewRouter(b.keepingOwn(routes), remoting.RouterOptions{Log: b.opts.Log})
 	b.live.Check(b.checkChange)
 	b.live.Follow(b.follow)

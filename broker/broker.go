@@ -133,6 +133,9 @@ type Options struct {
 	journalFileSize int  // of the pop journal; 0 outside tests
 	restoring       bool // a restore opens its unfinished store
 	keepFiles       bool // retention is off
+
+	// WrapRoutes, if set, may replace the handlers of clients' requests.
+	WrapRoutes func([]remoting.Route) []remoting.Route
 }
 
 // Broker is one broker without its sockets.
@@ -328,6 +331,10 @@ func (b *Broker) ConnClosed(conn remoting.Conn) {
 func (b *Broker) RetryShare(name string) (queues remoting.QueueData, ok bool) {
 	group, retry := topicname.CutRetry(name)
 	if !retry || b.Standby() || !b.live.Get().AutoCreateSubscriptionGroup || topic.ValidateName(name) != nil {
+		return queues, false
+	}
+	// The broker's own groups send no heartbeat. With a route, RocketMQ's exporter would report their offsets as a backlog.
+	if strings.HasPrefix(group, "CID_RMQ_SYS_") {
 		return queues, false
 	}
 	config := b.groups.Preview([]byte(group))

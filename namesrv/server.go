@@ -37,6 +37,8 @@ type Options struct {
 	// Missing, if set, reports whether a fault rule hides the local broker from a topic's route, or from the cluster
 	// info if topic is empty. It is called at most once per reply.
 	Missing func(topic string) bool
+	// TracksMessage, if set, reports whether a client needs the cluster info only to compare it with a message's store host.
+	TracksMessage func(remoting.Conn) bool
 	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
 	Memory     *memory.Budget        // may be nil

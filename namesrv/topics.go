@@ -93,7 +93,11 @@ func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remo
 }
 
 func (s *Server) cluster(ex *remoting.Exchange, req *remoting.ClusterInfoRequest) error {
-	info := s.table.Cluster(s.advertiseOf(ex.Conn, ""))
+	advertise := s.advertiseOf(ex.Conn, "")
+	if !req.Absent && s.opts.TracksMessage != nil && s.opts.TracksMessage(ex.Conn) { // only WheelMQ's own clients set Absent
+		advertise = func(r *Registration) string { return r.BrokerAddr }
+	}
+	info := s.table.Cluster(advertise)
 	if req.Absent {
 		info = s.table.withAbsent(info)
 	}

@@ -65,6 +65,7 @@ type node struct {
 	clock         clock.Clock    // the message clock
 	storeHost     netip.AddrPort // the broker's address in message ids
 	advertised    advertised
+	tracks        messageTracks
 
 	// step describes the current step of the start.
 	step    atomic.Pointer[string]
@@ -189,8 +190,8 @@ func (n *node) storeFS() region.FS {
 
 func (n *node) startNameServer() error {
 	opts := namesrv.Options{
-		MayConsume: n.access.MayConsume,
-		WireClock:  clock.Real{}, Log: n.log.WithField("part", "namesrv"), Differences: n.differences, Health: n.health, Metrics: n.metrics,
+		MayConsume: n.access.MayConsume, TracksMessage: n.tracks.compares,
+		WireClock: clock.Real{}, Log: n.log.WithField("part", "namesrv"), Differences: n.differences, Health: n.health, Metrics: n.metrics,
 	}
 	opts.Settings = n.cfg.NameServerSettings()
 	opts.Settings["listenPort"] = fmt.Sprint(n.ports.namesrv)

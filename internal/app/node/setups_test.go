@@ -167,7 +167,7 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	g := startGuarded(t, node.Config{}, protection...)
 	g.addUser("dashboard")
 	users := require.Value(adminAs(t, "root", g.NameServerAddr()).Users(t.Context(), "", nil))(t)
-	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"TOOLS_CONSUMER"}}))
+	require.NoError(t, users.Grant(t.Context(), "dashboard", admin.Grant{Monitor: true, Consumer: []string{"*"}, Groups: []string{"*"}}))
 	g.want(0, "root", remoting.SendMessageV2, sendFields("T"), "x")
 	const fields = "topic=T consumerGroup=TOOLS_CONSUMER queueId=0 queueOffset=0 maxMsgNums=1 sysFlag=4 commitOffset=0 " +
 		"suspendTimeoutMillis=0 subscription=* subVersion=0 timestamp=0 offset=0 clientID=c"
@@ -180,4 +180,47 @@ func TestTheRoleOfDashboardsIsEnough(t *testing.T) {
 	}
 	g.want(0, "dashboard", remoting.HeartBeat, "", `{"clientID":"c","consumerDataSet":[{"groupName":"TOOLS_CONSUMER","subscriptionDataSet":[{"topic":"T"}]}]}`)
 	g.want(remoting.NoPermission, "dashboard", remoting.SendMessageV2, sendFields("T"), "x")
+	g.want(0, "root", remoting.SendMessageV2, sendFields("%RETRY%billing"), "x")
+	for _, code := range []int32{remoting.GetTopicStatsInfo, remoting.SearchOffsetByTimestamp, remoting.PullMessage} {
+		g.want(0, "dashboard", code, strings.Replace(fields, "topic=T", "topic=%RETRY%billing", 1), "")
+	}
+}
+
+// rocketmq-exporter reports the lag of every group whose retry topic has a route.
+func TestInternalGroupsHaveNoRetryRoute(t *testing.T) {
+	t.Parallel()
+	g := startGuarded(t, node.Config{})
+	for group, want := range map[string]int32{
+		"billing": remoting.Success, "CID_RMQ_SYS_TRANS": remoting.TopicNotExist, "CID_RMQ_SYS_REVIVE_GROUP": remoting.TopicNotExist,
+	} {
+		assert.Equal(t, g.route("%RETRY%"+group).Code, want, group)
+	}
+}
+
+// The requests are those of DefaultMQAdminExt.messageTrackDetail.
+func TestMessageTrackFindsTheAddressOfMessageIDs(t *testing.T) {
+	t.Parallel()
+	const mapped = "127.0.0.1:1"
+	for name, lookup := range map[string]int32{"by ID": remoting.ViewMessageByID, "by key": remoting.QueryMessage} {
+		t.Run(name, func(t *testing.T) {
+			g := startGuarded(t, node.Config{}, "advertise="+mapped)
+			call := func(code int32, fields string) { g.callAt(g.BrokerAddr(), "", code, fields, "") }
+			wantListed := func(addr, when string) {
+				t.Helper()
+				assert.Contains(t, string(g.callAt(g.NameServerAddr(), "", remoting.GetBrokerClusterInfo, "", "").Body), `"`+addr+`"`, when)
+			}
+			call(remoting.GetConsumeStats, "consumerGroup=G")
+			wantListed(mapped, "without a lookup")
+			call(lookup, "offset=0 topic=T key=k maxNum=1 beginTimestamp=0 endTimestamp=1")
+			wantListed(mapped, "after only a lookup")
+			for range 2 {
+				call(remoting.GetConsumerConnectionList, "consumerGroup=G")
+				call(remoting.GetConsumeStats, "consumerGroup=G")
+				wantListed(g.BrokerAddr(), "in a track")
+				wantListed(mapped, "after a track")
+			}
+			call(remoting.GetConsumeStats, "consumerGroup=G topic=T")
+			wantListed(mapped, "after the exporter's request")
+		})
+	}
 }
