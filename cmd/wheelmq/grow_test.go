@@ -169,7 +169,8 @@ func TestGrow_CopiesTheAttributesOfDeadLetterTopics(t *testing.T) {
 		l.expect(0, "", "topics create "+line)
 	}
 	b := l.join("broker-b")
-	l.topicOn("broker-b", "%DLQ%differs")
+	onDemand := new(remoting.NewTopicConfig("%DLQ%differs", 1)).ChangeRequest(0, "")
+	callBroker(t, client.Dialer{}, b, remoting.UpdateAndCreateTopic, &onDemand, "")
 	l.expect(0, "topic %DLQ%missing is missing on broker-b", "doctor")
 
 	growth := printed[admin.Growth](l, "grow broker-b")

@@ -120,7 +120,8 @@ func (l *joinedList) add(page *listPage) error {
 	if page.Next == "" {
 		delete(l.members, "next")
 	}
-	if l.unread += page.Unread; l.unread > 0 {
+	l.unread += page.Unread
+	if l.unread > 0 {
 		l.members["unread"] = strconv.AppendInt(nil, l.unread, 10)
 	}
 	return nil

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -51,13 +52,17 @@ func claimPort(port int) bool {
 	if runtime.GOOS != "linux" {
 		return false
 	}
-	claim, err := net.DialTimeout("unix", claimAddress(port), claimTimeout)
+	ctx, cancel := calllimit.Context(context.Background(), claimTimeout)
+	defer cancel()
+	claim, err := new(net.Dialer).DialContext(ctx, "unix", claimAddress(port))
 	if err != nil {
 		return false // another kind of program has the port
 	}
 	defer claim.Close()
-	if err = claim.SetDeadline(time.Now().Add(calllimit.Of(claimTimeout))); err == nil {
-		_, err = io.Copy(io.Discard, claim)
+	deadline, _ := ctx.Deadline()
+	if claim.SetDeadline(deadline) != nil {
+		return false
 	}
+	_, err = io.Copy(io.Discard, claim)
 	return err == nil
 }
