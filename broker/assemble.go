@@ -170,6 +170,7 @@ func (b *Broker) assemblePolls() (err error) {
 		WireClock: o.WireClock, Records: uncheckedRecords{b.store}, Log: o.Log, Metrics: o.Metrics, Health: o.Health,
 		MaxPops: int(o.Config.MaxPopPollingSize), MaxPopsPerQueue: int(o.Config.PopPollingSize),
 	})
+	b.topics.OnChange(b.wakePops)
 	b.add(service{
 		name: "polls", start: b.polls.Start, close: b.polls.Close, arrived: b.polls.Arrived,
 		follow: func(_, c *config.Config) { b.polls.LimitPops(int(c.MaxPopPollingSize), int(c.PopPollingSize)) },

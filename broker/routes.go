@@ -99,7 +99,9 @@ func (b *Broker) groupRoutes() []remoting.Route {
 			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log,
 			RejectPullConsumer: b.flag(func(c *config.Config) bool { return c.RejectPullConsumerEnable }),
 		}).Routes(),
-		(&processor.ConsumerAdmin{Clients: b.clients, Offsets: b.offsets, Lite: b.lite, Pace: b.pace, Differences: o.Differences}).Routes(),
+		(&processor.ConsumerAdmin{
+			BrokerAddr: o.StoreHost.String(), Clients: b.clients, Offsets: b.offsets, Lite: b.lite, Pace: b.pace, Differences: o.Differences,
+		}).Routes(),
 		(&processor.ConsumeStats{
 			BrokerName: c.BrokerName, BrokerAddr: o.StoreHost.String(), Clients: b.clients, Groups: b.groups, Offsets: b.offsets,
 			Topics: b.readable(), Store: b.store, Stats: b.stats, Pops: b.pops, Lite: b.lite, DelayedIn: b.delayedIn, Pace: b.pace,

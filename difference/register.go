@@ -163,6 +163,15 @@ const (
 	InheritedPropertiesDropped
 	ValuesBounded
 	MigrationGrantsLess
+	GRPCReceiveFromAllBrokers
+	GRPCEmptyTopicYields
+	FullReadsSkipOtherTags
+	AcksInRemovedQueues
+	PopRetriesNameTopic
+	SubscriptionsByHeartbeat
+	TopicStatsExtended
+	OrderedOffsetAtFirstMatch
+	DeletedGroupsStayDeleted
 	count
 )
 
@@ -181,6 +190,15 @@ var register = [count]Difference{
 	ParkedMessages:             {Name: "parked-messages", Real: "a due message whose target refuses it is skipped or blocks its level for ever", Ours: "it is parked in rmq_sys_wheelmq_parked and counted", Fixed: true},
 	BatchTopicListApplied:      {Name: "topic-list-applied", Real: "UPDATE_AND_CREATE_TOPIC_LIST stops at the first identical entry", Ours: "every entry is applied", Fixed: true},
 	ValuesBounded:              {Name: "values-bounded", Real: "client IDs, attributes, users, rules and KV entries may be as large as a request", Ours: "a name beyond 4 KiB, a setting beyond 1 MiB and the lists of one user or group beyond 4 MiB are refused with code 29", Fixed: true},
+	GRPCReceiveFromAllBrokers:  {Name: "grpc-receive-from-all-brokers", Real: "a simple consumer's receive waits at one broker group, while messages at the others wait for their turn", Ours: "it waits at all broker groups of the topic, and pops at one that has messages"},
+	GRPCEmptyTopicYields:       {Name: "grpc-empty-topic-yields", Real: "a simple consumer of several topics waits out the long poll of each empty one", Ours: "the receive returns early and empty when another topic of the consumer has messages"},
+	FullReadsSkipOtherTags:     {Name: "full-reads-skip-other-tags", Real: "a pull or pop ends before the first message that would not fit into the response, even if its tag does not match", Ours: "it ends before the first matching message that does not fit, so offsets advance further and restNum is lower"},
+	AcksInRemovedQueues:        {Name: "acks-in-removed-queues", Real: "after readQueueNums is lowered, an acknowledgement in a removed queue gets code 13 and the message is delivered again", Ours: "it is accepted, and so is a change of the invisible time"},
+	PopRetriesNameTopic:        {Name: "pop-retries-name-topic", Real: "the retry of a popped message has no RETRY_TOPIC", Ours: "it has, as the retry of a pulled message does; permissions and resends need the original topic", Fixed: true},
+	SubscriptionsByHeartbeat:   {Name: "subscriptions-by-heartbeat", Real: "QUERY_SUBSCRIPTION_BY_CONSUMER also reports the filter of a recent pull or pop from a client that has sent no heartbeat", Ours: "it reports only the subscriptions in the heartbeats of online members", Fixed: true},
+	TopicStatsExtended:         {Name: "topic-stats-extended", Real: "GET_TOPIC_STATS_INFO says nothing about messages in queues that consumers cannot read", Ours: "its body has additional fields, such as hidden for the number of those messages; RocketMQ's tools ignore them", Fixed: true},
+	OrderedOffsetAtFirstMatch:  {Name: "ordered-offset-at-first-match", Real: "an ordered pop with a filter leaves the group's offset before the messages that it has skipped, until the first acknowledgement", Ours: "the offset moves to the first message that the pop returns", Fixed: true},
+	DeletedGroupsStayDeleted:   {Name: "deleted-groups-stay-deleted", Real: "with autoCreateSubscriptionGroup, a group that is deleted without cleanOffset can exist again although no consumer has used it, and accepts commits", Ours: "it exists again only when a consumer uses it; until then a commit gets code 26", Fixed: true},
 	QueueNumsBounded:           {Name: "queue-nums-bounded", Real: "a topic is created with any number of queues", Ours: "more than 65,536 queues, or fewer than 0, are refused with code 29: statistics of billions would exhaust the memory", Fixed: true},
 	WallClockStepsIgnored:      {Name: "wall-clock-steps-ignored", Real: "message time is the wall clock: set ahead, delayed messages come early; set back, level messages come early and timers late", Ours: "delays, invisible times, transaction checks and retention keep their length, also across suspends and restarts, and clients see wall time; a step is logged and shown as wheelmq_clock_wall_offset_ms; a search by time skips nothing after a step back", Fixed: true},
 	OffsetsSavedSoon:           {Name: "offsets-saved-soon", Real: "consumer offsets are saved every flushConsumerOffsetInterval, 5 s by default: a kill redelivers that interval", Ours: "a committed offset is saved half a second later; a longer flushConsumerOffsetInterval has no effect", Fixed: true},

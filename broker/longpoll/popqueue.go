@@ -188,6 +188,17 @@ func (s *Service) WakeAll(topic, group string) (woken int) {
 	return woken
 }
 
+// WakeTopic resumes one pop and one notification of each group that reads all queues of a topic.
+func (s *Service) WakeTopic(topic string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, pq := range s.byTopic[topic] {
+		if pq.key.topic == topic && s.next(pq, AnyQueue, anyone) == 1 {
+			s.wake.Signal()
+		}
+	}
+}
+
 func anyone(*Waiter) bool { return true }
 
 // eachOfGroup calls release, under s.mu, for the waiters of a group that read a stored topic.

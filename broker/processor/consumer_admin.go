@@ -19,6 +19,7 @@ type onlineGroups interface {
 
 // ConsumerAdmin serves the queries about the members, connections and subscriptions of groups.
 type ConsumerAdmin struct {
+	BrokerAddr  string
 	Clients     *client.Registry
 	Offsets     *offset.Table
 	Differences *difference.Set
@@ -128,7 +129,7 @@ func (c *ConsumerAdmin) topicsOfGroup(ex *remoting.Exchange, req *remoting.GetSu
 	if parent := c.Lite.Parent(req.Group); parent != "" && !slices.Contains(topics, parent) {
 		topics = append(topics, parent)
 	}
-	return encodeBody(ex, &remoting.TopicList{TopicList: topics})
+	return encodeBody(ex, &remoting.TopicList{BrokerAddr: c.BrokerAddr, TopicList: topics})
 }
 
 // producerTable is the body of GET_ALL_PRODUCER_INFO, by group.

@@ -20,7 +20,7 @@ func TestWhoConsumesATopic(t *testing.T) {
 	l.join(client.Clustering, "T", "*", 1)
 	assert.Equal(t, string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "T"}).Body), `{"groupList":["g","offline"]}`)
 	assert.Equal(t, string(l.admin(remoting.QueryTopicConsumeByWho, ext{"topic": "unknown"}).Body), `{"groupList":[]}`)
-	assert.Equal(t, string(l.admin(343, ext{"group": "offline"}).Body), `{"topicList":["T"]}`, "topics")
+	assert.Equal(t, string(l.admin(343, ext{"group": "offline"}).Body), `{"brokerAddr":"127.0.0.1:10911","topicList":["T"]}`, "topics")
 }
 
 func TestProducersAndSubscriptions(t *testing.T) {

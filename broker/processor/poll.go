@@ -31,6 +31,8 @@ var errDiskBusy = &remoting.Error{Code: remoting.SystemBusy, Remark: "too many r
 
 // A reader is what differs between a pull, a pop, a lite pop and a notification.
 type reader interface {
+	// recheck loads the topic and the group again after a wait, and returns why the poll may no longer read them.
+	recheck() error
 	// read takes the messages that the poll may have now, and says what a poll without messages should wait for.
 	read() wait
 	// missed reports whether a message, or another reason to read again, came between the read and the parking.
@@ -63,6 +65,7 @@ const (
 	stopping        // the broker holds no more polls
 	crowded         // too many pops are parked
 	diskBusy        // too many requests wait for the disk
+	rejected        // recheck has failed with poll.rejection
 )
 
 // A driver holds the services that all polls of a processor use.
@@ -124,6 +127,7 @@ type poll struct {
 	loaded    []cold.Read     // by the last wait forDisk
 	turn      *pace.Turn      // the last wait forTurn, or nil
 	stoppedAt int64           // when the first wait forDecider began, or 0
+	rejection error
 }
 
 // begin ties an empty poll to a request.
@@ -283,8 +287,21 @@ func (p *poll) Resume(reason longpoll.Reason) {
 		if reason == longpoll.TimedOut {
 			p.differences.Use(difference.LongPollOnTime)
 		}
-		p.attempt()
+		p.rejection = p.reader.recheck()
+		if p.rejection != nil {
+			p.reader.answer(rejected)
+		} else {
+			p.attempt()
+		}
 	}
+}
+
+// findGroup returns a group, or nil. Without create, a missing group that a request could create has the default settings.
+func findGroup(groups groupFinder, name []byte, create bool) *subscription.Config {
+	if table, ok := groups.(*subscription.Table); ok && !create {
+		return table.Preview(name)
+	}
+	return groups.Find(name)
 }
 
 // detach lets the poll outlive its handler. The reply must still be empty.

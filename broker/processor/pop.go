@@ -187,7 +187,7 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest, r *p
 		return remoting.Errorf(remoting.SystemError,
 			"the broker[%s] pop message is forbidden because timerWheelEnable is false", p.opts.BrokerIP)
 	}
-	if r.topic, r.group, err = p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID); err != nil {
+	if r.topic, r.group, err = p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, true); err != nil {
 		return err
 	}
 	if r.filter, err = p.compile(req.ConsumerGroup, req.Topic, req.ExpressionType, req.Expression); err != nil {
@@ -234,19 +234,23 @@ func (p *poll) setDeadline(bornTime, pollTime int64) (lateMs int64) {
 	return now - bornTime - pollTime
 }
 
-// group finds the group of a request. A request that only looks does not create the group.
-func (p *Pop) group(code int32, name []byte) *subscription.Config {
-	if code == remoting.PeekMessage || code == remoting.PollingInfo {
-		if table, ok := p.opts.Groups.(*subscription.Table); ok {
-			return table.Preview(name)
-		}
+// recheck keeps the old topic and group after an error, because the answer needs their names.
+func (r *popPoll) recheck() error {
+	if err := r.p.checkRequest(0, r.maxNums); err != nil {
+		return err
 	}
-	return p.opts.Groups.Find(name)
+	r.name, r.groupName = append(r.name[:0], r.topic.TopicName...), append(r.groupName[:0], r.group.GroupName...)
+	config, group, err := r.p.readable(r.conn, r.name, r.groupName, r.queueID, false)
+	if err == nil {
+		r.topic, r.group = config, group
+	}
+	return err
 }
 
-// readable refuses a topic, group or queue that may not be read.
+// readable refuses a topic, group or queue that may not be read. createGroup is false for a request that only looks, and
+// for one that was held, which must not bring back a deleted group.
 func (p *Pop) readable(
-	ex *remoting.Exchange, topicName, groupName []byte, queueID int32,
+	conn remoting.Conn, topicName, groupName []byte, queueID int32, createGroup bool,
 ) (*topic.Config, *subscription.Config, error) {
 	config := p.opts.Topics.Get(topicName)
 	if config == nil {
@@ -260,15 +264,15 @@ func (p *Pop) readable(
 			"the topic[%s] holds undelivered messages and cannot be popped", topicName)
 	}
 	if queueID >= config.ReadQueueNums {
-		return nil, nil, illegalQueue(ex, remoting.InvalidParameter, config, queueID)
+		return nil, nil, illegalQueue(conn, remoting.InvalidParameter, config, queueID)
 	}
-	group, err := p.enabledGroup(ex, groupName)
+	group, err := p.enabledGroup(groupName, createGroup)
 	return config, group, err
 }
 
 // enabledGroup refuses a group that may not consume.
-func (p *Pop) enabledGroup(ex *remoting.Exchange, groupName []byte) (*subscription.Config, error) {
-	group := p.group(ex.Req.Code, groupName)
+func (p *Pop) enabledGroup(groupName []byte, create bool) (*subscription.Config, error) {
+	group := findGroup(p.opts.Groups, groupName, create)
 	if group == nil {
 		return nil, remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", groupName, faq)
@@ -279,7 +283,7 @@ func (p *Pop) enabledGroup(ex *remoting.Exchange, groupName []byte) (*subscripti
 	return group, nil
 }
 
-func illegalQueue(ex *remoting.Exchange, code int32, config *topic.Config, queueID int32) error {
+func illegalQueue(conn remoting.Conn, code int32, config *topic.Config, queueID int32) error {
 	return remoting.Errorf(code, "queueId[%d] is illegal, topic:[%s] topicConfig.readQueueNums:[%d] consumer:[/%s]",
-		queueID, config.TopicName, config.ReadQueueNums, ex.Conn.RemoteAddr())
+		queueID, config.TopicName, config.ReadQueueNums, conn.RemoteAddr())
 }

@@ -226,8 +226,8 @@ func (a *PopAck) check(ex *remoting.Exchange, topicName []byte, queueID int32) (
 		return nil, remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", topicName, faq)
 	}
 	listed := queueID >= 0 && queueID < config.ReadQueueNums
-	if !listed && a.Store.Queue(topicName, queueID) == nil {
-		return nil, illegalQueue(ex, remoting.MessageIllegal, config, queueID)
+	if !listed && (a.Store.Queue(topicName, queueID) == nil || !a.Differences.Use(difference.AcksInRemovedQueues)) {
+		return nil, illegalQueue(ex.Conn, remoting.MessageIllegal, config, queueID)
 	}
 	return config, nil
 }

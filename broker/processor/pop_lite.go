@@ -82,21 +82,9 @@ func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (*l
 	if err := p.checkRequest(lateMs, req.MaxMsgNum); err != nil {
 		return nil, err
 	}
-	parent := p.opts.Topics.Get(req.Topic)
-	switch {
-	case parent == nil:
-		return nil, remoting.Errorf(remoting.TopicNotExist, "topic [%s] not exist, apply first please! %s", req.Topic, faq)
-	case parent.Perm&topic.PermRead == 0:
-		return nil, remoting.Errorf(remoting.NoPermission, "the topic [%s] peeking message is forbidden", req.Topic)
-	case !topic.IsLite(parent):
-		return nil, remoting.Errorf(remoting.InvalidParameter, "the topic [%s] message type not match", req.Topic)
-	}
-	group, err := p.enabledGroup(ex, req.ConsumerGroup)
+	parent, group, err := p.readableLite(req.Topic, req.ConsumerGroup, true)
 	if err != nil {
 		return nil, err
-	}
-	if subscription.LiteParent(group) != parent.TopicName {
-		return nil, remoting.Errorf(remoting.InvalidParameter, "subscription bind topic not match, %s", req.ConsumerGroup)
 	}
 	client, known, err := p.opts.Lite.Join(group, req.ClientID)
 	if err != nil {
@@ -112,6 +100,42 @@ func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (*l
 	r.queueID, r.maxNums = longpoll.AnyQueue, req.MaxMsgNum
 	r.invisibleMs = min(max(req.InvisibleTime, 0), maxInvisibleMs)
 	return r, nil
+}
+
+// readableLite is readable for a parent topic and its lite group.
+func (p *Pop) readableLite(topicName, groupName []byte, createGroup bool) (*topic.Config, *subscription.Config, error) {
+	parent := p.opts.Topics.Get(topicName)
+	switch {
+	case parent == nil:
+		return nil, nil, remoting.Errorf(remoting.TopicNotExist, "topic [%s] not exist, apply first please! %s", topicName, faq)
+	case parent.Perm&topic.PermRead == 0:
+		return nil, nil, remoting.Errorf(remoting.NoPermission, "the topic [%s] peeking message is forbidden", topicName)
+	case !topic.IsLite(parent):
+		return nil, nil, remoting.Errorf(remoting.InvalidParameter, "the topic [%s] message type not match", topicName)
+	}
+	group, err := p.enabledGroup(groupName, createGroup)
+	if err != nil {
+		return nil, nil, err
+	}
+	if subscription.LiteParent(group) != parent.TopicName {
+		return nil, nil, remoting.Errorf(remoting.InvalidParameter, "subscription bind topic not match, %s", groupName)
+	}
+	return parent, group, nil
+}
+
+func (r *litePoll) recheck() error {
+	if err := r.p.checkRequest(0, r.maxNums); err != nil {
+		return err
+	}
+	n := len(r.topic.TopicName)
+	r.text = append(append(r.text[:0], r.topic.TopicName...), r.group.GroupName...)
+	parent, group, err := r.p.readableLite(r.text[:n], r.text[n:], false)
+	if err == nil {
+		r.topic, r.group = parent, group
+	} else if r.p.opts.Lite.Look(r.client).Gone {
+		return nil // the client was removed with its group, and gets an empty response
+	}
+	return err
 }
 
 func (r *litePoll) read() wait {
@@ -156,6 +180,9 @@ func (r *litePoll) answer(why ending) {
 	if !r.announces {
 		r.passOn()
 	}
+	if why == rejected {
+		r.reply.Fail(r.rejection)
+	}
 	if r.kind == longpoll.Notification {
 		remoting.EncodeHeader(&r.reply.Ext, &remoting.NotificationResponse{HasMsg: r.announces, PollingFull: why == crowded})
 	} else {
@@ -179,6 +206,8 @@ func (r *litePoll) conclude(why ending) (head remoting.PopLiteResponse) {
 			r.text = append(strconv.AppendInt(r.text, int64(n), 10), ';')
 		}
 		head.PopTime, head.OrderCountInfo = r.popTime, r.text[:len(r.text)-1]
+	case why == rejected:
+		return head
 	case why == diskBusy:
 		r.reply.Fail(errDiskBusy)
 		return head

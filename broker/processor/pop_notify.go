@@ -49,13 +49,17 @@ func (r notificationPoll) read() wait {
 func (r notificationPoll) missed() bool { return r.available() > 0 }
 
 func (r notificationPoll) answer(why ending) {
+	if why == rejected {
+		r.reply.Fail(r.rejection)
+		r.passOn()
+	}
 	remoting.EncodeHeader(&r.reply.Ext, &remoting.NotificationResponse{HasMsg: r.rest > 0 && r.gate == nil, PollingFull: why == crowded})
 	r.finish()
 }
 
 // pollingInfo returns the number of held pops.
 func (p *Pop) pollingInfo(ex *remoting.Exchange, req *remoting.PollingInfoRequest) error {
-	if _, _, err := p.readable(ex, req.Topic, req.ConsumerGroup, req.QueueID); err != nil {
+	if _, _, err := p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, false); err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PollingInfoResponse))
 		return err
 	}

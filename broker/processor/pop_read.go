@@ -351,6 +351,9 @@ func (r *popPoll) answer(why ending) {
 		r.reply.Code, r.reply.Remark = remoting.Success, "FOUND"
 	case r.failed != nil:
 		r.reply.Code, r.reply.Remark = remoting.SystemError, r.failed.Error()
+	case why == rejected:
+		r.reply.Fail(r.rejection)
+		r.passOn()
 	case why == diskBusy:
 		r.reply.Fail(errDiskBusy)
 	default:

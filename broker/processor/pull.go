@@ -164,6 +164,8 @@ type pullPoll struct {
 	subscription *client.Subscription // the source of filter, if that is a heartbeat
 	holdMs       int64                // how long the broker may hold the pull
 	passingUntil int64                // when the pull stops passing records, on the wire clock; see goesOn
+	litePull     bool                 // the request is LITE_PULL_MESSAGE
+	byHeartbeat  bool                 // the request carries no subscription
 
 	// proxied is set after a restore for a gRPC client, whose requests come by changing connections.
 	proxied bool
@@ -224,6 +226,7 @@ func (p *Pull) newPoll(ex *remoting.Exchange, req *remoting.PullMessageRequest) 
 	r.kind, r.how = longpoll.Pull, decide.Pull
 	r.groupName, r.topicName = append(r.groupName, req.ConsumerGroup...), append(r.topicName, req.Topic...)
 	r.queueID, r.offset = req.QueueID, req.QueueOffset
+	r.litePull, r.byHeartbeat = ex.Req.Code == remoting.LitePullMessage, req.SysFlag&remoting.PullFlagSubscription == 0
 	r.maxNums = max(req.MaxMsgNums, 1)
 	if req.SysFlag&remoting.PullFlagSuspend != 0 {
 		r.holdMs = req.SuspendTimeoutMillis
@@ -262,43 +265,57 @@ func (r *pullPoll) recordPull(next int64) {
 
 // check validates a pull, in RocketMQ's order.
 func (p *Pull) check(ex *remoting.Exchange, req *remoting.PullMessageRequest, r *pullPoll) (err error) {
-	if p.opts.Readable != nil && !p.opts.Readable() {
-		return forbid(ex, forbiddenBroker, "the broker[%s] pulling message is forbidden", p.opts.BrokerName)
-	}
-	if p.settings.Load().NoLitePull && ex.Req.Code == remoting.LitePullMessage {
-		return forbid(ex, forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", p.opts.BrokerName)
-	}
-	r.group = p.opts.Groups.Find(req.ConsumerGroup)
-	if r.group == nil {
-		return remoting.Errorf(remoting.SubscriptionGroupNotExist,
-			"subscription group [%s] does not exist, %s", req.ConsumerGroup, faq)
-	}
-	if !r.group.ConsumeEnable {
-		return forbid(ex, forbiddenGroup, "subscription group no permission, %s", req.ConsumerGroup)
-	}
-	r.topic = p.opts.Topics.Get(req.Topic)
-	if r.topic == nil {
-		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", req.Topic, faq)
-	}
-	if r.topic.Perm&topic.PermRead == 0 {
-		return forbid(ex, forbiddenTopic, "the topic[%s] pulling message is forbidden", req.Topic)
-	}
-	if topic.Rule(req.Topic).NoPull && string(req.ConsumerGroup) != subscription.ToolsGroup &&
-		p.opts.Differences.Use(difference.SystemTopicsForTools) {
-		return forbid(ex, forbiddenTopic,
-			"the topic[%s] holds undelivered messages; only %s may pull from it", req.Topic, subscription.ToolsGroup)
-	}
-	if req.QueueID < 0 || req.QueueID >= r.topic.ReadQueueNums {
-		return illegalQueue(ex, remoting.InvalidParameter, r.topic, req.QueueID)
+	if err := r.checkReadable(); err != nil {
+		return err
 	}
 	r.denial = denialIn(r.topic.TopicName, p.opts.Rights, ex)
 	r.counters = p.opts.Stats.GroupCounters(req.ConsumerGroup, req.Topic)
-	r.filter, err = p.subscribed(ex, req, r)
+	r.filter, err = p.subscribed(req, r)
 	return err
 }
 
+func (r *pullPoll) recheck() error {
+	if err := r.checkReadable(); err != nil || !r.byHeartbeat {
+		return err
+	}
+	return r.checkSubscriber()
+}
+
+// checkReadable loads the group and the topic, and rejects a pull that their settings or the broker's forbid.
+func (r *pullPoll) checkReadable() error {
+	opts := &r.p.opts
+	if opts.Readable != nil && !opts.Readable() {
+		return r.forbid(forbiddenBroker, "the broker[%s] pulling message is forbidden", opts.BrokerName)
+	}
+	if r.litePull && r.p.settings.Load().NoLitePull {
+		return r.forbid(forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", opts.BrokerName)
+	}
+	r.group = findGroup(opts.Groups, r.groupName, !r.resumed) // a held pull must not bring back a deleted group
+	if r.group == nil {
+		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "subscription group [%s] does not exist, %s", r.groupName, faq)
+	}
+	if !r.group.ConsumeEnable {
+		return r.forbid(forbiddenGroup, "subscription group no permission, %s", r.groupName)
+	}
+	checked := r.topic
+	switch r.topic = opts.Topics.Get(r.topicName); {
+	case r.topic == nil:
+		return remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please! %s", r.topicName, faq)
+	case r.topic == checked: // every change makes a new Config
+	case r.topic.Perm&topic.PermRead == 0:
+		return r.forbid(forbiddenTopic, "the topic[%s] pulling message is forbidden", r.topicName)
+	case topic.Rule(r.topicName).NoPull && string(r.groupName) != subscription.ToolsGroup &&
+		opts.Differences.Use(difference.SystemTopicsForTools):
+		return r.forbid(forbiddenTopic,
+			"the topic[%s] holds undelivered messages; only %s may pull from it", r.topicName, subscription.ToolsGroup)
+	case r.queueID < 0 || r.queueID >= r.topic.ReadQueueNums:
+		return illegalQueue(r.conn, remoting.InvalidParameter, r.topic, r.queueID)
+	}
+	return nil
+}
+
 // forbid returns code 16 and sets forbiddenType.
-func forbid(ex *remoting.Exchange, forbiddenType int64, format string, args ...any) error {
-	ex.Reply.Ext.Int("forbiddenType", forbiddenType)
+func (r *pullPoll) forbid(forbiddenType int64, format string, args ...any) error {
+	r.reply.Ext.Int("forbiddenType", forbiddenType)
 	return &remoting.Error{Code: remoting.NoPermission, Remark: fmt.Sprintf(format, args...)}
 }

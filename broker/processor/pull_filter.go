@@ -11,20 +11,20 @@ import (
 )
 
 // subscribed returns the request's filter, or else the filter from the heartbeats.
-func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageRequest, r *pullPoll) (*filter.Filter, error) {
+func (p *Pull) subscribed(req *remoting.PullMessageRequest, r *pullPoll) (*filter.Filter, error) {
 	group := r.group
-	if req.SysFlag&remoting.PullFlagSubscription != 0 {
+	if !r.byHeartbeat {
 		return p.requestFilter(req)
 	}
-	if p.opts.Groups.Forbids(req.ConsumerGroup, req.Topic) {
-		return nil, forbid(ex, forbiddenPair, "the consumer group[%s] is forbidden for topic[%s]", req.ConsumerGroup, req.Topic)
-	}
 	online := p.opts.Clients.Group(req.ConsumerGroup)
+	// RocketMQ reports a missing heartbeat first. A pull that may be served without one must still respect a ban.
+	if online != nil || p.opts.Differences.On(difference.PullBeforeHeartbeat) {
+		if err := r.checkSubscriber(); err != nil {
+			return nil, err
+		}
+	}
 	if online == nil {
 		return p.unannounced(req, group, "the consumer's group info not exist"+faq, remoting.SubscriptionNotExist)
-	}
-	if online.Broadcast() && !group.ConsumeBroadcastEnable {
-		return nil, forbid(ex, forbiddenBroadcast, "the consumer group[%s] can not consume by broadcast way", req.ConsumerGroup)
 	}
 	s, version := p.subscriptionOf(online, r.connID, req.Topic)
 	switch {
@@ -35,6 +35,19 @@ func (p *Pull) subscribed(ex *remoting.Exchange, req *remoting.PullMessageReques
 	}
 	r.subscription = s
 	return p.heartbeatFilter(s)
+}
+
+// checkSubscriber makes the checks that RocketMQ applies only to a pull without its own subscription.
+func (r *pullPoll) checkSubscriber() error {
+	if r.p.opts.Groups.Forbids(r.groupName, r.topicName) {
+		return r.forbid(forbiddenPair, "the consumer group[%s] is forbidden for topic[%s]", r.groupName, r.topicName)
+	}
+	if !r.group.ConsumeBroadcastEnable {
+		if online := r.p.opts.Clients.Group(r.groupName); online != nil && online.Broadcast() {
+			return r.forbid(forbiddenBroadcast, "the consumer group[%s] can not consume by broadcast way", r.groupName)
+		}
+	}
+	return nil
 }
 
 // subscriptionOf returns the subscription that filters a connection's pulls, or nil, and the version that the

@@ -96,6 +96,9 @@ func (r *pullPoll) answer(why ending) {
 	case why == stopping:
 		r.differences.Use(difference.HeldPullsAnswered)
 		r.reply.Code, r.reply.Remark = remoting.ServiceNotAvailable, "the broker is stopping: pull again later"
+	case why == rejected:
+		r.reply.Ext.Open()
+		r.reply.Fail(r.rejection)
 	case why == diskBusy:
 		r.reply.Fail(errDiskBusy)
 	case r.got.code == remoting.SubscriptionNotLatest:

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
 	"github.com/wheelmq/wheelmq/broker/subscription"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -180,6 +181,9 @@ loop:
 					removed = true
 					p.missing(w, got.next, unit, err)
 				}
+			} else if got.msgs > 0 && !p.differences.On(difference.FullReadsSkipOtherTags) &&
+				p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
+				break loop
 			}
 			got.next++
 		}

@@ -35,7 +35,12 @@ func (s *Send) retry(st *sendState, groupName []byte) error {
 	if st.header.ReconsumeTimes <= maxTimes && !s.opts.Locks.AnyHeld(group.GroupName) {
 		return nil
 	}
-	return toDeadLetters(&st.rec, s.opts.Topics, group.GroupName)
+	if err := toDeadLetters(&st.rec, s.opts.Topics, group.GroupName); err != nil {
+		return err
+	}
+	// RocketMQ writes -1 here, and 0 after a send-back.
+	st.rec.Properties = message.PropertySet(nil, st.rec.Properties, message.PropertyDelay, "-1")
+	return nil
 }
 
 // markUnverified appends a mark to the properties of a retry or dead letter whose sender could not publish the message.

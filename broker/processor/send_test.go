@@ -238,7 +238,7 @@ func TestSend_RetryBeyondItsTimes_GoesToTheDeadLetters(t *testing.T) {
 
 	l.locks.Lock("ordered", "c1", []lock.Queue{{Topic: "T", BrokerName: "B", QueueID: 0}})
 	wantReply(t, request(t, l.routes, &conn{}, remoting.SendMessageV2, sendHeader("%RETRY%ordered", 0, ""), "x"), remoting.Success, "")
-	l.stored("%DLQ%ordered", 0, 0)
+	assert.Equal(t, message.PropertyText(l.stored("%DLQ%ordered", 0, 0).Properties, message.PropertyDelay), "-1")
 }
 
 func TestSendBack(t *testing.T) {
