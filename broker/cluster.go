@@ -75,7 +75,7 @@ func (b *Broker) assembleCluster() (err error) {
 	c.placement, err = placement.New(placement.Options{
 		Topics: b.topics, KeyOf: b.timers.KeyOf, Undelayed: b.timers.Undelayed, Names: b.timer, Waits: b.store.Waits, Begin: b.beginPlaced,
 		CancelsByID: b.timers.CancelsByID, Halves: b.halves, Homes: c.homes, Drain: c.drain,
-		BeginPart: func(frame []byte, from netip.AddrPort) placement.Answer { return begin(c.parts, frame, from) },
+		BeginPart: func(frame []byte, from netip.AddrPort) (placement.Answer, bool) { return begin(c.parts, frame, from) },
 		Transfer:  c.transfer, Peers: c.peers, Members: c.members, Tasks: c.tasks, Differences: o.Differences, Log: o.Log, Metrics: o.Metrics,
 	})
 	o.Health.Register("keys", c.homes.Check)
@@ -156,15 +156,16 @@ func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
 }
 
 func (b *Broker) beginPlaced(request *remoting.Command, from netip.AddrPort) placement.Answer {
-	return begin(b.cluster.placed, remoting.AppendCommand(nil, request), from)
+	answer, _ := begin(b.cluster.placed, remoting.AppendCommand(nil, request), from)
+	return answer
 }
 
-func begin(router *remoting.Router, frame []byte, from netip.AddrPort) placement.Answer {
+func begin(router *remoting.Router, frame []byte, from netip.AddrPort) (_ placement.Answer, appended bool) {
 	conn, err := serveLocally(router, frame, from)
 	if err != nil {
-		return func(context.Context) (*remoting.Command, error) { return nil, err }
+		return func(context.Context) (*remoting.Command, error) { return nil, err }, false
 	}
-	return conn.await
+	return conn.await, conn.appended.Load()
 }
 
 // Permission returns what the routes may offer of this broker: brokerPermission, without writing during a drain.

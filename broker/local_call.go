@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/placement"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -32,7 +33,7 @@ func serveLocally(router *remoting.Router, frame []byte, from netip.AddrPort) (*
 	if err := remoting.Decode(frame, &ex.Req); err != nil {
 		return nil, err
 	}
-	ex.Req.Flag = 0
+	ex.Req.Flag &= placement.FlagPart
 	router.Serve(&ex)
 	if !ex.Deferred() {
 		conn.answerNow(&ex.Reply)
@@ -56,10 +57,14 @@ func (c *localConn) await(ctx context.Context) (*remoting.Command, error) {
 
 // localConn is the connection of one request in this process.
 type localConn struct {
-	from   netip.AddrPort
-	answer chan []byte
-	dead   atomic.Bool
+	from     netip.AddrPort
+	answer   chan []byte
+	dead     atomic.Bool
+	appended atomic.Bool
 }
+
+// Appended implements the hook of placement.NoteAppended.
+func (c *localConn) Appended() { c.appended.Store(true) }
 
 // ID implements remoting.Conn.
 func (c *localConn) ID() uint64                 { return remoting.LocalConnID }

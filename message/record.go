@@ -33,6 +33,8 @@ type Record struct {
 	Named bool
 	// Attended means that the writer will answer the pulls that wait for the record; see longpoll.Service.Attend.
 	Attended bool
+	// Admitted means that the record belongs to a batch that has passed the limits on pending timers as a whole.
+	Admitted bool
 	// TimerOut is the TIMER_OUT_MS that was given to a record of rmq_sys_wheel_timer.
 	TimerOut int64
 	// RecallClock is set together with TimerOut.

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"errors"
+	"iter"
 	"math/rand/v2"
 	"net/netip"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/admit/dedup"
 	"github.com/wheelmq/wheelmq/broker/internal/admit/quota"
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/homes"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/placement"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/stats"
@@ -67,9 +69,11 @@ type SendOptions struct {
 	Placer  Placer         // may be nil
 	Budget  *memory.Budget // may be nil
 	Notices *notice.Board  // may be nil
-	// Apart serves a batch with timers, and may be nil. It needs CheckTimer, which refuses a message without any effect.
-	Apart      func(ex *remoting.Exchange, topic string, alone map[int][]byte, check func() error) error
-	CheckTimer func(*message.Record) error
+	// Apart serves a batch with timers, and may be nil. It needs CheckTimer, which refuses a message without any effect, and
+	// AdmitTimers, which is timer.Admission.AdmitBatch.
+	Apart       func(ex *remoting.Exchange, topic string, alone map[int][]byte, check func() error) error
+	CheckTimer  func(*message.Record) error
+	AdmitTimers func(iter.Seq2[int, *message.Record]) (rejected int, err error)
 	// Refusals takes the refused sends by topic. It may be nil.
 	Refusals *notice.Refusals
 	// Dedup drops duplicates, and may be nil. With a Placer, Dedup needs Homes.
@@ -263,6 +267,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (waits bool, err err
 	}
 	st.burst = s.burstOf(ex)
 	st.begin(ex.Conn.RemoteAddr())
+	st.rec.Admitted = st.reached != arrived && placement.IsPart(ex)
 	if h.Batch || ex.Req.Code == remoting.SendBatchMessage {
 		return s.putBatch(ex, st, config)
 	}

@@ -68,13 +68,17 @@ func (s *Send) checkPart(rec *message.Record, alone bool) error {
 
 // checkTimers takes too long for the event loop.
 func (s *Send) checkTimers(name string, bornMs int64, alone map[int][]byte) error {
-	for _, i := range slices.Sorted(maps.Keys(alone)) {
-		if err := refusalAt(i, s.opts.CheckTimer(&message.Record{Topic: name, BornTimestamp: bornMs, Properties: alone[i]})); err != nil {
-			s.countRefusal([]byte(name), err)
-			return err
+	err := refusalAt(s.opts.AdmitTimers(func(yield func(int, *message.Record) bool) {
+		for _, i := range slices.Sorted(maps.Keys(alone)) {
+			if !yield(i, &message.Record{Topic: name, BornTimestamp: bornMs, Properties: alone[i]}) {
+				return
+			}
 		}
+	}))
+	if err != nil {
+		s.countRefusal([]byte(name), err)
 	}
-	return nil
+	return err
 }
 
 // refusalAt adds a message's position to a refusal. The send of that message reports any other error.

@@ -2,6 +2,7 @@ package processor
 
 import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/internal/cluster/placement"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -12,7 +13,11 @@ func (s *Send) putWaiting(ex *remoting.Exchange, st *sendState, put func() (stor
 	p := ex.Defer()
 	p.Reply.Ext.Fields(&s.texts.Load().head)
 	st.pending, st.burst = p, nil // the reply may outlive the burst
+	part := st.rec.Admitted       // the completion releases st
 	res, pending, err := put()
+	if part && pending {
+		placement.NoteAppended(ex)
+	}
 	if !pending {
 		st.answer(res, err)
 	}

@@ -118,6 +118,12 @@ func (a *Admission) Admit(rec *message.Record) error {
 
 // Check returns the refusal that Admit has for a record whatever is pending. It changes nothing and reads no disk.
 func (a *Admission) Check(rec *message.Record) error {
+	_, err := a.try(rec)
+	return err
+}
+
+// try is Check, and also returns the record as Admit would rewrite it.
+func (a *Admission) try(rec *message.Record) (*message.Record, error) {
 	o, limits, trial := &a.opts, *a.limits.Load(), *rec
 	limits.CongestNum = math.MaxInt32
 	dry := Admission{opts: AdmissionOptions{
@@ -126,7 +132,7 @@ func (a *Admission) Check(rec *message.Record) error {
 	dry.limits.Store(&limits)
 	trial.Scratch, trial.Properties = nil, message.PropertySet(nil, rec.Properties, message.PropertyUniqKey, "any") // every send gets one
 	trial.Properties = message.PropertyAppend(trial.Properties, "spare", addedBySend)
-	return dry.Admit(&trial)
+	return &trial, dry.Admit(&trial)
 }
 
 // addedBySend stands in Check for the properties that a send adds, such as the cluster's name.
@@ -174,7 +180,7 @@ func (a *Admission) admit(rec *message.Record, over span) error {
 	}
 	a.match(&req, rec, &due, now)
 	out := message.TimerOut(due.Ms, a.opts.PrecisionMs)
-	if !req.cancels {
+	if !req.cancels && !rec.Admitted {
 		if err := a.congestion.admit(a.limits.Load().CongestNum, out, now); err != nil {
 			a.opts.Differences.Use(difference.TimerCongestionAtAdmission)
 			return err
@@ -400,6 +406,15 @@ func (c *congestion) admit(limit, outMs, nowMs int64) error {
 	}
 	c.seconds[second] = n + 1
 	return nil
+}
+
+// undo takes back an admission.
+func (c *congestion) undo(outMs int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if second := outMs / 1000; c.seconds[second] > 0 {
+		c.seconds[second]--
+	}
 }
 
 // sweep drops the counts of past seconds.

@@ -146,7 +146,7 @@ func (a *Admission) planCancel() plan { return plan{at: a.now(false), follows: n
 // admitPlanned moves a record to the timer queue. now is on the clock of the plan.
 func (a *Admission) admitPlanned(rec *message.Record, key string, p *plan, dueMs, now int64) error {
 	out := message.TimerOut(dueMs, a.opts.PrecisionMs)
-	if !p.cancel {
+	if !p.cancel && !rec.Admitted {
 		if err := a.roomFor(rec.Topic, key, out, now); err != nil {
 			return err
 		}
@@ -177,10 +177,14 @@ func (a *Admission) now(wall bool) int64 {
 
 func (a *Admission) roomFor(topic, key string, out, now int64) error {
 	if a.opts.NameFits != nil && !a.opts.NameFits(topic, key, a.opts.MaxNames) {
-		return remoting.Errorf(remoting.SystemError,
-			"too many messages with WMQ_TIMER_KEY or WMQ_REPEAT are pending, timerMaxNames is %d", a.opts.MaxNames)
+		return a.tooManyNames()
 	}
 	return a.congestion.admit(a.limits.Load().CongestNum, out, now)
+}
+
+func (a *Admission) tooManyNames() error {
+	return remoting.Errorf(remoting.SystemError,
+		"too many messages with WMQ_TIMER_KEY or WMQ_REPEAT are pending, timerMaxNames is %d", a.opts.MaxNames)
 }
 
 // planFor returns the key and the first run of a new named timer.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -109,4 +110,42 @@ func TestAutoBatch_ReachesTheHomesOfItsKeysOnce(t *testing.T) {
 	a.sendAutoBatch("root", "B", append(cancels, "late")...)
 	l.awaitPending(nil)
 	assert.True(t, slices.Contains(b.stored("T"), "late"))
+}
+
+func TestAutoBatch_AtALimitIsStoredWholeOrNotAtAll(t *testing.T) {
+	t.Parallel()
+	series := func(key string) string { return "series;WMQ_REPEAT=@yearly;WMQ_TIMER_KEY=" + key }
+	for limit, reason := range map[string]string{"timerMaxNames=2": "timerMaxNames is 2", "timerCongestNumEachSlot=1": "flow control"} {
+		t.Run(limit, func(t *testing.T) {
+			g := startLimited(t, limit)
+			batch := autoBatch("plain", "now;WMQ_TIMER_KEY=k", series("a"), series("b"), series("c"))
+			assert.Contains(t, g.want(remoting.SystemError, "", remoting.SendBatchMessage, sendFields("T"), batch).Remark, reason)
+			g.wantStored(0)
+			assert.Len(t, require.Value(g.Control().Pending(t.Context()))(t), 0)
+
+			// The rejected batch has used up nothing.
+			g.sendAutoBatch("", "A", "plain", series("a"), series("b"))
+			assert.Len(t, require.Value(g.Control().Pending(t.Context()))(t), 2)
+			g.want(remoting.SystemError, "", remoting.SendBatchMessage, sendFields("T"), autoBatch("plain", series("c")))
+			g.wantStored(1)
+		})
+	}
+}
+
+// Without a slave each wait lasts slaveTimeout, so the batch would time out if its messages waited one after another.
+func TestAutoBatch_WaitsForReplicationOnce(t *testing.T) {
+	master := startFirstMember(t, "brokerRole=SYNC_MASTER", "inSyncReplicas=2", "slaveTimeout=200")
+	var messages, bodies []string
+	for i := range 1000 {
+		messages, bodies = append(messages, fmt.Sprint(i, ";WMQ_TIMER_KEY=k", i)), append(bodies, fmt.Sprint(i))
+	}
+	slave := master.startFollower(1)
+	await.Until(t, "a send with a key", func() bool {
+		cancel := withProperties("T", "WMQ_TIMER_KEY=k;WMQ_TIMER_CANCEL=true")
+		return master.callAt(master.BrokerAddr(), "", remoting.SendMessageV2, cancel, "-").Code == remoting.Success
+	})
+	slave.stop()
+	master.want(remoting.FlushSlaveTimeout, "", remoting.SendBatchMessage, sendFields("T"), autoBatch(messages...))
+	slave.start()
+	master.awaitBodies(bodies...)
 }

@@ -94,6 +94,7 @@ type part struct {
 	positions []int
 	flag      int32 // of a message that goes alone
 
+	await  Answer // from the send until its answer is read
 	answer *remoting.Command
 	err    error
 }

@@ -60,8 +60,9 @@ type Options struct {
 	Waits func() bool
 	// Begin serves a request on this broker, even if another group is the home. It does not wait for the disk or for slaves.
 	Begin func(request *remoting.Command, from netip.AddrPort) Answer
-	// BeginPart serves a part of a batch like a client's send, without rights and rates.
-	BeginPart func(frame []byte, from netip.AddrPort) Answer
+	// BeginPart serves a part of a batch like a client's send, without rights and rates. appended means that the
+	// handler has called NoteAppended.
+	BeginPart func(frame []byte, from netip.AddrPort) (_ Answer, appended bool)
 	Homes     *homes.Service
 	Drain     *drain.Service
 	Transfer  *transfer.Service
@@ -115,7 +116,11 @@ type response struct {
 
 func detach(ex *remoting.Exchange) (*request, error) {
 	r := &request{From: ex.Conn.RemoteAddr()}
-	return r, remoting.Decode(remoting.AppendCommand(nil, &ex.Req), &r.command)
+	err := remoting.Decode(remoting.AppendCommand(nil, &ex.Req), &r.command)
+	if !IsPart(ex) {
+		r.command.Flag &^= FlagPart // a client must not claim it
+	}
+	return r, err
 }
 
 // Draining reports whether Place must see every send, and not only the sends that may have a key.
@@ -348,6 +353,7 @@ func (s *Service) serve(ctx context.Context, r *request, frame []byte) (got resp
 	if err := remoting.Decode(frame, &r.command); err != nil {
 		return got, err
 	}
+	r.command.Flag &^= FlagPart // the other group has checked only its own limits
 	ctx, cancel := calllimit.Context(ctx, timeout)
 	defer cancel()
 	var answer *remoting.Command
