@@ -24,6 +24,7 @@ func (r *receive) deliver(pop *backend.Request) error {
 		err = r.write(r.client, pop, func() error { return r.send(convert.OK, deliveries) })
 	}
 	if err == nil {
+		r.client.Rotation.Delivered()
 		return nil
 	}
 	r.Differences.Use(difference.GRPCMessagesGivenBack)

@@ -17,7 +17,6 @@ var ErrClosed = errors.New("the server is stopping")
 // permissions, but has other servers check the user that a call names. convert.Status classifies its errors.
 type Direct struct {
 	service  *service
-	watches  watches
 	deadline atomic.Pointer[sendDeadline]
 	drain    context.CancelFunc
 	receives sync.RWMutex // read-locked by each receive

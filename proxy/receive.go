@@ -49,6 +49,9 @@ func (s *service) ReceiveMessage(req *v2.ReceiveMessageRequest, stream v2.Messag
 		if r.lite() {
 			return r.receiveLite(ctx)
 		}
+		if r.searches() {
+			return r.receiveSimple(ctx)
+		}
 		return r.pop(ctx)
 	})
 	if status == convert.OK {
@@ -97,7 +100,7 @@ func (r *receive) check(ctx context.Context) error {
 
 // findSource picks the broker and reads the group there, which has all that the client's settings would say.
 func (r *receive) findSource(ctx context.Context) (err error) {
-	if r.route, err = r.awaitTopic(ctx); err != nil {
+	if r.route, err = r.findTopic(ctx); err != nil {
 		return err
 	}
 	r.source = r.route.Reader(r.req.MessageQueue.GetBroker().GetName())
@@ -119,9 +122,12 @@ func (r *receive) findSource(ctx context.Context) (err error) {
 // findGroup reads the group, and checks that it suits the client.
 func (r *receive) findGroup(ctx context.Context) (err error) {
 	p := r.client.Profile()
-	if p.Type == v2.ClientType_LITE_SIMPLE_CONSUMER {
+	switch {
+	case p.Type == v2.ClientType_LITE_SIMPLE_CONSUMER:
 		r.group, err = groupOrDefault(ctx, r.route.Readers(), r.groupName) // it does not depend on one broker
-	} else {
+	case r.spansBrokers():
+		r.group, err = groupAtAny(ctx, r.route.Readers(), r.groupName)
+	default:
 		r.group, err = r.source.Group(ctx, r.groupName)
 	}
 	if err == nil && p.Group == r.groupName && p.Settings != nil {

@@ -131,11 +131,16 @@ func (s *service) provisional(ctx context.Context, name string, cause error) (*b
 	return topic, err
 }
 
-// groupOrDefault returns a group's configuration. A group that does not exist fails only when it receives.
-func groupOrDefault(ctx context.Context, brokers []backend.Broker, name string) (*remoting.SubscriptionGroupConfig, error) {
-	group, err := backend.First(ctx, brokers, func(ctx context.Context, b backend.Broker) (*remoting.SubscriptionGroupConfig, error) {
+// groupAtAny returns a group's configuration from the first broker that has it.
+func groupAtAny(ctx context.Context, brokers []backend.Broker, name string) (*remoting.SubscriptionGroupConfig, error) {
+	return backend.First(ctx, brokers, func(ctx context.Context, b backend.Broker) (*remoting.SubscriptionGroupConfig, error) {
 		return b.Group(ctx, name)
 	})
+}
+
+// groupOrDefault returns a group's configuration. A group that does not exist fails only when it receives.
+func groupOrDefault(ctx context.Context, brokers []backend.Broker, name string) (*remoting.SubscriptionGroupConfig, error) {
+	group, err := groupAtAny(ctx, brokers, name)
 	if backend.HasCode(err, remoting.SubscriptionGroupNotExist) {
 		return new(remoting.DefaultSubscriptionGroupConfig(name)), nil
 	}

@@ -31,6 +31,7 @@ type service struct {
 	deadLetters   recent[*atomic.Bool]
 	streams       atomic.Int64
 	requests      *prometheus.CounterVec
+	watches       watches
 	ballast       ballast
 	liteAdditions perSecond
 

@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
@@ -73,7 +74,7 @@ func (r *taking) popRequest(from *backend.Client, most int32, wait time.Duration
 		MaxMsgNums: most, InvisibleTime: r.invisibleMs, Order: r.group.ConsumeMessageOrderly,
 		PollTime: wait.Milliseconds(), ExpressionType: []byte(r.filter.Type), Expression: []byte(r.filter.Expression),
 	}
-	if from != nil { // a short poll with this server's time would be too late for a broker whose clock is ahead
+	if from != nil && wait > turnWait { // a short poll with this server's time would be too late for a broker whose clock is ahead
 		header.BornTime = time.Now().UnixMilli()
 	}
 	if !r.fromStart {
@@ -86,6 +87,17 @@ func (r *taking) popRequest(from *backend.Client, most int32, wait time.Duration
 	nameReader(pop, r.topicName, r.userName)
 	pop.Poll, pop.Topic = wait, r.topicName
 	return pop
+}
+
+// tryPop sends a pop to r.source, and reports whether it has taken messages. Finding none is no error.
+func (r *taking) tryPop(ctx context.Context, pop *backend.Request) (found bool, err error) {
+	if err = pop.Do(ctx, r.source); err == nil && len(pop.Records) > 0 {
+		return true, nil
+	}
+	if err = popResult(err); errors.Is(err, errNoNewMessage) {
+		return false, nil
+	}
+	return false, err
 }
 
 // userOf returns the user of a gRPC call, or "" without users.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/proxy/backend"
 	"github.com/wheelmq/wheelmq/proxy/internal/liteset"
+	"github.com/wheelmq/wheelmq/proxy/internal/rotation"
 )
 
 // Session is one gRPC client.
@@ -19,6 +20,8 @@ type Session struct {
 	Client *backend.Client
 	// Unread is the size of the messages that wait for the client to read them, in bytes.
 	Unread atomic.Int64
+	// Rotation follows a simple consumer through its topics.
+	Rotation rotation.State
 
 	table   *Table
 	started time.Time

@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/proxy/backend"
+	"github.com/wheelmq/wheelmq/proxy/convert"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -36,25 +37,38 @@ type watch struct {
 	err         error
 }
 
-// first returns the watch that ends first, or nil at the end of the receive.
-func (ws *watches) first(ctx context.Context, r *taking, brokers []backend.Broker) *watch {
-	ended := make(chan *watch, len(brokers))
+// watchKeys returns the keys of a subscription at each of its brokers.
+func watchKeys(topic, group string, filter convert.Filter, brokers ...backend.Broker) (keys []watchKey) {
 	for _, broker := range brokers {
-		w := ws.join(r, broker)
+		keys = append(keys, watchKey{broker, topic, group, filter.Type, filter.Expression})
+	}
+	return keys
+}
+
+// first returns the watch that ends first, or nil if ctx does.
+func (ws *watches) first(ctx context.Context, cluster *backend.Cluster, keys []watchKey) *watch {
+	ended := make(chan *watch, len(keys))
+	var joined []*watch
+	for _, key := range keys {
+		w := ws.join(cluster, key)
+		joined = append(joined, w)
 		defer context.AfterFunc(w.ended, func() { ended <- w })()
 	}
 	select {
 	case w := <-ended:
+		for _, other := range joined { // watches that began together time out together
+			if !w.hasMessages && other.ended.Err() != nil && other.hasMessages {
+				return other
+			}
+		}
 		return w
-	case <-time.After(time.Until(r.end)):
 	case <-ctx.Done():
+		return nil
 	}
-	return nil
 }
 
-// join returns the running watch of a receive at a broker, or starts it.
-func (ws *watches) join(r *taking, broker backend.Broker) *watch {
-	key := watchKey{broker, r.topicName, r.groupName, r.filter.Type, r.filter.Expression}
+// join returns the running watch with a key, or starts it.
+func (ws *watches) join(cluster *backend.Cluster, key watchKey) *watch {
 	ws.mu.Lock()
 	defer ws.mu.Unlock()
 	if w := ws.running[key]; w != nil {
@@ -66,7 +80,7 @@ func (ws *watches) join(r *taking, broker backend.Broker) *watch {
 	ended, end := context.WithCancel(context.Background())
 	w := &watch{watchKey: key, ended: ended}
 	ws.running[key] = w
-	r.Cluster.Go(func(ctx context.Context) {
+	cluster.Go(func(ctx context.Context) {
 		defer end()
 		began := time.Now()
 		w.hasMessages, w.err = w.ask(ctx)
