@@ -39,6 +39,7 @@ func (b *Broker) assemble() error {
 		forwarder = forward.New(b.opts.Member, b.opts.Dialer, b.opts.Differences)
 		b.closers = append(b.closers, forwarder.Close)
 	}
+	b.forwarder = forwarder
 	before := append(slices.Clone(b.opts.Before), b.noticeNamespace)
 	public := b.keepingOwn(forwarder.Wrap(b.static.Wrap(routes)))
 	if b.opts.WrapRoutes != nil {

@@ -170,6 +170,7 @@ type Broker struct {
 	lightOffsets *lightoffset.Table
 	park         *park.Service
 	schedule     *schedule.Service
+	forwarder    *forward.Forwarder
 	send         *processor.Send
 	pull         *processor.Pull
 	popping      *processor.Pop
@@ -395,6 +396,9 @@ func (b *Broker) Save() error {
 
 // Close stops the services in reverse order, and the store last.
 func (b *Broker) Close() error {
+	if b.forwarder != nil {
+		b.forwarder.Retire()
+	}
 	var all []error
 	for i := len(b.closers) - 1; i >= 0; i-- {
 		all = append(all, b.closers[i]())

@@ -29,6 +29,9 @@ func (b *Broker) Member() *replica.Member { return b.opts.Member }
 // Store returns the message store.
 func (b *Broker) Store() *store.Store { return b.store }
 
+// SendsInProgress reports whether a send has passed the check of the broker's role, and may not be in the log yet.
+func (b *Broker) SendsInProgress() bool { return b.forwarder.Serving() || !b.cluster.tasks.Idle() }
+
 // FlushRecords appends the records that the services have buffered.
 func (b *Broker) FlushRecords() error {
 	b.cluster.state.KeepWhole(changeOfRoleMs)

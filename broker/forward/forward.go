@@ -3,11 +3,13 @@
 //
 // Requests travel unchanged and in order over one connection. They keep their clients' signatures, so the slave lends
 // them no permission. The answer is the master's, and the slave stores nothing.
+//
+// While the master changes, requests are held. They then go to the new master or, if that is this broker, to their handlers.
+// A new request queues behind the held ones, and requests change their destination only after the earlier ones are answered.
 package forward
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -15,21 +17,26 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
-	"github.com/wheelmq/wheelmq/internal/base/conns"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 const (
-	timeout  = 3 * time.Second // the clients' default
+	// timeout is below the clients' default of three seconds, so that a client learns why a send has failed.
+	timeout = 2800 * time.Millisecond
+	// holdTime applies unless the change of master is a planned one.
 	holdTime = time.Second
+	// recheckInterval covers the refusals that end without a signal, such as a missing lease.
+	recheckInterval = 20 * time.Millisecond
 	// maxBytes bounds the requests in flight. Each counts as at least minBytes.
 	maxBytes = 64 << 20
 	minBytes = 8 << 10
 	// flagForwarded stops a request between two slaves that take each other for the master. RocketMQ ignores the bit,
 	// and no signature covers it.
 	flagForwarded int32 = 1 << 8
+	// flagRelayed marks a forwarded request that a former master has passed on to its successor. It travels no further.
+	flagRelayed int32 = 1 << 9
 )
 
 // Forwarded reports whether a request has come through a slave.
@@ -45,20 +52,36 @@ type Member interface {
 	Changed() <-chan struct{}
 }
 
+// A planner is a Member that knows about planned changes of master; see replica.Member.
+type planner interface {
+	HandingOver() bool
+	Resigned() bool
+}
+
 // A Forwarder runs goroutines only for requests in flight. It is safe for concurrent use.
 type Forwarder struct {
 	member      Member
 	differences *difference.Set
-	link        conns.Link
-	tasks       *tasks.Group
-	inFlight    atomic.Int64 // bytes
-	mu          sync.Mutex   // orders take and Close
+	// lines has the requests of clients, the forwarded ones and the relayed ones. A request can return to the broker that
+	// has forwarded it, and must not queue there behind requests that wait for its answer.
+	lines    [3]line
+	tasks    *tasks.Group
+	inFlight atomic.Int64 // bytes
+	mu       sync.Mutex   // orders take and Close
+	serving  atomic.Int64 // handlers that run now
+
+	handlers sync.RWMutex // read-locked while the handler of a held request runs
+	retired  atomic.Int64 // calls of Retire
 }
 
 // New returns a Forwarder. It takes only the TLS settings from dialer.
 func New(member Member, dialer client.Dialer, differences *difference.Set) *Forwarder {
 	dialer.AccessKey, dialer.Key = "", nil
-	return &Forwarder{member: member, differences: differences, link: conns.Link{Dialer: dialer}, tasks: tasks.New(clock.Real{})}
+	f := &Forwarder{member: member, differences: differences, tasks: tasks.New(clock.Real{})}
+	for i := range f.lines {
+		f.lines[i].Dialer = dialer
+	}
+	return f
 }
 
 // Close fails the requests in flight.
@@ -67,9 +90,21 @@ func (f *Forwarder) Close() error {
 	f.tasks.Cancel()
 	f.mu.Unlock()
 	f.tasks.Stop()
-	f.link.Disconnect()
+	for i := range f.lines {
+		f.lines[i].Disconnect()
+	}
 	return nil
 }
+
+// Retire precedes the close of a broker that the Forwarder outlives. The requests that are held now no longer reach their handlers.
+func (f *Forwarder) Retire() {
+	f.handlers.Lock()
+	defer f.handlers.Unlock()
+	f.retired.Add(1)
+}
+
+// Serving reports whether a wrapped handler runs. Once the Member refuses and Serving is false, new requests are held.
+func (f *Forwarder) Serving() bool { return f.serving.Load() > 0 }
 
 // Wrap returns a copy of routes that forwards what the broker's role would refuse.
 func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
@@ -77,7 +112,9 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 	for i, r := range routes {
 		if r.Does.Forwarded() {
 			routes[i].Handler = func(ex *remoting.Exchange) error {
-				if f.member.Refusal() != nil && f.take(ex, r.Does) {
+				f.serving.Add(1)
+				defer f.serving.Add(-1)
+				if (f.member.Refusal() != nil || f.lineOf(&ex.Req).length.Load() > 0) && f.take(ex, r.Does, r.Handler) {
 					return nil
 				}
 				return r.Handler(ex)
@@ -87,8 +124,18 @@ func (f *Forwarder) Wrap(routes []remoting.Route) []remoting.Route {
 	return routes
 }
 
+func (f *Forwarder) lineOf(request *remoting.Command) *line {
+	switch {
+	case !Forwarded(request):
+		return &f.lines[0]
+	case request.Flag&flagRelayed == 0:
+		return &f.lines[1]
+	}
+	return &f.lines[2]
+}
+
 // take defers the exchange, unless too many are in flight. The gRPC proxy of this process finds the master itself.
-func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
+func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect, handler remoting.Handler) bool {
 	if remoting.IsOwnProxy(ex.Conn) {
 		return false
 	}
@@ -96,71 +143,28 @@ func (f *Forwarder) take(ex *remoting.Exchange, does remoting.Effect) bool {
 	if does != remoting.ChangesShared && !f.differences.Use(difference.SlavesForward) {
 		return false
 	}
-	frame, request := remoting.AppendCommand(nil, &ex.Req), new(remoting.Command)
-	size := int64(max(len(frame), minBytes))
+	size := sizeOf(&ex.Req)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.tasks.Context().Err() != nil || f.inFlight.Load()+size > maxBytes || remoting.Decode(frame, request) != nil {
+	if f.tasks.Context().Err() != nil || f.inFlight.Load()+size > maxBytes {
 		return false
 	}
+	h := &held{Forwarder: f, line: f.lineOf(&ex.Req), does: does, handler: handler, arrived: time.Now(), generation: f.retired.Load()}
+	h.awaitTurn, h.passTurn = h.line.Queue()
+	h.line.length.Add(1)
 	f.inFlight.Add(size)
-	pending := ex.Defer()
-	awaitTurn, passTurn := f.link.Queue()
+	resume := ex.Detach()
 	f.tasks.Go(func(context.Context) {
 		defer f.inFlight.Add(-size)
-		if response, err := f.call(request, awaitTurn, passTurn); err == nil {
-			pending.Reply.CopyFrom(response)
-		} else {
-			pending.Reply.Fail(err)
-		}
-		pending.Send()
+		resume(h.serve)
 	})
 	return true
 }
 
-func (f *Forwarder) call(request *remoting.Command, awaitTurn func(context.Context) error, passTurn func()) (*remoting.Command, error) {
-	ctx, cancel := context.WithTimeout(f.tasks.Context(), timeout)
-	defer cancel()
-	defer passTurn()
-	master, err := f.awaitMaster(Forwarded(request))
-	if awaitTurn(f.tasks.Context()) != nil {
-		return nil, tasks.ErrStopping
+func sizeOf(request *remoting.Command) int64 {
+	size := len(request.Body) + len(request.Remark)
+	for _, field := range request.Ext.All() {
+		size += len(field.Key) + len(field.Value)
 	}
-	if err != nil {
-		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)
-	}
-	var conn *client.Conn
-	if err = ctx.Err(); err == nil { // a write after the deadline would break the connection
-		conn, err = f.link.Connect(ctx, master)
-	}
-	if err != nil {
-		return nil, remoting.Errorf(remoting.ServiceNotAvailable, "this slave cannot reach its master %s: %v", master, err)
-	}
-	request.Flag = flagForwarded // a oneway request gets an answer too, which frees its bytes
-	response, err := conn.Forward(ctx, request, passTurn)
-	if err != nil {
-		return nil, remoting.Errorf(conns.UnansweredCode(request), "this slave got no answer from its master %s: %v", master, err)
-	}
-	return response, nil
-}
-
-// awaitMaster holds a request while the master changes. Clients retry without a pause, so an immediate refusal would use
-// up their attempts.
-func (f *Forwarder) awaitMaster(forwarded bool) (string, error) {
-	ctx, cancel := context.WithTimeout(f.tasks.Context(), holdTime)
-	defer cancel()
-	for {
-		changed, refusal := f.member.Changed(), f.member.Refusal()
-		if refusal == nil {
-			return "", errors.New("this broker has just become ready: send again")
-		}
-		if master, slave := f.member.Master(); slave && master != "" && !forwarded {
-			return master, nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return "", refusal
-		}
-	}
+	return int64(max(size, minBytes))
 }

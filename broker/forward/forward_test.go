@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
@@ -23,12 +24,23 @@ var key = signature.NewKey("the producer's secret")
 type broker struct {
 	*server.Server
 	master atomic.Pointer[string]
-	sends  int
+	sends  atomic.Int64
+
+	forwarder             *Forwarder
+	handingOver, resigned atomic.Bool
 }
 
 func (b *broker) Changed() <-chan struct{} { return nil }
-func (b *broker) Master() (string, bool)   { return *b.master.Load(), true }
+func (b *broker) HandingOver() bool        { return b.handingOver.Load() }
+func (b *broker) Resigned() bool           { return b.resigned.Load() }
 func (b *broker) follow(master *broker)    { b.master.Store(new(master.Addr().String())) }
+
+func (b *broker) Master() (string, bool) {
+	if addr := b.master.Load(); addr != nil {
+		return *addr, true
+	}
+	return "", false
+}
 
 func (b *broker) Refusal() error {
 	if b.master.Load() != nil {
@@ -38,8 +50,7 @@ func (b *broker) Refusal() error {
 }
 
 func (b *broker) send(ex *remoting.Exchange) error {
-	b.sends++
-	ex.Reply.Remark = fmt.Sprintf("%d: %s, signed: %t", b.sends, ex.Req.Body, key.Verify(&ex.Req))
+	ex.Reply.Remark = fmt.Sprintf("%d: %s, signed: %t", b.sends.Add(1), ex.Req.Body, key.Verify(&ex.Req))
 	return nil
 }
 
@@ -47,6 +58,7 @@ func start(t *testing.T) *broker {
 	b := new(broker)
 	differences, _ := difference.NewSet("")
 	f := New(b, client.Dialer{AccessKey: "inner", Key: signature.NewKey("a super user's")}, differences)
+	b.forwarder = f
 	router := remoting.NewRouter(f.Wrap([]remoting.Route{{Code: remoting.SendMessage, Does: remoting.Sends,
 		Handler: b.send}}), remoting.RouterOptions{})
 	var err error
@@ -86,4 +98,47 @@ func TestForward(t *testing.T) {
 	first.Abort()
 	slave.follow(first)
 	expect(remoting.ServiceNotAvailable, "cannot reach its master")
+}
+
+func TestHeldRequests(t *testing.T) {
+	calllimit.Raise(await.Request)
+	defer calllimit.Raise(0)
+	const held = 50
+	// In each case the producer sends to slave, whose master old has begun a hand-over.
+	for name, c := range map[string]struct {
+		conclude func(slave, old, third *broker)
+		want     string
+	}{
+		"the master resumes": {func(_, old, _ *broker) { old.master.Store(nil) }, "51: last, signed: true"},
+		"a third broker takes over": {func(slave, old, third *broker) {
+			slave.follow(third)
+			old.follow(third)
+		}, "51: last, signed: true"},
+		"the slave takes over": {func(slave, old, _ *broker) {
+			slave.master.Store(nil)
+			old.follow(slave)
+		}, "51: last, signed: true"},
+		"the master has reopened its store": {func(_, old, _ *broker) {
+			old.forwarder.Retire()
+			old.master.Store(nil)
+		}, "1: last, signed: true"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			slave, old, third := start(t), start(t), start(t)
+			slave.follow(old)
+			slave.handingOver.Store(true)
+			old.master.Store(new(""))
+			old.handingOver.Store(true)
+			old.resigned.Store(true)
+			ctx := await.Deadline(t)
+			conn := require.Value(client.Dialer{AccessKey: "producer", Key: key}.Dial(ctx, slave.Addr().String()))(t)
+			defer conn.Close()
+			for range held {
+				require.NoError(t, conn.Notify(ctx, remoting.SendMessage, nil, []byte("earlier")))
+			}
+			await.Until(t, "the held requests", func() bool { return old.forwarder.lines[1].length.Load() == held })
+			c.conclude(slave, old, third)
+			require.Equal(t, require.Value(conn.Exchange(ctx, remoting.SendMessage, nil, []byte("last")))(t).Remark, c.want)
+		})
+	}
 }

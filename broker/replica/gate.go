@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -43,7 +44,7 @@ func (m *Member) Guard(routes []remoting.Route) []remoting.Route {
 		r := &routes[i]
 		switch {
 		case r.Does.Refusal() != remoting.Success:
-			r.Handler = m.guardWrite(r.Handler, r.Does.Refusal())
+			r.Handler = m.guardWrite(r.Handler, r.Does)
 		case r.Does == remoting.Pulls:
 			r.Handler = m.guardPull(r.Handler)
 		case r.Does == remoting.ReadsLog:
@@ -57,13 +58,18 @@ func (m *Member) Guard(routes []remoting.Route) []remoting.Route {
 	return routes
 }
 
-func (m *Member) guardWrite(next remoting.Handler, code int32) remoting.Handler {
+func (m *Member) guardWrite(next remoting.Handler, does remoting.Effect) remoting.Handler {
 	return func(ex *remoting.Exchange) error {
-		if err := m.Refusal(); err != nil {
-			m.opts.Differences.Use(difference.SlaveRefusals)
-			return ex.Refuse(&remoting.Error{Code: code, Remark: err.Error()})
+		v := m.view()
+		err := v.refusal()
+		if err == nil || (v.finishing && does.Forwarded()) {
+			return next(ex)
 		}
-		return next(ex)
+		m.opts.Differences.Use(difference.SlaveRefusals)
+		if m.HandingOver() {
+			handover.Mark(&ex.Reply)
+		}
+		return ex.Refuse(&remoting.Error{Code: does.Refusal(), Remark: err.Error()})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/ha"
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -15,6 +16,8 @@ import (
 const (
 	// changeTimeout bounds a promotion or a demotion.
 	changeTimeout = 20 * time.Second
+	// finishTimeout bounds the wait for sends in progress, which may wait for another broker group.
+	finishTimeout = 500 * time.Millisecond
 	// flushTimeout bounds the wait for buffered records, which may wait for a missing slave.
 	flushTimeout = time.Second
 	// catchUpTimeout bounds each of the two waits of a hand-over: for the log, and for the tables.
@@ -161,7 +164,7 @@ func (m *Member) seal(ctx context.Context) {
 
 // stopWrites refuses clients, and appends what the services have buffered for earlier ones.
 func (m *Member) stopWrites(ctx context.Context) {
-	m.update(func(v *view) { v.paused = true })
+	m.pause(ctx)
 	if m.Inherits() {
 		return
 	}
@@ -173,6 +176,44 @@ func (m *Member) stopWrites(ctx context.Context) {
 		}
 	})
 	tasks.PauseOr(ctx, flushTimeout, flushed)
+}
+
+// pause holds new sends, and lets those finish that have passed the forwarder: a sealed log would fail them.
+func (m *Member) pause(ctx context.Context) {
+	writable := m.Refusal() == nil
+	m.update(func(v *view) {
+		v.paused, v.finishing = true, writable
+		v.handOverAt = time.Now()
+	})
+	defer m.update(func(v *view) { v.finishing = false })
+	ctx, cancel := context.WithTimeout(ctx, finishTimeout)
+	defer cancel()
+	b, ok := m.view().broker.(interface{ SendsInProgress() bool })
+	for ok && b.SendsInProgress() && tasks.Pause(ctx, time.Millisecond) {
+	}
+}
+
+// loseMaster leaves a slave without a master. A master that answers as a slave has handed over, and its successor is about to lead.
+func (m *Member) loseMaster(group []peer) {
+	last := m.view().master
+	planned := find(group, func(other peer) bool { return other.addr == last && other.err == nil && other.Role == Slave }) != nil
+	m.update(func(v *view) {
+		v.master = ""
+		if planned {
+			v.handOverAt = time.Now()
+		}
+	})
+}
+
+// HandingOver reports whether the broker takes part in a planned change of master, so that a Refusal will end soon.
+func (m *Member) HandingOver() bool {
+	return m.ctx.Err() == nil && time.Since(m.view().handOverAt) < calllimit.Of(catchUpTimeout)
+}
+
+// Resigned reports whether the broker has stepped down lately, and is not about to become the master again.
+func (m *Member) Resigned() bool {
+	v := m.view()
+	return v.role == Slave && v.deposed.After(v.caughtUpAt) && time.Since(v.deposed) < staleRoutes
 }
 
 // resume ends a hand-over that has failed. It does nothing after stepDown.
@@ -202,7 +243,11 @@ func (m *Member) catchUp(ctx context.Context, last finalOffset) (Status, error) 
 		return Status{}, fmt.Errorf("copy the master's tables: %w", err)
 	}
 	last.master = f.addr
-	m.update(func(v *view) { v.finalOffset = &last })
+	m.update(func(v *view) {
+		v.finalOffset = &last
+		v.handOverAt = time.Now()
+		v.caughtUpAt = v.handOverAt
+	})
 	return m.Status(), nil
 }
 

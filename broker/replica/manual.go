@@ -90,7 +90,7 @@ func (p *manual) act(ctx context.Context, group []peer, earlier *finalOffset) er
 	switch next, other := nextWithPeers(&own, group); next {
 	case unfollow:
 		p.m.unfollow()
-		p.m.update(func(v *view) { v.master = "" })
+		p.m.loseMaster(group)
 	case announce:
 		_, err := p.m.askHAAddress(ctx, other)
 		return errors.Join(err, failure(health.Degraded, "stop it, and promote a slave if no other master runs",

@@ -123,6 +123,9 @@ type view struct {
 	inherits    bool         // a master is still in standby; see inherit.go
 	quorum      int          // a new master holds writes until so many brokers are present; 0 afterwards
 	paused      bool         // a master hands over
+	finishing   bool         // a paused master still stores the sends that it had accepted
+	handOverAt  time.Time    // when the broker last began a hand-over, or learned of one
+	caughtUpAt  time.Time    // when it last caught up as a possible successor
 	deposed     time.Time    // when the broker last stepped down
 	follower    *follower
 	finalOffset *finalOffset

@@ -12,6 +12,9 @@ func expectsSlaves(c *config.Config) bool {
 	return c.HAListenPort > 0 || (c.HAListenPort == 0 && (c.TotalReplicas > 1 || settings(c, Plain, 0).InSyncReplicas > 1))
 }
 
+// MayChangeRole reports whether the broker belongs to a group with slaves, or is configured for one.
+func (m *Member) MayChangeRole() bool { return m.view().mode != Alone || expectsSlaves(m.opts.Config) }
+
 // openPort opens the HA port of a master without a controller, or applies the configuration to the open one.
 func (m *Member) openPort() error {
 	v := m.view()

@@ -2,9 +2,11 @@ package backend
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -27,6 +29,8 @@ type Local struct {
 	// go there through DialMaster.
 	Master     func() (addr string, slave bool)
 	DialMaster DialFunc
+	// HandingOver, if not nil, reports that a slave without a master will soon have one.
+	HandingOver func() bool
 
 	master *remote
 }
@@ -88,12 +92,26 @@ func (e *localExchange) reset() {
 	e.release, e.Req.Body = nil, nil
 }
 
-// Serve implements Broker.
+// Serve implements Broker. It waits for a hand-over, because clients would use up their attempts within milliseconds.
 func (l *Local) Serve(ctx context.Context, r *Request) error {
-	if master := l.elsewhere(); master != nil {
-		return master.Serve(ctx, r)
+	var retry handover.Retry
+	for {
+		handingOver, err := l.serveOnce(ctx, r)
+		// A repeated poll would outlast its client's deadline.
+		if !handingOver || r.Poll > 0 || !retry.Wait(ctx) {
+			return err
+		}
+		r.Response = nil
 	}
-	return l.serve(ctx, l.Router, l.Observer, r)
+}
+
+func (l *Local) serveOnce(ctx context.Context, r *Request) (handingOver bool, err error) {
+	if master := l.elsewhere(); master != nil {
+		err = master.Serve(ctx, r)
+		return errors.Is(err, ErrNoMaster) && l.HandingOver != nil && l.HandingOver(), err
+	}
+	err = l.serve(ctx, l.Router, l.Observer, r)
+	return err == nil && handover.Marked(r.Response), err
 }
 
 func (l *Local) serve(ctx context.Context, router *remoting.Router, observer remoting.Observer, r *Request) error {

@@ -38,7 +38,7 @@ func (n *node) startBroker() error {
 	if n.member, err = n.newMember(); err != nil {
 		return err
 	}
-	if n.cfg.lingers() {
+	if n.member.MayChangeRole() {
 		n.slot.forwarder = forward.New(n.member, n.proxyDialer(), n.differences)
 		n.onClose("forwarder", func(context.Context) error { return n.slot.forwarder.Close() })
 	}
@@ -50,7 +50,7 @@ func (n *node) startBroker() error {
 		return err
 	}
 	n.onClose("broker", n.closeRun)
-	if n.cfg.lingers() {
+	if n.slot.keepsPort() {
 		if err := n.listenAcrossRuns(run); err != nil {
 			return err
 		}
@@ -109,7 +109,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 func (n *node) startRun(run *brokerRun) error {
 	run.onClose("store and services", func(context.Context) error { return run.broker.Close() })
 	err := run.broker.Start()
-	if n.cfg.lingers() {
+	if n.slot.keepsPort() {
 		run.server.Store(n.slot.port)
 	} else if err == nil {
 		b := run.broker

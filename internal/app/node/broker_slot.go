@@ -30,7 +30,7 @@ type brokerRun struct {
 type brokerSlot struct {
 	latest atomic.Pointer[brokerRun] // stays set while the slot is empty
 
-	// These are nil unless the broker lingers.
+	// These are nil for a broker that starts without replication.
 	port      *server.Server
 	forwarder *forward.Forwarder
 	between   *remoting.Router // forwards while the slot is empty
@@ -38,6 +38,9 @@ type brokerSlot struct {
 	mu  sync.RWMutex // read-locked while run is in use
 	run *brokerRun   // nil between two runs
 }
+
+// keepsPort reports whether the broker's ports stay open between two runs.
+func (s *brokerSlot) keepsPort() bool { return s.forwarder != nil }
 
 // swap replaces the run once nobody uses it, and returns the old one. Either may be nil.
 func (s *brokerSlot) swap(run *brokerRun) (old *brokerRun) {

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/base/conns"
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
@@ -247,12 +248,25 @@ var ErrNoMaster = errors.New("no master answers")
 
 // exchange sends a request to a group's master. It tries another address only if the request was not served.
 func (d *Directory) exchange(ctx context.Context, group string, code int32, body []byte) (*remoting.Command, error) {
+	var retry handover.Retry
+	for {
+		reply, handingOver, err := d.tryAddresses(ctx, group, code, body)
+		if !handingOver || !retry.Wait(ctx) {
+			return reply, err
+		}
+	}
+}
+
+// tryAddresses is one round of exchange. handingOver means that no broker has served the request, but one soon will.
+func (d *Directory) tryAddresses(
+	ctx context.Context, group string, code int32, body []byte,
+) (_ *remoting.Command, handingOver bool, _ error) {
 	if !d.addressesOf(group).works {
 		d.Route(ctx, message.TopicTimer) // every broker has this topic
 	}
 	list := d.addressesOf(group).list
 	if len(list) == 0 {
-		return nil, fmt.Errorf("%w: no name server lists the group", ErrNoMaster)
+		return nil, false, fmt.Errorf("%w: no name server lists the group", ErrNoMaster)
 	}
 	var first error
 	for _, addr := range list {
@@ -262,8 +276,9 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 			reply, err = conn.Exchange(ctx, code, nil, body)
 			if err != nil || reply.Code != remoting.ServiceNotAvailable {
 				d.tried(group, addr, err == nil)
-				return reply, err
+				return reply, false, err
 			}
+			handingOver = handingOver || handover.Marked(reply)
 			err = fmt.Errorf("%s: %s", addr, reply.Remark)
 		}
 		if first == nil {
@@ -271,7 +286,7 @@ func (d *Directory) exchange(ctx context.Context, group string, code int32, body
 		}
 	}
 	d.tried(group, list[0], false)
-	return nil, fmt.Errorf("%w: %w", ErrNoMaster, first)
+	return nil, handingOver, fmt.Errorf("%w: %w", ErrNoMaster, first)
 }
 
 func (d *Directory) conn(ctx context.Context, addr string) (*conns.Conn, error) {

@@ -1,0 +1,43 @@
+// Package handover lets a server's own requests wait for a planned change of master. A broker marks the rejections that the
+// change causes. Such a request has had no effect, so its sender can repeat it safely.
+package handover
+
+import (
+	"context"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+const (
+	field      = "wheelmqHandOver"
+	retryPause = 20 * time.Millisecond
+)
+
+// Patience returns how long a request waits for a hand-over. It leaves a third of the clients' default timeout for a retry.
+func Patience() time.Duration { return calllimit.Of(2 * time.Second) }
+
+// Mark marks a rejection.
+func Mark(reply *remoting.Reply) { reply.Ext.Bool(field, true) }
+
+// Marked reports whether a response is a marked rejection.
+func Marked(response *remoting.Command) bool {
+	if response.Code == remoting.Success {
+		return false
+	}
+	_, marked := response.Ext.Get(field)
+	return marked
+}
+
+// A Retry paces the attempts of one request. The zero value is ready.
+type Retry struct{ until time.Time }
+
+// Wait pauses after a marked rejection, and reports whether another attempt should follow.
+func (r *Retry) Wait(ctx context.Context) bool {
+	if r.until.IsZero() {
+		r.until = time.Now().Add(Patience())
+	}
+	return time.Now().Before(r.until) && tasks.Pause(ctx, retryPause)
+}
