@@ -153,6 +153,11 @@ func (c *Client) ask(ctx context.Context, addr string, code int32, h remoting.He
 	return succeeded(c.exchange(ctx, addr, code, h, body))
 }
 
+// Request sends any request to one server. The header may be nil. Any response code but success is a *remoting.Error.
+func (c *Client) Request(ctx context.Context, addr string, code int32, h remoting.Header, body []byte) (*remoting.Command, error) {
+	return c.ask(ctx, addr, code, h, body)
+}
+
 // askSlow is ask with extra time and without a body.
 func (c *Client) askSlow(ctx context.Context, addr string, code int32, h remoting.Header, work time.Duration) (*remoting.Command, error) {
 	return succeeded(c.exchangeHeld(ctx, addr, code, h, nil, work))

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"math"
+	"math/rand/v2"
 	"net"
 	"net/netip"
 	"slices"
@@ -130,6 +131,16 @@ func (c *Client) senderOver(topic string, route *Route, most int32) (*Sender, er
 		return nil, fmt.Errorf("admin: topic %q has no queue that may be written to", topic)
 	}
 	return s, nil
+}
+
+// StartAnywhere begins the round robin at a random queue, as a producer does. If a broker is named, only its queues are used.
+func (s *Sender) StartAnywhere(broker string) error {
+	queues := slices.DeleteFunc(slices.Clone(s.queues), func(q sendQueue) bool { return broker != "" && q.broker.Name != broker })
+	if len(queues) == 0 {
+		return fmt.Errorf("admin: topic %q has no writable queue on %q: %w", s.topic, broker, ErrNotFound)
+	}
+	s.queues, s.next = queues, rand.N(len(queues))
+	return nil
 }
 
 // writableQueues returns up to most queues of each master, in the order in which a producer chooses one by a key.

@@ -1,0 +1,151 @@
+package mqadmin
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+type flagKind int
+
+const (
+	optional flagKind = iota
+	required
+	noValue
+	boolean
+	integer
+	long
+)
+
+type flag struct {
+	name, long string
+	kind       flagKind
+	about      string
+}
+
+var (
+	topicFlag   = flag{"t", "topic", required, "topic"}
+	brokerFlag  = flag{"b", "brokerAddr", optional, "host:port of one broker"}
+	clusterFlag = flag{"c", "clusterName", optional, "cluster, instead of -b"}
+	routeFlag   = flag{"c", "cluster", optional, "cluster or parent topic that gives a light queue its route"}
+)
+
+func (c *command) allFlags() []flag {
+	return slices.Concat(c.flags, []flag{
+		{"n", "namesrvAddr", optional, "name servers, host:port;host:port (or $NAMESRV_ADDR)"},
+		{"h", "help", noValue, "print this help"},
+	})
+}
+
+// match returns the flag that a word names, and the value if the word includes it. Like Commons CLI it accepts -t,
+// --topic, -topic and an unambiguous --top, each also with =value, and -tvalue.
+func (c *command) match(word string) (f *flag, value string, hasValue bool) {
+	flags := c.allFlags()
+	name, value, hasValue := strings.Cut(strings.TrimPrefix(word[1:], "-"), "=")
+	var abbreviated []*flag
+	for i := range flags {
+		if f := &flags[i]; name == f.name || name == f.long {
+			return f, value, hasValue
+		} else if len(name) > 1 && strings.HasPrefix(f.long, name) {
+			abbreviated = append(abbreviated, f)
+		}
+	}
+	if len(abbreviated) == 1 {
+		return abbreviated[0], value, hasValue
+	}
+	if i := slices.IndexFunc(flags, func(f flag) bool { return f.name == word[1:2] }); i >= 0 {
+		return &flags[i], word[2:], true
+	}
+	return nil, "", false
+}
+
+func (c *command) isFlag(word string) bool {
+	return slices.ContainsFunc(c.allFlags(), func(f flag) bool { return word == "-"+f.name || word == "--"+f.long })
+}
+
+// parse returns the values by flag, and the words that belong to no flag.
+func (c *command) parse(args []string) (v values, stray []string, err error) {
+	v = values{}
+	for i := 0; i < len(args); i++ {
+		word := strings.TrimSpace(args[i])
+		if len(word) < 2 || word[0] != '-' {
+			stray = append(stray, strings.Fields(word)...)
+			continue
+		}
+		f, value, hasValue := c.match(word)
+		if f == nil || (f.kind == noValue && hasValue) {
+			return nil, nil, usagef("Unrecognized option: %s; %s", word, advice(c.alternative))
+		}
+		if f.kind != noValue && !hasValue {
+			if i++; i == len(args) || c.isFlag(args[i]) {
+				return nil, nil, usagef("Missing argument for option: %s", f.name)
+			}
+			value = unquote(args[i])
+		}
+		if !v.has(f.name) { // the Java tool takes the first
+			v[f.name] = strings.TrimSpace(value)
+		}
+	}
+	return v, stray, nil
+}
+
+// unquote removes the double quotes that remain when no shell has read the command.
+func unquote(value string) string {
+	if strings.Count(value, `"`) == 2 && value[0] == '"' && value[len(value)-1] == '"' {
+		return value[1 : len(value)-1]
+	}
+	return value
+}
+
+// check validates the values. For the Java tool a malformed one is a failure of the command, not of its usage.
+func (c *command) check(v values) error {
+	for _, f := range c.flags {
+		if f.kind == required && !v.has(f.name) {
+			return usagef("Missing required option: %s", f.name)
+		}
+	}
+	for _, f := range c.flags {
+		switch value, given := v[f.name]; {
+		case !given:
+		case f.kind == boolean && !strings.EqualFold(value, "true") && !strings.EqualFold(value, "false"):
+			return fmt.Errorf("-%s %q: want true or false", f.name, value)
+		case f.kind == integer || f.kind == long:
+			if n, err := strconv.ParseInt(value, 10, 64); err != nil || (f.kind == integer && n != int64(int32(n))) {
+				return fmt.Errorf("-%s %q: want an integer within its range", f.name, value)
+			}
+		}
+	}
+	return nil
+}
+
+// values holds the given flags by name. Its getters expect values that check has accepted.
+type values map[string]string
+
+func (v values) has(name string) bool {
+	_, ok := v[name]
+	return ok
+}
+
+func (v values) long(name string, otherwise int64) int64 {
+	if n, err := strconv.ParseInt(v[name], 10, 64); err == nil {
+		return n
+	}
+	return otherwise
+}
+
+func (v values) integer(name string, otherwise int32) int32 {
+	return int32(v.long(name, int64(otherwise)))
+}
+
+func (v values) boolean(name string, otherwise bool) bool {
+	return strings.EqualFold(v[name], "true") || (otherwise && !v.has(name))
+}
+
+// oneTarget requires exactly one of -b and -c.
+func (v values) oneTarget() error {
+	if v.has("b") == v.has("c") {
+		return usagef("Exactly one of the options -b and -c is required")
+	}
+	return nil
+}

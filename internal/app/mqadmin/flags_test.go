@@ -1,0 +1,75 @@
+package mqadmin
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestParse_Spellings(t *testing.T) {
+	for _, line := range []string{"-t|a", "-t=a", "-ta", "-t a", "--topic|a", "--topic=a", "-topic|a", "--top|a", `-t|"a"`, "-t|a\r", "-t|a|-t|b"} {
+		t.Run(line, func(t *testing.T) {
+			v, stray, err := updateTopic.parse(strings.Split("-a|-reserve.time|"+line, "|"))
+			require.NoError(t, err)
+			assert.Len(t, stray, 0)
+			assert.DeepEqual(t, v, values{"t": "a", "a": "-reserve.time"})
+		})
+	}
+}
+
+// None of these lines names a server.
+func TestRun_Mistakes(t *testing.T) {
+	for line, c := range map[string]struct {
+		exit int
+		want string
+	}{
+		"createuser -u a":                       {1, "try wheelmq users"},
+		"noSuchCommand":                         {1, "Java mqadmin"},
+		"help printMsg":                         {1, "try wheelmq tail"},
+		"clusterList --bogus":                   {1, "Unrecognized option: --bogus; try wheelmq cluster"},
+		"queryMsgByKey -t a -k b -l c":          {1, "Unrecognized option: -l"},
+		"sendMessage -t a -p b -m true":         {1, "Unsupported option"},
+		"UPDATETOPIC -c a":                      {1, "Missing required option: t"},
+		"updateTopic -t -c a":                   {1, "Missing argument for option: t"},
+		"updateTopic -t a":                      {1, "-b and -c"},
+		"deleteTopic -t a -c=":                  {1, "Missing argument for option: c"},
+		"resetOffsetByTime -g a -t b -s 0 -q 1": {1, "both -b and -q"},
+		"resetOffsetByTime -g a -t b -s today":  {0, "want now,"},
+		"updateTopic -t a -c b -r 4294967297":   {0, "want an integer"},
+		"updateTopic -t a -c b -p 8":            {0, "want 2, 4 or 6"},
+		"updateSubGroup -g a -c b -s yes":       {0, "want true or false"},
+		"topicList":                             {0, "set NAMESRV_ADDR"},
+	} {
+		t.Run(line, func(t *testing.T) {
+			var stdout, stderr strings.Builder
+			assert.Equal(t, Run(t.Context(), Options{Stdout: &stdout, Stderr: &stderr}, strings.Fields(line)), c.exit)
+			assert.Contains(t, stderr.String(), c.want)
+			assert.Equal(t, strings.Count(stderr.String(), "\n"), 1)
+		})
+	}
+}
+
+func TestParseTime_IsLocal(t *testing.T) {
+	assert.Equal(t, require.Value(parseTime("2026-03-04#05:06:07:089"))(t), time.Date(2026, 3, 4, 5, 6, 7, 89e6, time.Local).UnixMilli())
+}
+
+func FuzzParse(f *testing.F) {
+	f.Add(`-t|"a"|--clusterName=b|-r4|--|-|-s|2026-03-04#05:06:07:089`)
+	f.Add(`-g|a|-p|{"type":"EXPONENTIAL"}|--attributes|+a=b|-s|now`)
+	f.Fuzz(func(t *testing.T, line string) {
+		for _, c := range commands {
+			v, _, err := c.parse(strings.Split(line, "|"))
+			if err != nil || c.check(v) != nil {
+				continue
+			}
+			for name := range v {
+				assert.True(t, c.isFlag("-"+name), name)
+			}
+			_, _ = parseTime(v["s"])
+			_, _ = v.groupConfig()
+		}
+	})
+}

@@ -1,0 +1,64 @@
+package mqadmin
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// alternatives lists, for each wheelmq command, the commands of the Java tool that it replaces.
+var alternatives = map[string]string{
+	"topics":        "updateTopicPerm updateTopicList topicClusterList statsAll",
+	"groups":        "updateSubGroupList getConsumerConfig consumerStatus",
+	"lag":           "brokerConsumeStats",
+	"offsets reset": "skipAccumulatedMessage",
+	"msg":           "queryMsgById queryMsgByUniqueKey",
+	"why":           "queryMsgTraceById",
+	"tail":          "printMsg printMsgByQueue consumeMessage queryMsgByOffset",
+	"users":         "createUser updateUser deleteUser getUser listUser",
+	"acl":           "createAcl updateAcl deleteAcl getAcl listAcl updateAclConfig deleteAclConfig",
+	"cluster":       "haStatus getSyncStateSet getBrokerEpoch getControllerMetaData",
+	"promote":       "electMaster",
+	"doctor":        "checkMsgSendRT clusterRT sendMsgStatus",
+}
+
+func alternativeTo(name string) string {
+	for alternative, names := range alternatives {
+		if slices.Contains(strings.Fields(strings.ToLower(names)), strings.ToLower(name)) {
+			return alternative
+		}
+	}
+	return "--help"
+}
+
+func advice(alternative string) string {
+	return "try wheelmq " + alternative + ", or RocketMQ's Java mqadmin, which works with WheelMQ"
+}
+
+func printCommands(out io.Writer) {
+	fmt.Fprintln(out, "The most commonly used mqadmin commands are:")
+	for _, c := range commands {
+		fmt.Fprintf(out, "   %-35s %s\n", c.name, c.about)
+	}
+	fmt.Fprintln(out, "\nSee 'mqadmin help <command>' for more information on a specific command.")
+}
+
+func (c *command) printUsage(out io.Writer) {
+	line, rows := "usage: mqadmin "+c.name, ""
+	for _, f := range c.allFlags() {
+		short, both := "-"+f.name, "-"+f.name+",--"+f.long
+		if f.name == f.long {
+			short, both = "--"+f.long, "   --"+f.long
+		}
+		if f.kind != noValue {
+			short, both = short+" <arg>", both+" <arg>"
+		}
+		if f.kind != required {
+			short = "[" + short + "]"
+		}
+		line += " " + short
+		rows += fmt.Sprintf(" %-40s %s\n", both, f.about)
+	}
+	fmt.Fprint(out, line, "\n", rows)
+}

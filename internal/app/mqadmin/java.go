@@ -1,0 +1,53 @@
+package mqadmin
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// hashOrder sorts items as a Java HashMap iterates them, so that output can be compared with that of the Java tool.
+func hashOrder[T any](items []T, hash func(T) int32) []T {
+	buckets := 16
+	for len(items) > buckets*3/4 {
+		buckets *= 2
+	}
+	bucket := func(item T) uint32 {
+		h := uint32(hash(item))
+		return (h ^ h>>16) % uint32(buckets)
+	}
+	slices.SortStableFunc(items, func(a, b T) int { return cmp.Compare(bucket(a), bucket(b)) })
+	return items
+}
+
+func stringHash(text string) int32 { return message.JavaHash(0, []byte(text)) }
+
+func queueHash(q remoting.MessageQueue) int32 {
+	return ((31+stringHash(q.BrokerName))*31+q.QueueID)*31 + stringHash(q.Topic)
+}
+
+func hashedKeys[V any](table map[string]V) []string {
+	return hashOrder(slices.Sorted(maps.Keys(table)), stringHash)
+}
+
+func sortedQueues[V any](table map[remoting.MessageQueue]V) []remoting.MessageQueue {
+	return slices.SortedFunc(maps.Keys(table), func(a, b remoting.MessageQueue) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.BrokerName, b.BrokerName), cmp.Compare(a.QueueID, b.QueueID))
+	})
+}
+
+// mapText formats a map as Java does.
+func mapText[K comparable](keys []K, table map[K]string) string {
+	return "{" + strings.Join(collect.Map(keys, func(key K) string { return fmt.Sprintf("%v=%s", key, table[key]) }), ", ") + "}"
+}
+
+// listText formats numbers as Java formats an array.
+func listText[N int8 | int64](numbers []N) string {
+	return strings.ReplaceAll(fmt.Sprint(numbers), " ", ", ")
+}
