@@ -140,6 +140,10 @@ type Config struct {
 	Controller
 	Backup
 
+	// StartedByScript is set for a server that runs under the name of one of RocketMQ's scripts. It opens the ports that
+	// RocketMQ opens, and takes brokerIP1 and listenPort at run time as its advertised address.
+	StartedByScript bool
+
 	warnings map[string]warning // by key, or by place in a file
 	ignored  map[string]string  // values of the keys that this server does not support
 	sources  map[string]string  // by key; absent for a default

@@ -94,7 +94,7 @@ func (l *Live) Change(pairs []Pair) ([]Change, error) {
 		}
 	}
 	overrides := l.with(changes)
-	if l.save != nil {
+	if l.save != nil && !maps.Equal(overrides, l.overrides) {
 		if err := l.save(overrides); err != nil {
 			return nil, fmt.Errorf("config: save the change: %w", err)
 		}
@@ -117,6 +117,9 @@ func (l *Live) Change(pairs []Pair) ([]Change, error) {
 func (l *Live) with(changes []Change) map[string]Override {
 	overrides := maps.Clone(l.overrides)
 	for _, change := range changes {
+		if l.base.advertises(change.Key) {
+			continue // the next start may have another port mapping
+		}
 		configured := l.base.text(byName[change.Key])
 		if overrides[change.Key] = (Override{change.After, configured}); change.After == configured {
 			delete(overrides, change.Key)
@@ -142,7 +145,10 @@ func (c *Config) changed(pairs []Pair) (*Config, []Change, error) {
 		if before == now {
 			continue
 		}
-		if !k.Live && !k.AtRestart {
+		if c.advertises(k.Name) && now == "0" {
+			return nil, nil, &Refusal{Key: k.Name, Text: fmt.Sprintf("%s=0 cannot be advertised to clients", k.Name)}
+		}
+		if !k.Live && !k.AtRestart && !c.advertises(k.Name) {
 			return nil, nil, &Refusal{
 				Key: k.Name, Text: fmt.Sprintf("%s needs a restart: set it in broker.conf or on the command line", k.Name),
 			}
@@ -150,6 +156,11 @@ func (c *Config) changed(pairs []Pair) (*Config, []Change, error) {
 		changes = append(changes, Change{k.Name, before, now})
 	}
 	return after, changes, nil
+}
+
+// advertises reports whether a change of a key at run time sets the advertised address.
+func (c *Config) advertises(key string) bool {
+	return c.StartedByScript && (key == "brokerIP1" || key == "listenPort")
 }
 
 func (c *Config) change(p Pair) error {

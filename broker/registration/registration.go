@@ -9,7 +9,6 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
-	"net"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -54,6 +53,7 @@ type Options struct {
 	HA          HAEndpoint
 	Zone        string
 	// FixedAddress registers Identity's address as it is, instead of the local address of each connection.
+	// A connection over loopback always registers Identity's.
 	FixedAddress bool
 	// Only is set if there is no built-in name server, so that clients depend on these.
 	Only             bool
@@ -74,7 +74,8 @@ type Service struct {
 	role  atomic.Pointer[Role]
 	tasks *tasks.Group
 
-	reached atomic.Bool // see HasRegistered
+	override atomic.Pointer[override] // see Advertise
+	reached  atomic.Bool              // see HasRegistered
 
 	mu    sync.Mutex // guards links
 	links []*link    // replaced, never modified
@@ -82,19 +83,21 @@ type Service struct {
 
 // A link maintains the registration with one name server.
 type link struct {
-	s      *Service
-	addr   string
-	ctx    context.Context // ends when the name server is removed or the service closes
-	cancel context.CancelFunc
-	change tasks.Signal
-	conn   *client.Conn // used only by run
-	role   Role         // of the last full registration; used only by run
+	s        *Service
+	addr     string
+	ctx      context.Context // ends when the name server is removed or the service closes
+	cancel   context.CancelFunc
+	change   tasks.Signal
+	conn     *client.Conn // used only by run
+	role     Role         // of the last full registration; used only by run
+	override override     // like role
 	// version is what the name server has got over conn in this role, or nil. It is used only by run.
 	version *remoting.DataVersion
 
 	mu         sync.Mutex // guards the fields below
 	registered bool       // by the last registration
 	err        error      // of the last registration
+	sent       override   // with the last registration
 	changed    map[string]remoting.TopicConfig
 }
 
@@ -102,6 +105,7 @@ type link struct {
 func New(opts Options) *Service {
 	s := &Service{opts: opts, tasks: tasks.New(opts.WireClock)}
 	s.role.Store(&opts.Role)
+	s.override.Store(new(override))
 	s.opts.PeriodMs = min(max(opts.PeriodMs, minPeriodMs), maxPeriodMs)
 	return s
 }
@@ -257,7 +261,7 @@ func (l *link) wait(timer clock.Timer) bool {
 			// A name server that restarts is not back at once.
 			timer.Arm(l.s.opts.WireClock.NowMillis() + minRetryMs)
 		case <-l.change:
-			if l.role != *l.s.role.Load() {
+			if l.role != *l.s.role.Load() || l.override != *l.s.override.Load() {
 				return true
 			}
 			if l.conn == nil {
@@ -286,7 +290,7 @@ func (l *link) beat() {
 func (l *link) setResult(err error) {
 	l.mu.Lock()
 	before := l.err
-	l.err, l.registered = err, err == nil
+	l.err, l.registered, l.sent = err, err == nil, l.override
 	l.mu.Unlock()
 	if err == nil {
 		l.s.reached.Store(true)
@@ -307,14 +311,15 @@ func (l *link) setResult(err error) {
 
 // registerAll registers with every topic, over a new connection if there is none.
 func (l *link) registerAll() error {
-	role := *l.s.role.Load()
-	if role.Hidden {
+	role, override := *l.s.role.Load(), *l.s.override.Load()
+	// A name server would take a new address for a second broker with the same ID.
+	if role.Hidden || l.override != override {
 		l.unregister()
 	}
 	if l.conn == nil || l.role != role {
 		l.version = nil
 	}
-	l.role = role
+	l.role, l.override = role, override
 	if role.Hidden {
 		return nil
 	}
@@ -375,9 +380,8 @@ func (l *link) register(wrapper remoting.TopicConfigWrapper) error {
 func (l *link) send(body []byte) error {
 	ctx, cancel := calllimit.Context(l.ctx, callTimeout)
 	defer cancel()
-	identity := l.identity()
 	header := remoting.RegisterBrokerRequest{
-		BrokerIdentity: identity, HAServerAddr: l.s.opts.HA.Beside(identity.BrokerAddr),
+		BrokerIdentity: l.identity(), HAServerAddr: l.s.opts.HA.Beside(l.address()),
 		BodyCRC32: int64(crc32.ChecksumIEEE(body) & 0x7FFFFFFF), ZoneName: l.s.opts.Zone,
 	}
 	reply, err := l.conn.Call(ctx, remoting.RegisterBroker, rpc.Ext(&header), body)
@@ -390,21 +394,6 @@ func (l *link) send(body []byte) error {
 	}
 	l.s.opts.Topics.MarkOrdered(ordered.Table)
 	return nil
-}
-
-// identity returns the broker's identity with the address for this name server's clients.
-func (l *link) identity() remoting.BrokerIdentity {
-	id := l.s.opts.Identity
-	id.BrokerID = l.role.BrokerID
-	if l.s.opts.FixedAddress {
-		return id
-	}
-	_, port, err := net.SplitHostPort(id.BrokerAddr)
-	if err != nil {
-		return id
-	}
-	id.BrokerAddr = net.JoinHostPort(l.conn.LocalAddr().Addr().Unmap().String(), port)
-	return id
 }
 
 // unregister is best effort: a name server also drops the broker when the connection closes.

@@ -167,10 +167,11 @@ func startService(t *testing.T, opts Options) *Service {
 	return s
 }
 
-func TestRegister_AddressIsTheOneReached_UnlessFixed(t *testing.T) {
+func TestRegister_OverLoopback_GivesTheMachinesAddress(t *testing.T) {
 	t.Parallel()
-	for fixed, want := range map[bool]string{false: `"127.0.0.1:10911"`, true: `"10.9.9.9:10911"`} {
-		t.Run(want, func(t *testing.T) {
+	const want = `"10.9.9.9:10911"`
+	for name, fixed := range map[string]bool{"unset": false, "fixed": true} {
+		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			n := startNameServer(t, freeport.Addr(t))
 			s := startService(t, Options{NameServers: []string{n.addr()}, FixedAddress: fixed, Topics: newTable("T", "U")})

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"github.com/wheelmq/wheelmq/config"
 )
 
 // findHost returns the broker's address for message ids: brokerIP1, else the bound address, else the machine's first
@@ -24,7 +26,15 @@ func (n *node) findHost() (addr netip.Addr, why string, err error) {
 		// The name may exist only in the clients' network.
 		n.log.WithError(err).Warn("cannot resolve brokerIP1: routes carry the name, message ids this machine's address")
 	}
-	if addr, err := netip.ParseAddr(n.cfg.BindAddress); err == nil && !addr.IsUnspecified() {
+	return ListeningHost(n.cfg.BindAddress)
+}
+
+// ListeningHost returns an address of a server that is bound to bind, if possible one that other machines can reach.
+func ListeningHost(bind string) (addr netip.Addr, why string, err error) {
+	if addr, err = netip.ParseAddr(bind); err != nil && bind != "" {
+		addr, err = resolve(bind)
+	}
+	if err == nil && !addr.IsUnspecified() {
 		return addr, "bindAddress", nil
 	}
 	addrs, err := net.InterfaceAddrs()
@@ -142,6 +152,7 @@ type ports struct {
 	grpc            uint16      // 0 for none
 	grpcTaken       atomic.Bool // by another program
 	releases        []func() error
+	lastConfig      atomic.Pointer[config.Config] // see brokerConfig
 }
 
 // choose replaces each port 0 with a free port, which stays reserved until release. Message IDs contain the broker's port, so

@@ -93,7 +93,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 	_, standby := n.member.Master()
 	run.broker, err = broker.New(broker.Options{
 		Member: n.member, Standby: standby, PeerDialer: n.dialer(), Forwarder: n.slot.forwarder,
-		Config: n.cfg.Config, Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
+		Config: n.brokerConfig(), Memory: n.memory, StoreHost: n.storeHost, Clock: n.clock, WireClock: clock.Real{},
 		Before: n.before("broker", check), Users: n.access.UserAdmin(), Secret: n.access.Secret(), Log: n.log,
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences, Notices: &n.notices,
 		BuiltInRoute: n.builtInRoute, NameServers: n.externalNameServers, RequireGet: n.access.RequireGet, Sender: n.access.Sender,

@@ -66,6 +66,7 @@ type node struct {
 	storeHost     netip.AddrPort // the broker's address in message ids
 	advertised    advertised
 	tracks        messageTracks
+	idleHA        atomic.Pointer[idlePort] // see holdHAPort
 
 	// step describes the current step of the start.
 	step    atomic.Pointer[string]
@@ -104,6 +105,7 @@ func (n *node) start(ctx context.Context) error {
 		err = n.listenRemotingPort()
 	}
 	if err == nil && n.member != nil {
+		n.holdHAPort() // last, so that it never takes a configured port
 		n.member.Start()
 		n.watchCutOff()
 	}

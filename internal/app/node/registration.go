@@ -117,7 +117,8 @@ func (n *node) externalIdentity() remoting.BrokerIdentity {
 func (n *node) registerExternal(run *brokerRun) {
 	b := run.broker
 	// A broker that is bound to one address may reach a name server from another.
-	fixed := n.cfg.BrokerIP1 != "" || n.advertised.general != "" || n.cfg.BindAddress == n.storeHost.Addr().String()
+	fixed := n.cfg.BrokerIP1 != "" || n.advertised.general != "" || n.cfg.BindAddress == n.storeHost.Addr().String() ||
+		config.IsLoopback(n.cfg.BindAddress)
 	r := registration.New(registration.Options{
 		NameServers: n.externalNameServers(b.Config()), Identity: n.externalIdentity(), Zone: n.cfg.Zone,
 		Role: n.member.Registration(), HA: n.cfg.haEndpoint(),
@@ -126,6 +127,7 @@ func (n *node) registerExternal(run *brokerRun) {
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},
 		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(), CutOff: n.cutOff.holds,
 	})
+	n.followAddress(b, r)
 	r.Start()
 	b.OnConfigChange(func(_, after *config.Config) { r.SetNameServers(n.externalNameServers(after)) })
 	run.external = r

@@ -1,11 +1,14 @@
 package node
 
 import (
+	"cmp"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/app/remotingport"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/server"
@@ -19,13 +22,27 @@ func (c *Config) remotingPort() int {
 	return c.RemotingListenPort
 }
 
-// listenRemotingPort opens remotingListenPort, if it is set.
+// scriptRemotingPort returns RocketMQ's default of remotingListenPort for a proxy that one of its scripts has started
+// on a fixed gRPC port, or 0.
+func (c *Config) scriptRemotingPort() int {
+	const port = 8080
+	grpcPort, _ := c.grpcPort()
+	if !c.StartedByScript || grpcPort <= 0 || c.Source("remotingListenPort") != config.SourceDefault ||
+		slices.Contains([]int{grpcPort, c.httpPort(), c.haPort(), int(c.MetricsPromExporterPort)}, port) {
+		return 0
+	}
+	return port
+}
+
+// listenRemotingPort opens remotingListenPort, if it is set, or else tries the default of RocketMQ's scripts.
 func (n *node) listenRemotingPort() error {
-	if n.cfg.remotingPort() == 0 {
+	number := cmp.Or(n.cfg.remotingPort(), n.cfg.scriptRemotingPort())
+	if number == 0 {
 		return nil
 	}
 	opts := remotingport.Options{
-		Address: n.cfg.remotingAddress, NameServer: n.namesrvRouter, NameServers: n.cfg.NameServers,
+		Address:    func(conn remoting.Conn) string { return n.cfg.remotingAddress(conn, number) },
+		NameServer: n.namesrvRouter, NameServers: n.cfg.NameServers,
 		Cluster: n.cfg.BrokerClusterName, Check: n.access.ForwardStep(), Dialer: n.dialer(), WireClock: clock.Real{},
 		Log: n.log.WithField("part", "proxy"), Memory: n.budget,
 	}
@@ -50,17 +67,21 @@ func (n *node) listenRemotingPort() error {
 		listener.Observer = &n.slot
 		listener.OnClose = n.slot.connClosed
 	}
-	_, err := n.listen("remotingListenPort", uint16(n.cfg.RemotingListenPort), listener)
+	_, err := n.listen("remotingListenPort", uint16(number), listener)
+	if err != nil && n.cfg.remotingPort() == 0 {
+		n.log.WithError(err).Warn("running without the proxy's port for remoting clients; set remotingListenPort to another port, or to 0")
+		return nil
+	}
 	return err
 }
 
 // remotingAddress returns remotingListenPort's address for a client.
-func (c *Config) remotingAddress(conn remoting.Conn) string {
+func (c *Config) remotingAddress(conn remoting.Conn, port int) string {
 	if c.RemotingAccessAddr == "" {
-		return netip.AddrPortFrom(conn.LocalAddr().Addr().WithZone(""), uint16(c.RemotingListenPort)).String()
+		return netip.AddrPortFrom(conn.LocalAddr().Addr().WithZone(""), uint16(port)).String()
 	}
 	if _, _, err := net.SplitHostPort(c.RemotingAccessAddr); err == nil {
 		return c.RemotingAccessAddr
 	}
-	return hostPort(strings.Trim(c.RemotingAccessAddr, "[]"), c.RemotingListenPort)
+	return hostPort(strings.Trim(c.RemotingAccessAddr, "[]"), port)
 }

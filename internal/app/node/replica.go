@@ -97,5 +97,8 @@ func (h memberHost) NameServers() (external []string, builtIn map[int64]string) 
 }
 
 func (h memberHost) ListenHA() (net.Listener, error) {
-	return new(net.ListenConfig).Listen(context.Background(), "tcp", hostPort(h.cfg.BindAddress, h.cfg.haPort()))
+	if idle := h.idleHA.Load(); idle != nil {
+		return idle.lend()
+	}
+	return listenTCP(hostPort(h.cfg.BindAddress, h.cfg.haPort()))
 }

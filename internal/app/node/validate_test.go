@@ -61,7 +61,7 @@ func TestAddresses_FollowTheirKeys(t *testing.T) {
 		host, port := rig.Made(configOf(settings).grpcAdvertise())(netip.Addr{}, netip.Addr{})
 		assert.Equal(t, hostPort(host, int(port)), want, settings)
 	}
-	assert.Equal(t, configOf("remotingListenPort=80 remotingAccessAddr=[::1]").remotingAddress(nil), "[::1]:80")
+	assert.Equal(t, configOf("remotingListenPort=80 remotingAccessAddr=[::1]").remotingAddress(nil, 80), "[::1]:80")
 	assert.Equal(t, configOf("brokerIP2=b haListenPort=7").haEndpoint().Beside("a:1"), "b:7")
 	c := configOf("advertise=a:1 namesrvAddr=127.0.0.1:1;localhost:1;localhost:2;remote:3")
 	c.WithoutBroker = true

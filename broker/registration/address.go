@@ -1,0 +1,66 @@
+package registration
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"time"
+
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// An override replaces the parts of the registered address that it sets.
+type override struct{ host, port string }
+
+// Advertise registers the broker under another host or port at once. An empty part keeps its configured value. It waits
+// briefly for the name servers, because whoever has set the address asks them for it next.
+func (s *Service) Advertise(host, port string) {
+	wanted := override{host, port}
+	if *s.override.Swap(&wanted) == wanted {
+		return
+	}
+	links := s.currentLinks()
+	for _, l := range links {
+		l.change.Wake()
+	}
+	ctx, cancel := context.WithTimeout(s.tasks.Context(), advertiseWait)
+	defer cancel()
+	for _, l := range links {
+		for !l.hasAccepted(wanted) && tasks.Pause(ctx, time.Millisecond) {
+		}
+	}
+}
+
+const advertiseWait = time.Second
+
+func (l *link) hasAccepted(o override) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.registered && l.sent == o
+}
+
+// identity returns the broker's identity with the address for this name server's clients.
+func (l *link) identity() remoting.BrokerIdentity {
+	id := l.s.opts.Identity
+	id.BrokerID, id.BrokerAddr = l.role.BrokerID, l.override.apply(l.address())
+	return id
+}
+
+// address returns the broker's address without the override.
+func (l *link) address() string {
+	configured, local := l.s.opts.Identity.BrokerAddr, l.conn.LocalAddr().Addr().Unmap()
+	// A name server on this machine also answers other machines, which cannot use a loopback address.
+	if l.s.opts.FixedAddress || local.IsLoopback() {
+		return configured
+	}
+	return override{host: local.String()}.apply(configured)
+}
+
+func (o override) apply(address string) string {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return address
+	}
+	return net.JoinHostPort(cmp.Or(o.host, host), cmp.Or(o.port, port))
+}
