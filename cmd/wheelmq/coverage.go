@@ -17,7 +17,7 @@ var coverages = map[string]operations.Coverage{
 	"version": noBroker, "manual": noBroker, "context": noBroker,
 
 	"controller": oneServer, "healthcheck": oneServer, "promote": oneServer, "demote": oneServer, "cluster forget": oneServer,
-	"drain": oneServer,
+	"drain": oneServer, "mqadmin": oneServer, // or the cluster that its own flags name
 
 	"send": operations.AnyGroup, "import": operations.AnyGroup,
 

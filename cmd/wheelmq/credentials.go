@@ -66,5 +66,5 @@ func addTokenFlag(cmd *cobra.Command, token *string) {
 
 // adminToken returns the token of a flag, or else that of the environment.
 func adminToken(flag string) string {
-	return cmp.Or(flag, os.Getenv(adminTokenEnv), os.Getenv(tokenEnv))
+	return cmp.Or(flag, os.Getenv(adminTokenEnv), os.Getenv(tokenEnv), testAPIToken())
 }

@@ -10,10 +10,18 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// runsAsScript reports whether a link with the name of one of RocketMQ's scripts started this process.
+// runsAsScript reports whether this process runs under the name of one of RocketMQ's scripts.
 func runsAsScript() bool {
-	_, ok := scriptCommand(os.Args[0])
-	return ok
+	script, _ := cutScript(os.Args)
+	return script != ""
+}
+
+func userHome(cfg *config.Config) string { return cmp.Or(cfg.UserHome, os.Getenv("HOME")) }
+
+// isIgnoredHome reports whether a setting is a user.home that RocketMQ's scripts would not see: they do not read
+// JAVA_OPTS. Earlier releases did, so it still leads to a store that exists.
+func isIgnoredHome(s setting) bool {
+	return s.source == "$JAVA_OPTS" && s.key == "user.home" && runsAsScript() && !holdsStore(filepath.Join(s.value, "store"))
 }
 
 func exists(path string) bool {
@@ -28,7 +36,7 @@ func holdsStore(dir string) bool {
 // adoptHomeStore gives a broker without storePathRootDir the default of RocketMQ, ~/store, if it is started as RocketMQ
 // is. It never leaves a store in this server's own default directory, and it warns of a store that it passes by.
 func adoptHomeStore(cfg *config.Config) (warnings []string, err error) {
-	home := cmp.Or(cfg.UserHome, os.Getenv("HOME"))
+	home := userHome(cfg)
 	if home == "" || cfg.Source("storePathRootDir") != config.SourceDefault {
 		return nil, nil
 	}
@@ -38,7 +46,7 @@ func adoptHomeStore(cfg *config.Config) (warnings []string, err error) {
 	case cfg.UserHome != "":
 		source = "user.home"
 	case runsAsScript() && exists(theirs):
-		source = filepath.Base(os.Args[0])
+		source, _ = cutScript(os.Args)
 	}
 	if source != "" {
 		return nil, apply(cfg, []setting{{source, "storePathRootDir", theirs}})

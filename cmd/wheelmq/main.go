@@ -26,6 +26,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	cmd.SetErr(stderr)
 	verbUsage := readVerbAsName(cmd, args)
 	if ran, err := cmd.ExecuteC(); err != nil {
+		if errors.Is(err, errReported) {
+			return exitCodeOf(err)
+		}
 		err = suggest(ran, err)
 		if exitCodeOf(err) == exitUnreachable && hasFlag(ran, "server") && tlsOf(ran) == (tlsFlags{}) && hungUp.MatchString(err.Error()) {
 			err = fmt.Errorf("%w; if the server needs TLS, pass --tls", err)
@@ -55,7 +58,7 @@ func command() *cobra.Command {
 	)
 	addGroup(root, "Daily work, on any RocketMQ:",
 		topicsCommand(), groupsCommand(), lagCommand(), offsetsCommand(), usersCommand(), aclCommand(),
-		sendCommand(), tailCommand(), exportCommand(), importCommand(), msgCommand(), whyCommand(), doctorCommand(),
+		sendCommand(), tailCommand(), exportCommand(), importCommand(), msgCommand(), whyCommand(), doctorCommand(), mqadminCommand(),
 	)
 	addGroup(root, "Pending and stored messages:",
 		timersCommand(), parkedCommand(), dlqCommand(), resendCommand(), jobsCommand(), lanesCommand(), storeCommand(),

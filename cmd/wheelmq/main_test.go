@@ -49,8 +49,8 @@ func TestMain(m *testing.M) {
 func commandLine(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
 	cmd := exec.Command(os.Args[0], args...)
-	cmd.Env = append(os.Environ(), asCommand+"=1", "GOGC=400")
 	cmd.Dir = t.TempDir()
+	cmd.Env = append(os.Environ(), asCommand+"=1", "GOGC=400", "HOME="+t.TempDir())
 	t.Cleanup(func() {
 		if cmd.Process != nil && cmd.ProcessState == nil {
 			_ = cmd.Process.Kill()
@@ -91,7 +91,7 @@ func startCommand(t *testing.T, cmd *exec.Cmd) *server {
 	for s.lines.Scan() {
 		e := require.JSON[entry](t, s.lines.Text())
 		s.log = append(s.log, e)
-		if strings.Contains(e.Msg, "boot success") {
+		if strings.Contains(e.Msg, "boot success") || strings.HasPrefix(e.Msg, "ready, ") {
 			s.ready = e
 			return s
 		}

@@ -11,11 +11,38 @@ import (
 // scripts maps RocketMQ's start scripts to commands. A link of that name to this binary replaces the script.
 var scripts = map[string]string{"mqbroker": "broker", "mqnamesrv": "namesrv", "mqproxy": "proxy", "mqcontroller": "controller"}
 
-// scriptCommand returns the command of the script that a program is named after.
-func scriptCommand(program string) (command string, ok bool) {
-	name := filepath.Base(program)
-	command, ok = scripts[strings.TrimSuffix(name, filepath.Ext(name))]
-	return command, ok
+// cutScript returns the script that a command line stands for, or "", and the arguments. The script's name is that of
+// the program, or the first argument, because a POSIX shell script cannot choose the name of a program.
+func cutScript(argv []string) (script string, args []string) {
+	name := filepath.Base(argv[0])
+	if name = strings.TrimSuffix(name, filepath.Ext(name)); scripts[name] != "" {
+		return name, argv[1:]
+	}
+	if len(argv) > 1 && scripts[argv[1]] != "" {
+		return argv[1], argv[2:]
+	}
+	return "", argv[1:]
+}
+
+var (
+	// joinedWords matches an argument such as "-c FILE", which RocketMQ's scripts split.
+	joinedWords = regexp.MustCompile(`^\s*-[\w-]+\s`)
+	// ignoredWord matches an unset variable, the & of a command that no shell has read, and RocketMQ's main class, which
+	// our scripts pass for the health checks that look for it with ps.
+	ignoredWord = regexp.MustCompile(`^(|&|org\.apache\.rocketmq\.\w+\.\w+Startup)$`)
+)
+
+// scriptWords returns the arguments of a server's script as RocketMQ's server would get them.
+func scriptWords(args []string) (words []string) {
+	for i, arg := range args {
+		isValue := arg == "" && i > 0 && strings.HasPrefix(args[i-1], "-") && args[i-1] != "--enable-proxy"
+		if joinedWords.MatchString(arg) {
+			words = append(words, scriptWords(strings.Fields(arg))...)
+		} else if isValue || !ignoredWord.MatchString(arg) {
+			words = append(words, arg)
+		}
+	}
+	return words
 }
 
 // scriptFlags maps the flags of the scripts that are spelled differently here.
@@ -30,9 +57,11 @@ var scriptFlags = map[string]string{
 // translateArgs turns the command line of one of RocketMQ's scripts, program name included, into arguments
 // for this program. Other command lines lose only the program name.
 func translateArgs(argv []string) []string {
-	args := slices.Clone(argv[1:])
-	if name, ok := scriptCommand(argv[0]); ok {
-		args = slices.Insert(args, 0, name)
+	script, args := cutScript(slices.Clone(argv))
+	if script != "" {
+		args = slices.Insert(scriptWords(args), 0, scripts[script])
+	} else if filepath.Base(argv[0]) == "mqadmin" {
+		args = slices.Insert(args, 0, "mqadmin")
 	} else if impliesBroker(args) {
 		args = slices.Insert(args, 0, "broker")
 	}

@@ -41,6 +41,7 @@ func TestEachRole_PrintsRocketMQsLineAndFollowsTheExporterType(t *testing.T) {
 			assert.Equal(t, status, http.StatusOK, c.line)
 		}
 		s.stop(t)
+		assert.Equal(t, strings.Contains(fmt.Sprint(s.log), "boot success"), c.want == "", "%s logs boot success", c.line)
 		assert.True(t, regexp.MustCompile("^"+c.want+"$").MatchString(out.String()), "%s prints %q", c.line, &out)
 	}
 }

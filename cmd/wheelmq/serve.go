@@ -122,6 +122,9 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	if err != nil {
 		return err
 	}
+	if c.StartedByScript && !c.WithoutBroker && c.NamesrvAddr != "" {
+		awaitRegistration(ctx, instance)
+	}
 	if err := f.ready(cmd, log, instance, c.Config, c.Test); err != nil {
 		return errors.Join(err, instance.Close(context.Background()))
 	}
@@ -212,12 +215,16 @@ func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Ins
 			line, store = "boot success, list this controller in the brokers' controllerAddr", cmp.Or(cfg.ControllerStorePath, store)
 		}
 	}
+	if cfg.StartedByScript {
+		// Tests count these words, so only RocketMQ's own line may have them.
+		line = strings.Replace(line, "boot success", "ready", 1)
+	}
 	log.WithFields(logrus.Fields{
 		"nameServer": i.NameServerAddr(), "broker": i.BrokerAddr(), "http": i.HTTPAddr(), "grpc": i.GRPCAddr(), "store": store,
 	}).Info(line)
 	notifySystemd(log, "READY=1\nSTATUS="+line)
-	if runsAsScript() {
-		printStartLines(cmd.OutOrStdout(), notice, cfg)
+	if cfg.StartedByScript {
+		printStartLines(cmd.OutOrStdout(), log, notice, cfg)
 	}
 	if f.quiet {
 		fmt.Fprintln(cmd.OutOrStdout(), line)

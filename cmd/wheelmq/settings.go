@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -53,7 +54,7 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 	}
 	none := c.NamesrvListenPort == 0 && c.Source("namesrvListenPort") != freePortsFlag
 	c.WithoutBroker, c.WithoutNameServer = p.withoutBroker, p.withoutNameServer || (none && !p.withoutBroker)
-	c.WithController = p.controller
+	c.WithController, c.StartedByScript = p.controller, runsAsScript()
 	if !c.WithoutBroker {
 		warnings = ignoredVariables(c.Config)
 	}
@@ -63,6 +64,7 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 			return c, nil, err
 		}
 		warnings = append(warnings, stores...)
+		c.Test = scriptTestConfig()
 	}
 	if named := c.BrokerConfigPath(); named != "" && named != f.file && f.proxy.file != "" {
 		warnings = append(warnings, "brokerConfigPath="+named+" has no effect: it needs proxyMode=local, and -c replaces it")
@@ -75,7 +77,7 @@ func (f *flags) load(cmd *cobra.Command, p parts, useEnvironment bool) (*config.
 	cfg := config.Default()
 	var early []setting
 	if useEnvironment {
-		early = environmentSettings()
+		early = slices.DeleteFunc(environmentSettings(), isIgnoredHome)
 	}
 	if f.freePorts {
 		for _, key := range portKeys {
@@ -165,6 +167,9 @@ func ignoredVariables(cfg *config.Config) (warnings []string) {
 		if value := os.Getenv(variables[e.Key]); value != "" && value != e.Value {
 			warnings = append(warnings, fmt.Sprintf("$%s has no effect, as in RocketMQ: pass %s=%q", variables[e.Key], e.Key, value))
 		}
+	}
+	if slices.ContainsFunc(environmentSettings(), isIgnoredHome) {
+		warnings = append(warnings, "-Duser.home in $JAVA_OPTS has no effect, as in RocketMQ: put it into $JAVA_OPT_EXT")
 	}
 	return warnings
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"os"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/sirupsen/logrus"
@@ -15,6 +17,28 @@ import (
 
 // tokenEnv keeps the token off the command line, which every user of the machine can read.
 const tokenEnv = "WHEELMQ_TEST_TOKEN"
+
+// testAPIEnv turns on the virtual clock and the test API of a broker that runs as one of RocketMQ's scripts. Its value
+// is the token, since tests call from outside the container.
+const testAPIEnv = "WHEELMQ_TEST_API"
+
+// testAPIToken returns the token in testAPIEnv, or "" if the variable is unset or switched off.
+func testAPIToken() string {
+	token := strings.TrimSpace(os.Getenv(testAPIEnv))
+	if slices.Contains([]string{"", "0", "false", "no", "off"}, strings.ToLower(strings.Trim(token, `"'`))) {
+		return ""
+	}
+	return token
+}
+
+// scriptTestConfig returns what testAPIEnv asks for, or nil. Unlike the flags, it leaves the rest of the environment
+// in force, which names the name server.
+func scriptTestConfig() *wheelmq.TestConfig {
+	if token := testAPIToken(); token != "" && runsAsScript() {
+		return &wheelmq.TestConfig{API: true, VirtualClock: true, Token: token}
+	}
+	return nil
+}
 
 // startNow is the value of --virtual-clock without one.
 const startNow = "now"

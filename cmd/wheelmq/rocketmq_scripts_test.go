@@ -1,0 +1,138 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestScript_Arguments(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]string{
+		"mqbroker|-c /a.conf":                                          "broker|-c|/a.conf",
+		"mqbroker|-c|/a b.conf":                                        "broker|-c|/a b.conf",
+		"mqbroker||-n ns:9876 -bc a &":                                 "broker|-n|ns:9876|--config|a",
+		"mqbroker|-n||messageDelayLevel=1s 2s":                         "broker|-n||messageDelayLevel=1s 2s",
+		"wheelmq|mqnamesrv|org.apache.rocketmq.namesrv.NamesrvStartup": "namesrv",
+		"/bin/mqadmin|topicList|-c":                                    "mqadmin|topicList|-c",
+	} {
+		t.Run(line, func(t *testing.T) { assert.Equal(t, strings.Join(translateArgs(strings.Split(line, "|")), "|"), want) })
+	}
+}
+
+func TestScript_UserHomeInJavaOpts(t *testing.T) {
+	for name, c := range map[string]struct{ line, file, want string }{
+		"is ignored":                 {"mqbroker", "opt/store/other", "store"},
+		"leads to an existing store": {"mqbroker", "opt/store/commitlog/0", "opt/store"},
+		"applies to other commands":  {"wheelmq broker", "opt/other", "opt/store"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			home := t.TempDir()
+			fixture.Write(t, filepath.Join(home, c.file), "")
+			require.NoError(t, os.Mkdir(home+"/store", 0o755))
+			t.Chdir(home)
+			t.Setenv("HOME", home)
+			t.Setenv("JAVA_OPTS", " -Duser.home="+home+"/opt")
+			defer func(args []string) { os.Args = args }(os.Args)
+			os.Args = strings.Fields(c.line + " -p")
+			_, output := execute(translateArgs(os.Args)...)
+			assert.Contains(t, output, "storePathRootDir="+filepath.Join(home, c.want)+"\n")
+			assert.Equal(t, strings.Contains(output, "$JAVA_OPTS has no effect"), c.want == "store", "the warning")
+		})
+	}
+}
+
+func TestScript_AddressAtRunTime(t *testing.T) {
+	t.Parallel()
+	ns, store := startServer(t, onLoopback("namesrv")...).ready.NameServer, t.TempDir()
+	set := func(s *server, key, value string) string {
+		_, output := execute("mqadmin", "updateBrokerConfig", "-b", s.ready.Broker, "-k", key, "-v", value)
+		return output
+	}
+	t.Run("is advertised", func(t *testing.T) {
+		s, mapped := startServer(t, onLoopback("mqbroker", "-n", ns, "--store", store)...), freePort(t)
+		assert.Contains(t, set(s, "brokerIP1", "localhost"), "success")
+		assert.Contains(t, set(s, "listenPort", mapped), "success")
+		assert.Contains(t, set(s, "traceOn", "false"), "success")
+		assert.Contains(t, set(s, "listenPort", "0"), "CODE: 29")
+		assert.Contains(t, set(s, "brokerIP1", "${HOST}"), "CODE: 29")
+		awaitBroker(t, ns, "localhost:"+mapped)
+		s.stop(t)
+	})
+	t.Run("is not saved, and loopback stays loopback", func(t *testing.T) {
+		s := startServer(t, "mqbroker", "-n", ns, "--store", store, "--free-ports", "--bind=localhost")
+		awaitBroker(t, ns, s.ready.Broker)
+		assert.False(t, strings.Contains(fixture.Text(t, store+"/config/wheelmqConfig.json"), "brokerIP1"))
+		s.stop(t)
+	})
+	t.Run("is rejected without a script", func(t *testing.T) {
+		s := startServer(t, onLoopback("broker", "-n", ns)...)
+		assert.Contains(t, set(s, "brokerIP1", "localhost"), "needs a restart")
+	})
+}
+
+func TestScript_HAPort(t *testing.T) {
+	t.Parallel()
+	ports := func(t *testing.T) (flag, haAddr string) {
+		vip := require.Value(freeport.Take(4))(t)
+		return fmt.Sprint("--listen-port=", vip+2), freeport.Address(vip + 3)
+	}
+	t.Run("gives nothing until a slave joins", func(t *testing.T) {
+		ns := startServer(t, onLoopback("namesrv")...).ready.NameServer
+		flag, ha := ports(t)
+		startServer(t, onLoopback("mqbroker", flag, "-n", ns)...)
+		_, sent := execute("mqadmin", "sendMessage", "-n", ns, "-t", "orders", "-p", "secret")
+		require.Contains(t, sent, "SEND_OK")
+		conn := require.Value(net.Dial("tcp", ha))(t)
+		defer conn.Close()
+		_, _ = conn.Write(make([]byte, 8)) // a slave's first offset; the port may have hung up already
+		got, _ := io.ReadAll(io.LimitReader(conn, 1))
+		assert.Len(t, got, 0)
+
+		slave := startServer(t, onLoopback("mqbroker", "-n", ns, "brokerId=1", "brokerRole=SLAVE")...)
+		await.Until(t, "the slave has copied the log", func() bool {
+			_, status := execute("mqadmin", "brokerStatus", "-b", slave.ready.Broker)
+			_, offset, found := strings.Cut(strings.ReplaceAll(status, " ", ""), "commitLogMaxOffset:")
+			return found && offset[0] != '0'
+		})
+	})
+	t.Run("may be taken", func(t *testing.T) {
+		flag, ha := ports(t)
+		defer require.Value(net.Listen("tcp", ha))(t).Close()
+		assert.Contains(t, fmt.Sprint(startServer(t, onLoopback("mqbroker", flag)...).log), "running without the HA port")
+	})
+	t.Run("stays closed without a script", func(t *testing.T) {
+		flag, ha := ports(t)
+		startServer(t, onLoopback("broker", flag)...)
+		assert.NoError(t, require.Value(net.Listen("tcp", ha))(t).Close())
+	})
+}
+
+func TestScript_ToolsFile(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		text, secret string
+		valid        bool
+	}{
+		"saved on Windows": {"\ufeffaccessKey: a\r\nsecretKey: 012345678 # old\r\n", "012345678", true},
+		"empty":            {"# nobody\n", "", true},
+		"without a secret": {"accessKey: a\n", "", false},
+		"as properties":    {"accessKey=a\nsecretKey=b\n", "", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			user, err := readToolsFile(fixture.File(t, "tools.yml", c.text))
+			assert.Equal(t, err == nil, c.valid, err)
+			assert.Equal(t, user.secretKey, c.secret)
+		})
+	}
+}

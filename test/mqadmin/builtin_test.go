@@ -1,0 +1,132 @@
+package mqadmin
+
+import (
+	"fmt"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/test/peer"
+)
+
+// A comparison runs command lines with the built-in mqadmin and then with the Java tool, on the same server.
+type comparison struct {
+	target *peer.Target
+	java   *peer.Admin
+	home   string
+}
+
+// changing matches what may differ between two runs: message IDs, the current time and a rate.
+var changing = regexp.MustCompile(`\b[0-9A-F]{32,}\b|\[now\], .*|Consume TPS: .*`)
+
+func (c comparison) check(t *testing.T, line string, shape func(string) string) {
+	t.Run(line, func(t *testing.T) {
+		args := strings.Fields(strings.ReplaceAll(line, "BROKER", c.target.BrokerAddr) + " -n " + c.target.NameServerAddr)
+		var got, want string
+		// A read is repeated, because the live consumer may commit, or a tool create its retry topic, between the two runs.
+		for range 5 {
+			if got, want = c.run(t, args, shape); got == want || !(strings.HasPrefix(line, "consumer") || strings.HasPrefix(line, "topic")) {
+				break
+			}
+		}
+		assert.True(t, got == want, "- Java, + built in:\n%s", diff(want, got))
+	})
+}
+
+func (c comparison) builtIn(t *testing.T, args ...string) peer.Outcome {
+	var stdout, stderr strings.Builder
+	cmd := exec.CommandContext(t.Context(), require.Value(peer.Binary())(t), append([]string{"mqadmin"}, args...)...)
+	cmd.Env, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), "ROCKETMQ_HOME="+c.home), &stdout, &stderr
+	err := cmd.Run()
+	require.True(t, cmd.ProcessState != nil, err)
+	return peer.Outcome{Stdout: stdout.String(), Stderr: stderr.String(), Code: cmd.ProcessState.ExitCode()}
+}
+
+// run returns both outputs. Where Java prints a stack trace, the built-in tool must print one line.
+func (c comparison) run(t *testing.T, args []string, shape func(string) string) (got, want string) {
+	ours := c.builtIn(t, args...)
+	stdout, stderr, exit, err := c.java.Run(args...)
+	require.NoError(t, err)
+	assert.Equal(t, ours.Code, exit, "exit code")
+	assert.Equal(t, strings.Count(ours.Stderr, "\n"), min(len(stderr), 1), "lines in %q; Java: %s", ours.Stderr, mask(stderr))
+	return shape(changing.ReplaceAllString(ours.Stdout, "<x>")), shape(changing.ReplaceAllString(stdout, "<x>"))
+}
+
+func exactly(text string) string { return text }
+
+func TestBuiltIn_PrintsWhatJavaPrints(t *testing.T) {
+	target, java := start(t, nil)
+	prepareOffsets(t, target)
+	c := comparison{target, java, t.TempDir()}
+	for line := range strings.Lines(fixture.Text(t, "testdata/built-in.commands")) {
+		c.check(t, strings.TrimSpace(line), exactly)
+		if strings.HasPrefix(line, "sendMessage") && strings.Contains(line, "-k key") { // the index lags behind
+			await.Until(t, "both messages have their key", func() bool {
+				return strings.Count(c.builtIn(t, "queryMsgByKey", "-n", target.NameServerAddr, "-t", "BI_One", "-k", "key").Stdout, "@key@") == 2
+			})
+		}
+	}
+	for _, line := range []string{"getBrokerConfig -b BROKER", "getBrokerConfig -c DefaultCluster"} {
+		c.check(t, line, sorted)
+	}
+	for _, line := range []string{"clusterList", "clusterList -m -c DefaultCluster"} {
+		c.check(t, line, func(text string) string { return strings.SplitAfter(text, "\n")[0] + maskRows(mask(text)) })
+	}
+	for _, line := range []string{"brokerStatus -b BROKER", "brokerStatus -c DefaultCluster"} {
+		c.check(t, line, func(text string) string { return regexp.MustCompile(`: .*`).ReplaceAllString(text, ":") })
+	}
+	for _, line := range []string{"clusterList --bogus", "updateTopic -t BI_One", "deleteTopic -t BI_One", "updateSubGroup -h -g BI"} {
+		c.check(t, line, func(text string) string { return regexp.MustCompile(`^usage: mqadmin \w+`).FindString(text) })
+	}
+	t.Run("changes take effect", c.checkEffects)
+}
+
+// checkEffects makes changes with the built-in tool alone, and reads them with the Java tool.
+func (c comparison) checkEffects(t *testing.T) {
+	for _, step := range []struct{ change, read, want string }{
+		{"updateTopic -c DefaultCluster -t BI_Own -r 3 -w 2 -o true", "updateOrderConf -m get -t BI_Own", `broker-a:2`},
+		{"sendMessage -t BI_Own -p hello -b broker-a -i 1", "topicStatus -t BI_Own", `broker-a +1 +0 +1 .*\nbroker-a +2 `},
+		{"updateSubGroup -c DefaultCluster -g BI_Own -r 7", "getConsumerConfig -g BI_Own", `retryMaxTimes *= *7`},
+		{"resetOffsetByTime -g BI_Own -t BI_Own -s -1", "consumerProgress -g BI_Own -t BI_Own", `broker-a +1 +1 +1 `},
+		{"resetOffsetByTime -g BI_Own -t BI_Own -s 0 -q 1 -b " + c.target.BrokerAddr, "consumerProgress -g BI_Own -t BI_Own", `broker-a +1 +1 +0 `},
+		{"updateBrokerConfig -c DefaultCluster -k traceOn -v false", "getBrokerConfig -c DefaultCluster", `traceOn *= *false`},
+		{"deleteSubGroup -c DefaultCluster -g BI_Own -r true", "consumerProgress -g BI_Own", `Exception`},
+		{"deleteTopic -c DefaultCluster -t BI_Own", "topicStatus -t BI_Own", `CODE: 17`},
+	} {
+		server := " -n " + c.target.NameServerAddr
+		require.Equal(t, c.builtIn(t, strings.Fields(step.change+server)...).Stderr, "", step.change)
+		await.Until(t, step.read+" shows "+step.want, func() bool {
+			stdout, stderr, _, err := c.java.Run(strings.Fields(step.read + server)...)
+			require.NoError(t, err)
+			return regexp.MustCompile(step.want).MatchString(stdout + stderr)
+		})
+	}
+}
+
+func TestBuiltIn_SignsWithToolsFile(t *testing.T) {
+	target, java := start(t, map[string]string{
+		"authenticationEnabled":                "true",
+		"authenticationMetadataProvider":       "org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
+		"initAuthenticationUser":               `{"username":"operator","password":"right-secret"}`,
+		"innerClientAuthenticationCredentials": `{"accessKey":"inner","secretKey":"inner-secret"}`,
+	})
+	c := comparison{target, java, t.TempDir()}
+	for _, secret := range []string{"right-secret", "wrong-secret"} {
+		t.Run(secret, func(t *testing.T) {
+			require.NoError(t, java.SignAs("operator", secret))
+			fixture.Write(t, c.home+"/conf/tools.yml", fmt.Sprintf("accessKey: operator\nsecretKey: %s\n", secret))
+			assert.Equal(t, c.builtIn(t, "brokerStatus", "-b", target.BrokerAddr).Stderr == "", secret == "right-secret")
+			for _, line := range []string{
+				"updateTopic -c DefaultCluster -t BI_Signed -r 1 -w 1", "topicStatus -t BI_Signed", "sendMessage -t BI_Signed -p hello",
+				"updateSubGroup -c DefaultCluster -g BI_Signed", "deleteSubGroup -b BROKER -g BI_Signed",
+			} {
+				c.check(t, line, exactly)
+			}
+		})
+	}
+}
