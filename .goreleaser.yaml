@@ -26,6 +26,12 @@ archives:
       - src: dist/work/share/*
         strip_parent: true
         info: {owner: root, group: root, mode: 0644, mtime: "{{ .Env.COMMIT_DATE }}"}
+      - src: deploy/rocketmq/bin
+        dst: bin
+        info: {owner: root, group: root, mode: 0755, mtime: "{{ .Env.COMMIT_DATE }}"}
+      - src: deploy/rocketmq/conf
+        dst: conf
+        info: {owner: root, group: root, mode: 0644, mtime: "{{ .Env.COMMIT_DATE }}"}
 
 nfpms:
   - formats: [deb, rpm]

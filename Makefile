@@ -89,6 +89,7 @@ deps: # install the tools that the tests need (on Debian, as root)
 
 lint: ## gofmt, go vet, staticcheck, actionlint, shellcheck
 	shellcheck --shell=bash test/readme/testdata/reader.sh
+	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
 	@test -z "$$(gofmt -l . | tee -a /dev/stderr)"
 	export $(LINTER_GC); for module in $(MODULES); do (cd $$module && go vet ./... && $(STATICCHECK) ./...) || exit; done
@@ -172,6 +173,12 @@ test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user
 release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
+image: ## the image that replaces apache/rocketmq, for this machine, in dist/; BINARY=bin/wheelmq saves compiling
+	tools/release/build.sh image
+
+bench-image: deps build ## time and memory from the start scripts to a first message, beside RocketMQ
+	cd test && WHEELMQ_BENCH=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 30m -v ./release -run FirstMessage
+
 test-release: release ## install, upgrade and remove each of them; needs root on Debian
 	cd test && WHEELMQ_DIST=$(CURDIR)/dist go test -count=1 -timeout 60m -v ./release
 
@@ -228,4 +235,4 @@ docs: ## regenerate the pages of docs/reference that come from the code
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint compile reports test units clients ci other-tests meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64 crash chaos abuse pace simulate bench budgets profile bench-more soak-timer fuzz docs clean release test-release
+.PHONY: help run build deps lint compile reports test units clients ci other-tests meanwhile test-all test-short test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64 crash chaos abuse pace simulate bench budgets profile bench-more soak-timer fuzz docs clean release image bench-image test-release

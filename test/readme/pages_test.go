@@ -122,9 +122,10 @@ const clientsPage = "docs/start/clients.md"
 
 // withoutExample gives the reason why a page is not among the examples.
 var withoutExample = map[string]string{
-	clientsPage:              "TestClients runs each section",
-	"docs/README.md":         "the index has no commands",
-	"docs/start/concepts.md": "the page has no commands",
+	clientsPage:                    "TestClients runs each section",
+	"docs/build/rocketmq-image.md": "test/release runs the image",
+	"docs/README.md":               "the index has no commands",
+	"docs/start/concepts.md":       "the page has no commands",
 }
 
 func TestPages(t *testing.T) {

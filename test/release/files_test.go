@@ -10,6 +10,8 @@ func TestFiles(t *testing.T) {
 		for image in *.image.tar; do crane validate --tarball "$image"; done
 		test -z "$(MANWIDTH=120 man --warnings -l work/share/wheelmq.1.gz 2>&1 >/dev/null | tee /dev/stderr)"`,
 		r.dir, r.file("cdx.json"))
+	host(t).script(`cd "$1"; tar -xzf "$2"; bin/mqbroker -c conf/2m-noslave/broker-b.properties -p | grep brokerName=broker-b`,
+		t.TempDir(), r.file("tar.gz"))
 }
 
 // The release workflow pushes the same way.
@@ -22,7 +24,7 @@ func TestImages_PushToARegistry(t *testing.T) {
 		for layout in "$1"/image/*; do
 			pushed=$(crane push "$layout" 127.0.0.1:5000/wheelmq:"${layout##*/}")
 			for binary in "$1"/work/bin/linux-*; do
-				crane export --platform linux/"${binary##*-}" "$pushed" | tar -xO bin/wheelmq | cmp - "$binary"
+				crane export --platform linux/"${binary##*-}" "$pushed" | tar -xO --no-anchored bin/wheelmq | cmp - "$binary"
 			done
 		done`, r.dir)
 }

@@ -30,10 +30,12 @@ type image struct {
 	}
 }
 
-func unpack(t *testing.T, r release) *image {
+func unpack(t *testing.T, r release) *image { return unpackWithin(t, r, 25) }
+
+func unpackWithin(t *testing.T, r release, megabytes int64) *image {
 	archive := r.file("image.tar")
 	info, err := os.Stat(archive)
-	require.True(t, err == nil && info.Size() < 25e6, "want an image under 25 MB: %+v, %v", info, err)
+	require.True(t, err == nil && info.Size() < megabytes*1e6, "want an image under %d MB: %+v, %v", megabytes, info, err)
 	i := &image{dir: t.TempDir()}
 	host(t).script(`cd "$1"; tar -xf "$2"; mkdir rootfs; tar -xpf ./*.tar.gz -C rootfs; mv sha256:* image.json`, i.dir, archive)
 	readJSON(t, i.dir+"/image.json", i)

@@ -1,4 +1,4 @@
-// Package release_test installs and runs what a release contains. Apart from TestImage and those of filters, the
+// Package release_test installs and runs what a release contains. Apart from those of images and filters, the
 // tests need the output of "make release" in $WHEELMQ_DIST, and those that start systemd or Docker need root.
 package release_test
 

@@ -54,5 +54,6 @@ func TestDocker_ComposeAndTestcontainers(t *testing.T) {
 	t.Log(host(t).script(`CGO_ENABLED=0 go test -C "$1/wheelmqcontainer" -vet=off -c -o "$2/container.test"
 		mvn -q -B -f "$1/java/pom.xml" -pl wheelmq-testcontainers test
 		tar -xzf "$3" -C "$2" wheelmq
-		PATH=$2:$PATH testdata/docker.sh "$2" "$4"`, checkout, t.TempDir(), r.file("tar.gz"), r.file("image.tar")))
+		PATH=$2:$PATH testdata/docker.sh "$2" "$4" "$5"`,
+		checkout, t.TempDir(), r.file("tar.gz"), r.file("image.tar"), release{r.dir, r.version + "-rocketmq"}.file("image.tar")))
 }

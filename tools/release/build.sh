@@ -3,6 +3,10 @@
 #
 #   RELEASE  the version; default: the tag of HEAD, or a prerelease of the version in java/pom.xml
 #   TARGETS  a subset of the platforms, such as linux_amd64,darwin_arm64
+#
+# With the argument "image" it builds only this machine's image with RocketMQ's layout.
+#
+#   BINARY   a Linux binary to put into that image, instead of compiling one
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/../.."
@@ -15,7 +19,6 @@ RELEASE=${RELEASE#v}
 # GoReleaser reads no commit from a repository without a remote.
 read -r COMMIT SOURCE_DATE_EPOCH COMMIT_DATE < <(TZ=UTC git log -1 --format='%H %ct %cd' --date=format-local:%FT%TZ)
 export GOGC=400 GOMEMLIMIT=2GiB # compilers are faster with fewer collections
-PATH=$(tools/release/tool.sh goreleaser syft)
 export RELEASE COMMIT SOURCE_DATE_EPOCH COMMIT_DATE
 export TZ=UTC LC_ALL=C CGO_ENABLED=0 GOFLAGS='-trimpath -buildvcs=false -tags=grpcnotrace'
 dist=$PWD/dist
@@ -38,6 +41,24 @@ sbom() {
     sed -E 's/"(serialNumber|timestamp)":"[^"]*",//g; s/("component":\{"bom-ref":")[^"]*/\1wheelmq/'
 }
 
+# images [-rocketmq] BINARY...
+images() {
+  go run -C tools/release/image . -out "$dist" -version "$RELEASE" -time "$SOURCE_DATE_EPOCH" -licenses "$work/share/LICENSES" "$@"
+}
+
+if [ "${1:-}" = image ]; then
+  mkdir -p "$work/share"
+  if [ -z "${BINARY:-}" ]; then
+    BINARY=$work/wheelmq info=github.com/wheelmq/wheelmq/internal/buildinfo
+    GOOS=linux go build -ldflags "-s -w -X $info.version=v$RELEASE -X $info.commit=$COMMIT" -o "$BINARY" ./cmd/wheelmq
+  fi
+  licenses >"$work/share/LICENSES"
+  images -rocketmq "$(realpath "$BINARY")"
+  ls "dist/wheelmq_$RELEASE-rocketmq"_*.image.tar
+  exit
+fi
+
+PATH=$(tools/release/tool.sh goreleaser syft)
 rm -rf "$dist"
 mkdir -p "$work/share" "$work/bin"
 echo "$RELEASE" >"$work/version"
@@ -56,8 +77,10 @@ for dir in "$work"/goreleaser/wheelmq_*; do
 done
 
 linux=("$work"/bin/linux-*)
-[ ${#linux[@]} -eq 0 ] || go run -C tools/release/image . -out "$dist" -version "$RELEASE" -time "$SOURCE_DATE_EPOCH" \
-  -licenses "$work/share/LICENSES" "${linux[@]}"
+if [ ${#linux[@]} -gt 0 ]; then
+  images "${linux[@]}"
+  images -rocketmq "${linux[@]}"
+fi
 tools/release/maven.sh
 
 cd "$dist"

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
-# Runs the compose file and both Testcontainers modules on a Docker engine of its own. The engine lives in new
-# mount, PID and network namespaces and keeps its state in $1. $2 is the image archive.
+# Runs the Compose files and both Testcontainers modules on a Docker engine of its own. The engine lives in new
+# mount, PID and network namespaces and keeps its state in $1. $2 and $3 are the archives of the plain image and of the
+# one with RocketMQ's layout.
 set -euo pipefail
 [ $$ = 1 ] || exec unshare --mount --net --pid --fork --kill-child --mount-proc "$0" "$@"
 state=$1
@@ -23,6 +24,7 @@ for _ in {1..600}; do
   sleep 0.2
 done
 docker load --input "$2"
+docker load --input "$3"
 
 cd ../..
 export COMPOSE_FILE=deploy/compose.yaml
@@ -31,6 +33,16 @@ wheelmq send orders first-order
 docker-compose up --wait --wait-timeout 120 --force-recreate
 wheelmq tail orders | grep first-order
 docker-compose down --volumes
+
+export COMPOSE_FILE=deploy/compose-rocketmq.yaml
+docker-compose up --wait --wait-timeout 120
+docker-compose exec -T broker sh mqadmin updatetopic -t TestTopic -c DefaultCluster | grep success
+docker-compose exec -T broker sh tools.sh org.apache.rocketmq.example.quickstart.Producer | grep -c SEND_OK
+wheelmq tail TopicTest | grep 'Hello RocketMQ 999'
+docker-compose logs proxy | grep 'startup successfully'
+docker-compose stop
+[ "$(docker-compose logs | grep -c msg=stopped)" = 3 ]
+docker-compose down
 
 (cd wheelmqcontainer && "$state/container.test" -test.v)
 mvn -B --offline -f java/pom.xml -pl wheelmq-testcontainers test

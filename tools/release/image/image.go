@@ -1,19 +1,13 @@
 package main
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
 	"debug/buildinfo"
 	"fmt"
-	"io"
-	"os"
 	"time"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
 	"github.com/google/go-containerregistry/pkg/v1/mutate"
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 )
 
 // user is the conventional "nonroot" ID. It is numeric so that Kubernetes can verify runAsNonRoot.
@@ -35,73 +29,61 @@ func platformOf(binary string) (*v1.Platform, error) {
 	return &v1.Platform{OS: "linux", Architecture: settings["GOARCH"]}, nil
 }
 
-func (r release) layer(binary string) (v1.Layer, error) {
-	var archive bytes.Buffer
-	w := tar.NewWriter(&archive)
-	for _, entry := range []struct {
-		header tar.Header
-		source string
-	}{
-		{tar.Header{Name: "LICENSES", Mode: 0o644}, r.licenses},
-		{tar.Header{Name: "bin/", Mode: 0o755}, ""},
-		{tar.Header{Name: "bin/wheelmq", Mode: 0o755}, binary},
+// A variant is the image of one tag for one platform.
+type variant struct {
+	tag    string
+	layer  v1.Layer
+	config v1.Config
+}
+
+// plainVariants returns the images that hold only the binary. They share their layer.
+func (r release) plainVariants(binary string) ([]variant, error) {
+	layer, err := files{
+		"LICENSES":    {mode: 0o644, source: r.licenses},
+		"bin/":        {mode: 0o755},
+		"bin/wheelmq": {mode: 0o755, source: binary},
 		// Group 0 may write, because OpenShift runs images as an arbitrary user of that group.
-		{tar.Header{Name: "data/", Mode: 0o775, Uid: user}, ""},
-	} {
-		entry.header.ModTime = r.created
-		if err := addEntry(w, entry.header, entry.source); err != nil {
-			return nil, err
-		}
-	}
-	if err := w.Close(); err != nil {
-		return nil, err
-	}
-	open := func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(archive.Bytes())), nil }
-	return tarball.LayerFromOpener(open, tarball.WithCompressionLevel(gzip.DefaultCompression), tarball.WithCompressedCaching)
+		"data/": {mode: 0o775, uid: user},
+	}.layer(r.created)
+	return []variant{
+		{r.version, layer, r.plainConfig("serve")},
+		{r.version + "-test", layer, r.plainConfig("serve", "--memory", "--virtual-clock", "--test-api")},
+	}, err
 }
 
-// addEntry writes the file source, or a directory if source is empty.
-func addEntry(w *tar.Writer, header tar.Header, source string) (err error) {
-	var content []byte
-	if source != "" {
-		if content, err = os.ReadFile(source); err != nil {
-			return err
-		}
+func (r release) plainConfig(command ...string) v1.Config {
+	return v1.Config{
+		Entrypoint: []string{"/bin/wheelmq"},
+		Cmd:        command,
+		Env:        []string{"PATH=/bin"},
+		User:       fmt.Sprintf("%d:%d", user, user),
+		// The default store is relative, so it stays on the volume when a user replaces the command.
+		WorkingDir:   "/data",
+		Volumes:      map[string]struct{}{"/data": {}},
+		ExposedPorts: map[string]struct{}{"9876/tcp": {}},
+		Healthcheck: &v1.HealthConfig{
+			Test:     []string{"CMD", "/bin/wheelmq", "healthcheck"},
+			Interval: 5 * time.Second, Timeout: 10 * time.Second, StartPeriod: 5 * time.Minute, Retries: 3,
+		},
+		Labels: r.labels("Apache-2.0"),
 	}
-	header.Size = int64(len(content))
-	if err := w.WriteHeader(&header); err != nil {
-		return err
-	}
-	_, err = w.Write(content)
-	return err
 }
 
-func (r release) image(layer v1.Layer, platform *v1.Platform, command []string) (v1.Image, error) {
+func (r release) labels(licenses string) map[string]string {
+	return map[string]string{
+		"org.opencontainers.image.source":   "https://github.com/wheelmq/wheelmq",
+		"org.opencontainers.image.version":  r.version,
+		"org.opencontainers.image.licenses": licenses,
+	}
+}
+
+func (r release) image(v variant, platform *v1.Platform) (v1.Image, error) {
 	created := v1.Time{Time: r.created}
 	base, err := mutate.ConfigFile(empty.Image, &v1.ConfigFile{
-		OS: platform.OS, Architecture: platform.Architecture, Created: created, RootFS: v1.RootFS{Type: "layers"},
-		Config: v1.Config{
-			Entrypoint: []string{"/bin/wheelmq"},
-			Cmd:        command,
-			Env:        []string{"PATH=/bin"},
-			User:       fmt.Sprintf("%d:%d", user, user),
-			// The default store is relative, so it stays on the volume when a user replaces the command.
-			WorkingDir:   "/data",
-			Volumes:      map[string]struct{}{"/data": {}},
-			ExposedPorts: map[string]struct{}{"9876/tcp": {}},
-			Healthcheck: &v1.HealthConfig{
-				Test:     []string{"CMD", "/bin/wheelmq", "healthcheck"},
-				Interval: 5 * time.Second, Timeout: 10 * time.Second, StartPeriod: 5 * time.Minute, Retries: 3,
-			},
-			Labels: map[string]string{
-				"org.opencontainers.image.source":   "https://github.com/wheelmq/wheelmq",
-				"org.opencontainers.image.version":  r.version,
-				"org.opencontainers.image.licenses": "Apache-2.0",
-			},
-		},
+		OS: platform.OS, Architecture: platform.Architecture, Created: created, RootFS: v1.RootFS{Type: "layers"}, Config: v.config,
 	})
 	if err != nil {
 		return nil, err
 	}
-	return mutate.Append(base, mutate.Addendum{Layer: layer, History: v1.History{Created: created}})
+	return mutate.Append(base, mutate.Addendum{Layer: v.layer, History: v1.History{Created: created}})
 }

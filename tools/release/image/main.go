@@ -22,18 +22,10 @@ import (
 
 const repository = "ghcr.io/wheelmq/wheelmq"
 
-// variants are the tags of a release. They share their layer.
-var variants = []struct {
-	suffix  string
-	command []string
-}{
-	{"", []string{"serve"}},
-	{"-test", []string{"serve", "--memory", "--virtual-clock", "--test-api"}},
-}
-
 type release struct {
 	out, version, licenses string
 	created                time.Time
+	rocketmq               bool
 }
 
 func main() {
@@ -42,6 +34,7 @@ func main() {
 	flag.StringVar(&r.out, "out", ".", "output directory")
 	flag.StringVar(&r.version, "version", "dev", "version, which is also the tag")
 	flag.StringVar(&r.licenses, "licenses", "../../../LICENSE", "licence file to include")
+	flag.BoolVar(&r.rocketmq, "rocketmq", false, "build the image with RocketMQ's layout instead of the plain ones")
 	seconds := flag.Int64("time", 0, "creation time in seconds since 1970")
 	flag.Parse()
 	if flag.NArg() == 0 {
@@ -60,13 +53,13 @@ func (r release) write(binaries []string) error {
 		if err != nil {
 			return err
 		}
-		layer, err := r.layer(binary)
+		variants, err := r.variants(binary, platform)
 		if err != nil {
 			return err
 		}
 		for _, variant := range variants {
-			tag := r.version + variant.suffix
-			image, err := r.image(layer, platform, variant.command)
+			tag := variant.tag
+			image, err := r.image(variant, platform)
 			if err != nil {
 				return err
 			}
@@ -87,11 +80,22 @@ func (r release) write(binaries []string) error {
 	return nil
 }
 
+func (r release) variants(binary string, platform *v1.Platform) ([]variant, error) {
+	if !r.rocketmq {
+		return r.plainVariants(binary)
+	}
+	v, err := r.rocketmqVariant(binary, platform)
+	return []variant{v}, err
+}
+
 func (r release) writeArchive(tag string, platform *v1.Platform, image v1.Image) error {
 	reference, err := name.NewTag(repository + ":" + tag)
 	if err != nil {
 		return err
 	}
-	file := fmt.Sprintf("wheelmq_%s_linux_%s.image.tar", tag, platform.Architecture)
-	return tarball.WriteToFile(filepath.Join(r.out, file), reference, image)
+	return tarball.WriteToFile(r.path(tag, platform, "image.tar"), reference, image)
+}
+
+func (r release) path(tag string, platform *v1.Platform, extension string) string {
+	return filepath.Join(r.out, fmt.Sprintf("wheelmq_%s_linux_%s.%s", tag, platform.Architecture, extension))
 }

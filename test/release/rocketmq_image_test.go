@@ -1,0 +1,63 @@
+package release_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+// enterImage runs a command in a copy of an image. Its network has only a loopback device, which also has the address
+// of a machine. The arguments are the image's root, the copy, the user ID, the working directory and those of env.
+const enterImage = `ip link set lo up; ip address add 192.0.2.2/32 dev lo
+	cp -al "$1" "$2"; rm -r "$2/home"; cp -a "$1/home" testdata/setups "$2"; cd "$2"
+	chmod -R a+rX setups; chmod 755 .
+	mkdir proc dev; mount -t proc proc proc; touch dev/null; mount --bind /dev/null dev/null
+	printf '127.0.0.1 localhost\n192.0.2.2 mq_ns\n' >etc/hosts; chmod 644 etc/hosts
+	exec unshare --root . --setuid "$3" --setgid "$3" --wd "$4" /usr/bin/env -i "${@:5}"`
+
+// TestRocketMQImage runs each pattern in which projects use apache/rocketmq. They are the scripts in testdata/setups.
+func TestRocketMQImage(t *testing.T) {
+	binary := os.Getenv("WHEELMQ_BIN")
+	if runtime.GOOS != "linux" || binary == "" || os.Getuid() != 0 {
+		t.Skip("needs root on Linux and the binary of make build in $WHEELMQ_BIN")
+	}
+	r := release{t.TempDir(), "dev-rocketmq"}
+	host(t).script(`DEBIAN_REPIN=1 CGO_ENABLED=0 go run -C "$1/tools/release/image" . -rocketmq -out "$2" "$3"`, checkout, r.dir, binary)
+	i := unpackWithin(t, r, 40)
+	require.Equal(t, i.Config.User, "3000:3000")
+
+	t.Run("licences and SBOM", func(t *testing.T) {
+		sbom := fixture.Text(t, r.file("cdx.json"))
+		assert.Contains(t, sbom, "pkg:golang/github.com/panjf2000/gnet")
+		for line := range strings.Lines(fixture.Text(t, checkout+"/tools/release/debian/packages.lock")) {
+			name := strings.Fields(line)[1]
+			assert.Contains(t, sbom, "pkg:deb/debian/"+name+"@")
+			assert.NotEqual(t, fixture.Text(t, i.dir+"/rootfs/usr/share/doc/"+name+"/copyright"), "", name)
+		}
+	})
+	for _, path := range require.Value(filepath.Glob("testdata/setups/*.sh"))(t) {
+		name := filepath.Base(path)
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			user, home := "3000", "/home/rocketmq"
+			if strings.HasPrefix(name, "root-") {
+				user, home = "0", "/root"
+			}
+			container := shell{t, []string{"unshare", "--net", "--mount", "--pid", "--fork", "--kill-child"}}
+			container.script(enterImage, slices.Concat(
+				[]string{i.dir + "/rootfs", t.TempDir() + "/root", user, i.Config.WorkingDir}, i.Config.Env,
+				[]string{"HOME=" + home, "WHEELMQ_TEST_DISK=/tmp", fmt.Sprint("PATIENCE=", int(await.Patience.Seconds()))}, i.Config.Entrypoint,
+				[]string{"timeout", fmt.Sprint(2 * await.Patience.Seconds()), "bash", "-c", ". /setups/common.bash; . /setups/" + name},
+			)...)
+		})
+	}
+}
