@@ -290,7 +290,8 @@ func (l *link) beat() {
 func (l *link) setResult(err error) {
 	l.mu.Lock()
 	before := l.err
-	l.err, l.registered, l.sent = err, err == nil, l.override
+	l.err, l.registered = err, err == nil
+	l.sent = l.override
 	l.mu.Unlock()
 	if err == nil {
 		l.s.reached.Store(true)

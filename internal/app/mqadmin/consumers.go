@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -155,8 +156,10 @@ func (s *session) printGroups() error {
 	s.printf(groupRow, "#Group", "#Count", "#Version", "#Type", "#Model", "#TPS", "#Diff Total")
 	topics, err := s.topicNames()
 	for _, topic := range topics {
-		if group, ok := strings.CutPrefix(topic, message.PrefixRetry); ok {
-			group, _, _ = strings.Cut(group, "+") // pop's retry topics also name the topic
+		if group, ok := topicname.CutRetry(topic); ok {
+			if owner, _, ofPop := topicname.SplitRetry(topic); ofPop {
+				group = owner
+			}
 			err = cmp.Or(err, s.printGroup(group))
 		}
 	}

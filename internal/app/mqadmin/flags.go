@@ -78,7 +78,8 @@ func (c *command) parse(args []string) (v values, stray []string, err error) {
 			return nil, nil, usagef("Unrecognized option: %s; %s", word, advice(c.alternative))
 		}
 		if f.kind != noValue && !hasValue {
-			if i++; i == len(args) || c.isFlag(args[i]) {
+			i++
+			if i == len(args) || c.isFlag(args[i]) {
 				return nil, nil, usagef("Missing argument for option: %s", f.name)
 			}
 			value = unquote(args[i])

@@ -84,7 +84,8 @@ func (s *session) resetQueue(addr string, r *remoting.InvokeBrokerToResetOffsetR
 			return err
 		}
 	}
-	if r.Offset = target.Offset; r.Offset < 0 {
+	r.Offset = target.Offset
+	if r.Offset < 0 {
 		return fmt.Errorf("the offset %d is negative", r.Offset)
 	}
 	s.printf("reset consumer offset to %d\n", r.Offset)

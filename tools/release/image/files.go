@@ -82,7 +82,8 @@ func (all files) layer(modified time.Time) (v1.Layer, error) {
 func (f file) write(w *tar.Writer, name string, modified time.Time) (err error) {
 	header, content := tar.Header{Name: name, Mode: f.mode, Uid: f.uid, Gid: f.gid, ModTime: modified}, []byte(f.text)
 	if f.link != "" {
-		header.Typeflag, header.Linkname, header.Mode = tar.TypeSymlink, f.link, 0o777
+		header.Typeflag, header.Linkname = tar.TypeSymlink, f.link
+		header.Mode = 0o777
 	} else if f.source != "" {
 		if content, err = os.ReadFile(f.source); err != nil {
 			return err

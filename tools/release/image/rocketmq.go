@@ -79,7 +79,9 @@ func addSystem(all files, debian string) error {
 	}
 	// RocketMQ's older images have Bash as sh, and health checks use its /dev/tcp.
 	all["usr/bin/sh"], all["usr/bin/nc"] = file{link: "bash"}, file{link: "nc.openbsd"}
-	all["tmp/"], all["usr/local/bin/"], all["root/"] = file{mode: 0o1777}, file{mode: 0o755}, file{mode: 0o700}
+	all["tmp/"] = file{mode: 0o1777}
+	all["usr/local/bin/"] = file{mode: 0o755}
+	all["root/"] = file{mode: 0o700}
 	for name, text := range map[string]string{
 		"etc/passwd":        "root:x:0:0::/root:/bin/bash\nrocketmq:x:3000:3000::/home/rocketmq:/bin/bash\n",
 		"etc/group":         "root:x:0:\nrocketmq:x:3000:\n",
