@@ -329,6 +329,7 @@ func TestJSON_IsAnOptionOfEveryCommand(t *testing.T) {
 	t.Parallel()
 	// These run until they are told to end, or print nothing but a shell's language.
 	without := map[string]bool{"serve": true, "broker": true, "namesrv": true, "proxy": true, "completion": true, "help": true}
+	without["mqadmin"] = true // its flags and output are RocketMQ's
 	var check func(cmd *cobra.Command)
 	check = func(cmd *cobra.Command) {
 		if without[cmd.Name()] || cmd.Hidden {
