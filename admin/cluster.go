@@ -115,7 +115,7 @@ func (c *Client) Route(ctx context.Context, topic string) (*Route, error) {
 		return c.fixedRoute(ctx, topic)
 	}
 	var data remoting.TopicRouteData
-	err := c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic}, &data)
+	err := c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic, Inspect: true}, &data)
 	if hasCode(err, remoting.TopicNotExist) {
 		// No topic has a route while its brokers start.
 		if _, err := c.anyBroker(ctx); err != nil {

@@ -131,7 +131,7 @@ func (c *Client) topicsOfCluster(ctx context.Context, cluster string) (map[strin
 // GroupsOf returns the groups in a topic's route, with or without a master. A topic without a route has none.
 func (c *Client) GroupsOf(ctx context.Context, topicName string) (names []string, err error) {
 	var route remoting.TopicRouteData
-	err = c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topicName}, &route)
+	err = c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topicName, Inspect: true}, &route)
 	for _, q := range route.QueueDatas {
 		names = append(names, q.BrokerName)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,6 +24,8 @@ type Flight struct {
 	// after an ordered pop.
 	Acked      bool  `json:"-"`
 	Deliveries int32 `json:"-"`
+	// Skipped is set if the group may have missed the message because of inconsistent subscriptions.
+	Skipped *finding.Skipped `json:"-"`
 }
 
 // Flight reports whether a message is in flight for a group (QUERY_CONSUME_QUEUE, 321). known is false for RocketMQ,
@@ -41,7 +44,7 @@ func (c *Client) Flight(ctx context.Context, b Broker, group string, m *Message)
 	}
 	unit := got.QueueData[0]
 	f.Replaced = unit.LogOffset != m.CommitLogOffset
-	f.Expiry = unit.Expiry
+	f.Expiry, f.Skipped = unit.Expiry, unit.Skipped
 	f.Acked, f.Deliveries = unit.Acked, unit.Deliveries
 	if unit.Pop == nil {
 		return f, false, got.Known, nil
@@ -69,9 +72,10 @@ type queueUnits struct {
 			PopMs int64 `json:"popTime"`
 			DueMs int64 `json:"invisibleUntil"`
 		} `json:"popInFlight"`
-		Expiry     remoting.Expiry `json:"expiry"`
-		Acked      bool            `json:"popAcked"`
-		Deliveries int32           `json:"popDeliveries"`
+		Expiry     remoting.Expiry  `json:"expiry"`
+		Skipped    *finding.Skipped `json:"skipped"`
+		Acked      bool             `json:"popAcked"`
+		Deliveries int32            `json:"popDeliveries"`
 	} `json:"queueData"`
 	Max   int64 `json:"maxQueueIndex"`
 	Known bool  `json:"popInFlightKnown"`

@@ -196,10 +196,7 @@ func (c *Client) addMembers(ctx context.Context, b Broker, g *Group) error {
 	if err != nil {
 		return unless(err, remoting.ConsumerNotOnline)
 	}
-	for _, m := range got.ConnectionSet {
-		g.Members = append(g.Members, Member{ClientID: m.ClientID, Addr: m.ClientAddr, Language: m.Language})
-	}
-	g.Members = distinct(g.Members, func(m Member) string { return m.ClientID })
+	g.Members = mergeMembers(g.Members, got.ConnectionSet)
 	g.ConsumeType, g.MessageModel = got.ConsumeType, got.MessageModel
 	for _, topic := range slices.Sorted(maps.Keys(got.SubscriptionTable)) {
 		s := got.SubscriptionTable[topic]
@@ -207,6 +204,26 @@ func (c *Client) addMembers(ctx context.Context, b Broker, g *Group) error {
 	}
 	g.Subscriptions = distinct(g.Subscriptions, func(s Subscription) string { return s.Topic })
 	return nil
+}
+
+// mergeMembers adds the connections of one broker. A process connects to every broker, so its client ID is listed once,
+// unless a broker has found several processes behind that ID.
+func mergeMembers(members []Member, conns []remoting.Connection) []Member {
+	listed, duplicate := make(map[string]bool), make(map[string]bool)
+	for _, c := range conns {
+		duplicate[c.ClientID] = duplicate[c.ClientID] || c.Duplicate
+	}
+	members = slices.DeleteFunc(members, func(m Member) bool { return duplicate[m.ClientID] })
+	for _, m := range members {
+		listed[m.ClientID] = true
+	}
+	for _, c := range conns {
+		if c.Duplicate || (!listed[c.ClientID] && !duplicate[c.ClientID]) {
+			members = append(members, Member{ClientID: c.ClientID, Addr: c.ClientAddr, Language: c.Language})
+			listed[c.ClientID] = true
+		}
+	}
+	return members
 }
 
 // distinct keeps the first item of each name.

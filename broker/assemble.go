@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/forward"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
 	"github.com/wheelmq/wheelmq/broker/lock"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -129,7 +130,7 @@ func (b *Broker) assembleOffsets() (err error) {
 		WireClock: o.WireClock, Clock: o.Clock, Log: o.Log, Config: b.tables(), FlushMs: c.FlushConsumerOffsetInterval,
 		End: b.queueEnd, Before: b.savePops, Online: b.subscribed, Own: transaction.Group, Rewound: o.Rewound, Restored: restored,
 		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
-		Light: b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
+		Queues: b.readQueues, Light: b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
 	})
 	b.add(service{
 		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.SaveAll, topics: b.offsets, progress: b.offsets,
@@ -153,8 +154,13 @@ func (b *Broker) assembleClients() (err error) {
 		Config: b.tables(), Journal: b.changes.Service, Log: o.Log,
 		Default: c.DefaultMessageRequestMode, DefaultShare: int32(c.DefaultPopShareQueueNum),
 	})
+	b.skipped = &skipped.Tracker{
+		Offsets: b.offsets, Clients: b.clients, Store: b.store, BrokerName: c.BrokerName,
+		WireClock: o.WireClock, Log: o.Log,
+	}
 	b.locks = lock.NewTable(o.WireClock)
-	b.add(service{name: "locks", groups: b.locks})
+	b.locks.Follow(b.clients, o.Differences)
+	b.add(service{name: "locks", start: b.locks.Start, close: b.locks.Close, groups: b.locks})
 	b.add(service{
 		name: "clients", start: b.clients.Start, close: b.clients.Close, groups: b.clients,
 		follow: func(_, c *config.Config) {

@@ -34,6 +34,8 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/start"
 	"github.com/wheelmq/wheelmq/broker/internal/state/inventory"
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/reserve"
 	"github.com/wheelmq/wheelmq/broker/internal/upkeep/scrub"
@@ -156,6 +158,9 @@ type Broker struct {
 	clients      *client.Registry
 	offsets      *offset.Table
 	locks        *lock.Table
+	survey       *start.Survey
+	skipped      *skipped.Tracker
+	sendBacks    processor.RejectedSendBacks
 	verdicts     filter.Verdicts
 	modes        *assignment.Modes
 	static       *statictopic.Service
@@ -346,6 +351,16 @@ func (b *Broker) RetryShare(name string) (queues remoting.QueueData, ok bool) {
 		BrokerName: b.live.Get().BrokerName, Perm: topic.PermRead | topic.PermWrite,
 		ReadQueueNums: config.RetryQueueNums, WriteQueueNums: config.RetryQueueNums,
 	}, true
+}
+
+// CreateOnLookup creates a topic under autoCreateTopicOnLookup, with the queues that a producer's first send would give it.
+func (b *Broker) CreateOnLookup(name string) error {
+	const clientDefaultQueues = 4
+	if b.Standby() {
+		return nil
+	}
+	b.opts.Differences.Use(difference.TopicOnLookup)
+	return b.topics.CreateOnLookup(name, min(clientDefaultQueues, int32(b.Config().DefaultTopicQueueNums)))
 }
 
 // EnsureRetryTopic creates a group and its retry topic.

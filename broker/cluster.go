@@ -152,7 +152,7 @@ func (b *Broker) withCluster(routes []remoting.Route) []remoting.Route {
 	placed = append(placed, ends.Routes()...)
 	c.placed = remoting.NewRouter(b.opts.Member.Guard(placed), remoting.RouterOptions{Log: b.opts.Log})
 	return slices.Concat(c.placement.Wrap(routes), c.placement.Routes(), c.homes.Routes(), c.transfer.Routes(), c.drain.Routes(),
-		b.dedup.Routes(), b.rates.Routes())
+		b.dedup.Routes(), b.rates.Routes(), b.survey.Routes())
 }
 
 func (b *Broker) beginPlaced(request *remoting.Command, from netip.AddrPort) placement.Answer {

@@ -5,7 +5,8 @@ import "github.com/wheelmq/wheelmq/broker/topic"
 // assembleDeletions keeps the memory of deleted topics in step with the log.
 func (b *Broker) assembleDeletions() error {
 	b.topics.OnChange(func(_ []*topic.Config, deleted []string) {
-		if len(deleted) > 0 && !b.Standby() {
+		// autoCreateTopicOnLookup must know every deleted topic.
+		if len(deleted) > 0 && !b.Standby() && !b.opts.Config.AutoCreateTopicOnLookup {
 			b.forgetDeletions()
 		}
 	})

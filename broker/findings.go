@@ -24,7 +24,8 @@ func (b *Broker) Findings() (list []finding.Finding) {
 	if b.Standby() { // clients and operators deal with the master
 		return list
 	}
-	return slices.Concat(list, b.groupFindings(), b.refusalFindings(), b.transactionFindings(), b.closedFindings(), b.workFindings())
+	return slices.Concat(list, b.groupFindings(), b.refusalFindings(), b.sendBacks.Findings(), b.transactionFindings(),
+		b.closedFindings(), b.workFindings())
 }
 
 func (b *Broker) serverFindings() []finding.Finding {

@@ -3,8 +3,11 @@ package broker
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
@@ -29,9 +32,13 @@ func (b *Broker) groupFindings() (list []finding.Finding) {
 		if lane.Of(config.Attributes).Base == "" { // the lag of a lane includes the messages of others
 			found = append(found, b.lagFindings(group)...)
 		}
+		if online != nil && !online.Broadcast() {
+			found = append(found, b.duplicateFindings(group)...)
+		}
 		for _, f := range found {
 			list = append(list, f.About(group, ""))
 		}
+		list = append(list, b.skipped.Findings(group)...)
 	}
 	for _, dead := range b.jobs.DeadLetterGroups() {
 		if dead.Messages > 0 {
@@ -41,6 +48,23 @@ func (b *Broker) groupFindings() (list []finding.Finding) {
 		}
 	}
 	return list
+}
+
+// maxDuplicatesShown limits the processes that a finding lists.
+const maxDuplicatesShown = 10
+
+func (b *Broker) duplicateFindings(group string) []finding.Finding {
+	members := b.clients.Duplicates(group)
+	if len(members) == 0 {
+		return nil
+	}
+	processes := collect.Map(members[:min(len(members), maxDuplicatesShown)], func(m client.Member) string {
+		return fmt.Sprintf("%s (%s)", plaintext.ShellWord(m.ClientID), m.Conn.RemoteAddr())
+	})
+	return []finding.Finding{finding.DuplicateClientID.Found(
+		fmt.Sprintf("processes of consumer group %s have the same client ID, so they take the same queues and may consume messages twice", group),
+		"give each process its own instanceName, or leave it unset",
+	).Quoting(strings.Join(processes, ", "))}
 }
 
 func (b *Broker) deadLetterCure(group string) string {

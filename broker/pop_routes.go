@@ -32,7 +32,7 @@ func (b *Broker) popRoutes() []remoting.Route {
 		Verdicts: &b.verdicts, Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		BrokerIP: o.StoreHost.Addr().String(), TimersOff: !c.TimerWheelEnable, SyncFlush: sync,
 		InFlight: b.inFlight, Cold: b.cold, Lite: b.lite, Pace: b.pace, Lanes: b.lanes, Deciders: b.deciders,
-		Popping: b.retries.Popping, Rights: o.Rights, PopSettings: popSettings(c),
+		Popping: b.retries.Popping, Skipped: b.skipped, Rights: o.Rights, PopSettings: popSettings(c),
 	})
 	return slices.Concat(
 		b.popping.Routes(),

@@ -21,7 +21,7 @@ func (b *Broker) routes() []remoting.Route {
 func (b *Broker) sendRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	mayWrite := b.flag(func(c *config.Config) bool { return c.BrokerPermission&2 != 0 })
-	b.refusedSends.Clock = o.Clock
+	b.refusedSends.Clock, b.sendBacks.Clock = o.Clock, o.WireClock
 	b.send = processor.NewSend(processor.SendOptions{
 		Topics: b.topics, Groups: b.groups, Locks: b.locks, Appender: b.appender, Stats: b.stats, Clock: o.Clock, WireClock: o.WireClock,
 		Differences: o.Differences, StoreHost: o.StoreHost, Region: c.RegionID, Cluster: c.BrokerClusterName, Broker: c.BrokerName,
@@ -43,7 +43,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.SendBack{
 			Topics: b.topics, Groups: b.groups, Appender: b.appender, Store: b.store, Stats: b.stats, StoreHost: o.StoreHost,
-			InFlight: b.inFlight, Cold: b.cold, Writable: mayWrite, Expiry: b.expiry, Differences: o.Differences, Log: o.Log,
+			InFlight: b.inFlight, Cold: b.cold, Writable: mayWrite, Expiry: b.expiry, Rejected: &b.sendBacks, Differences: o.Differences, Log: o.Log,
 		}).Routes(),
 		endTransaction.Routes(),
 		(&processor.Recall{
@@ -68,7 +68,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Readable: b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Deciders: b.deciders, Cold: b.cold,
-		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights,
+		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights, Skipped: b.skipped,
 	})
 	b.resets = &processor.OffsetReset{
 		BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,
@@ -121,7 +121,7 @@ func (b *Broker) queryRoutes() []remoting.Route {
 	o, c := b.opts, b.opts.Config
 	return slices.Concat(
 		(&processor.QueueUnits{
-			Clients: b.clients, Store: b.store, Pops: b.pops, Lite: b.lite, Expiry: b.expiry, Differences: o.Differences,
+			Clients: b.clients, Store: b.store, Pops: b.pops, Lite: b.lite, Expiry: b.expiry, Skipped: b.skipped, Differences: o.Differences,
 		}).Routes(),
 		(&processor.Query{
 			Hidden: b.reserve.Hidden, Index: b.store, DefaultMaxNum: func() int { return int(b.live.Get().DefaultQueryMaxNum) }, Differences: o.Differences,

@@ -57,7 +57,7 @@ func (b *Broker) assembleServices() error {
 		b.assembleAppender, b.assembleDedup, b.assemblePark, b.assembleLevels, b.assembleTimers, b.assembleTransactions, b.assemblePop,
 		b.assembleLite, b.assembleRetries, b.assembleLanes, b.assembleStatic, b.assembleJobs, b.assembleSeeding, b.assembleCluster,
 		b.assembleExpiry, // after the lanes, or a group would count the expired messages of another lane
-		b.assemblePace, b.assembleQuota,
+		b.assemblePace, b.assembleQuota, b.assembleStartOffsets,
 		b.assembleSpace, b.assembleReserve, b.assembleHistory,
 		// A new service goes above, because the scan and the constructors below use the earlier rows.
 		b.assembleChanges, b.scanLog, b.assembleWatchdog, b.watchStore, b.assembleScrub, b.assembleSync, b.assembleFaults, b.assembleInFlight,
@@ -74,7 +74,7 @@ func (b *Broker) assembleServices() error {
 // is appended, due messages need the topics that sync adopts, and jobs and cluster need all other services.
 var promotionOrder = []string{
 	"reads", "lightOffsets", "changes", "deletions", "sync", "offsets", "dedup", "expiry", "park", "schedule", "pop", "lite", "transactions",
-	"seed", "reserve", "timers", "jobs", "lanes", "cluster", "pace", "backup",
+	"seed", "reserve", "timers", "jobs", "lanes", "cluster", "pace", "startOffsets", "backup",
 }
 
 // add appends a row to the table.

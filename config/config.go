@@ -28,6 +28,7 @@ type Config struct {
 	Profile            string `key:"profile" group:"true" default:"" oneof:"5.5.0," doc:"5.5.0 disables the optional differences from RocketMQ"`
 
 	AutoCreateTopicEnable       bool   `key:"autoCreateTopicEnable" live:"true" group:"true" default:"true" doc:"a send to an unknown topic creates it"`
+	AutoCreateTopicOnLookup     bool   `key:"autoCreateTopicOnLookup" default:"false" doc:"for tests: a client's route lookup creates an unknown topic, so a consumer can start before the first send; not with authentication or ACLs"`
 	AutoCreateSubscriptionGroup bool   `key:"autoCreateSubscriptionGroup" live:"true" group:"true" default:"true" doc:"an unknown consumer group is created"`
 	DefaultTopicQueueNums       int64  `key:"defaultTopicQueueNums" live:"true" group:"true" default:"8" min:"1" max:"65535" doc:"maximum number of queues of an auto-created topic"`
 	BrokerPermission            int64  `key:"brokerPermission" live:"true" group:"true" default:"6" max:"7" doc:"4 read, 2 write"`

@@ -172,6 +172,13 @@ const (
 	TopicStatsExtended
 	OrderedOffsetAtFirstMatch
 	DeletedGroupsStayDeleted
+	AddedQueuesFromStart
+	NegativeCommitIgnored
+	SendBackUnanswered
+	LocksReleasedEarly
+	DuplicateClientIDs
+	NewTopicsAnnounced
+	TopicOnLookup
 	count
 )
 
@@ -240,7 +247,7 @@ var register = [count]Difference{
 	PullBeforeHeartbeat:        {Name: "pull-before-heartbeat", Real: "a pull whose group has not registered its subscription, typically after a broker restart, is answered with code 24 or 25 until the next heartbeat, up to 30 s", Ours: "it is served: subscriptions are remembered over restarts, and clients that subscribe by tag get everything and filter by tag themselves, as they always do"},
 	MembersOverRestart:         {Name: "members-over-restart", Real: "after a restart of the broker a group has only the members that have sent a heartbeat: for up to 30 s two members consume the same queues, and a Go client that rebalances before its own heartbeat drops all its queues", Ours: "after a planned restart of at most 30 s, members from before it are counted until their heartbeat, for at most 35 s"},
 	RecallByDefault:            {Name: "recall-by-default", Real: "recallMessageEnable is false unless set", Ours: "true unless set: a producer may recall an any-time delayed message"},
-	ResetUntilFollowed:         {Name: "reset-until-followed", Real: "a reset ends with the first pull after it: a commit sent before the client adopts the new offset overwrites it, and a restart forgets it", Ours: "commits are ignored until the pull after the redirected one, also across a restart, and a client that adopts the new offset rebalances at once"},
+	ResetUntilFollowed:         {Name: "reset-until-followed", Real: "a reset ends with the first pull after it: a commit sent before the client adopts the new offset overwrites it, and a restart forgets it", Ours: "commits are ignored until the pull after the redirected one, also across a restart, and a client that adopts the new offset rebalances at once; under the profile, only commits up to the redirected pull are ignored"},
 	ResetWakesPulls:            {Name: "reset-wakes-pulls", Real: "a pull that waits for messages notices a reset when a message comes or its time is up, 15 s later", Ours: "it is answered at once"},
 	ResetWakesPops:             {Name: "reset-wakes-pops", Real: "a held pop notices that its group's offset was reset, cloned or committed only when a message arrives or it times out", Ours: "it is served at once"},
 	OrderedPopSkipsAcked:       {Name: "ordered-pop-skips-acked", Real: "an ordered pop redelivers everything from the first unacknowledged message on, including acknowledged ones", Ours: "it leaves the acknowledged ones out, and adds no new message in their place"},
@@ -248,6 +255,13 @@ var register = [count]Difference{
 	DeletedFlightsEnd:          {Name: "deleted-flights-end", Real: "a popped message that retention deletes stays in flight until its invisible time ends, and its acknowledgement gets code 208", Ours: "it blocks no queue, is no lag, and can be acknowledged", Fixed: true},
 	EmptyQueueOffset:           {Name: "empty-queue-offset", Real: "a new group has no offset in an empty queue (code 22); its client asks for the end next and misses a message that arrives in between", Ours: "its offset is 0"},
 	ResumeAtFirstPull:          {Name: "resume-at-first-pull", Real: "a group that stops before its first commit starts as a new group again and misses what was sent in between", Ours: "it resumes at the lowest offset that it pulled, also after a restart"},
+	TopicOnLookup:              {Name: "topic-on-lookup", Real: "a route lookup never creates a topic, and the Go consumer cannot start without one", Ours: "with autoCreateTopicOnLookup=true it does", Fixed: true},
+	NewTopicsAnnounced:         {Name: "new-topics-announced", Real: "a Java consumer that starts before its topic exists finds it by its periodic route refresh and rebalance", Ours: "the name server asks it to rebalance when the topic appears, and again when it has fetched the route"},
+	DuplicateClientIDs:         {Name: "duplicate-client-ids", Real: "two processes with one client ID are listed twice for a rebalance, which leaves queues unread, and both get the same queue lock", Ours: "the ID is listed once, only one process gets a lock, and doctor reports both", Fixed: true},
+	LocksReleasedEarly:         {Name: "locks-released-early", Real: "a queue lock lasts 60 s after its last renewal, and other members find it free at their next periodic rebalance", Ours: "the lock of a member that has left lasts 35 s, and the group is notified when a lock becomes free"},
+	SendBackUnanswered:         {Name: "send-back-unanswered", Real: "a read-only or busy broker rejects a send-back; the Go client up to 2.1.2 takes that for a success and loses the message", Ours: "a Go client's temporarily rejected send-back gets no response, so the client consumes the message again", Fixed: true},
+	NegativeCommitIgnored:      {Name: "negative-commit-ignored", Real: "a negative commit replaces the offset, so the group starts as a new one", Ours: "it stores nothing", Fixed: true},
+	AddedQueuesFromStart:       {Name: "added-queues-from-start", Real: "a group that is offline while its topic gets more queues starts at their end, once their first message has left memory", Ours: "a group that already consumes the topic starts at the beginning of an added queue, also on another broker group"},
 	SubscriptionByArrival:      {Name: "subscription-by-arrival", Real: "a group's subscription is the one with the highest version, a reading of the client's clock, even after its member has left; messages that the other members want are skipped", Ours: "it is the one that reached the broker last, among the members that are connected", Fixed: true},
 	OwnSubscription:            {Name: "own-subscription", Real: "the group's newest subscription filters the pulls of all members", Ours: "each member's own subscription filters its pulls"},
 	CloneOfAllTopics:           {Name: "clone-of-all-topics", Real: "CLONE_GROUP_OFFSET without a topic succeeds and clones nothing", Ours: "it clones the offsets in every topic", Fixed: true},

@@ -41,24 +41,27 @@ type Options struct {
 	TracksMessage func(remoting.Conn) bool
 	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
-	Memory     *memory.Budget        // may be nil
-	Health     *health.Registry      // may be nil
-	Metrics    prometheus.Registerer // may be nil
+	// CreateTopic, if set, creates a missing topic on the local broker before a client's lookup is answered. It may block.
+	CreateTopic func(topic string) error
+	Memory      *memory.Budget        // may be nil
+	Health      *health.Registry      // may be nil
+	Metrics     prometheus.Registerer // may be nil
 }
 
 // Server is the name server without its socket.
 type Server struct {
-	opts   Options
-	table  *Table
-	kv     *kvConfig
-	config *settings
-	gauges []prometheus.Collector
-	relays map[string]openRelay // by broker name
-	retry  RetryShare
-	doubt  doubt
-	early  earlyQueries
-	kick   tasks.Signal
-	tasks  *tasks.Group
+	opts    Options
+	table   *Table
+	kv      *kvConfig
+	config  *settings
+	gauges  []prometheus.Collector
+	relays  map[string]openRelay // by broker name
+	retry   RetryShare
+	doubt   doubt
+	early   earlyQueries
+	waiting waiting
+	kick    tasks.Signal
+	tasks   *tasks.Group
 
 	onBrokers atomic.Pointer[func()]
 }
@@ -139,7 +142,7 @@ func (s *Server) expire() (nextMs int64) {
 	if changed := s.onBrokers.Load(); changed != nil {
 		(*changed)()
 	}
-	return min(next, s.reviewDoubt(), s.releaseEarly(), s.doubt.endPartings(s.opts.WireClock.NowMillis()))
+	return min(next, s.reviewDoubt(), s.releaseEarly(), s.notifyWaiting(), s.doubt.endPartings(s.opts.WireClock.NowMillis()))
 }
 
 // wake makes expire look at the brokers again.
@@ -172,6 +175,7 @@ func (s *Server) DeleteLocalTopic(topic, cluster string) { s.table.DeleteTopic(t
 // ConnClosed removes the brokers that were registered over a connection.
 func (s *Server) ConnClosed(conn remoting.Conn) {
 	s.doubt.forget(conn)
+	s.waiting.forget(conn)
 	s.report(s.table.ConnClosed(conn.ID()), "a broker's connection was closed")
 }
 

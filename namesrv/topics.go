@@ -1,6 +1,7 @@
 package namesrv
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -21,6 +22,27 @@ func (s *Server) Route(topic string) remoting.TopicRouteData {
 func (s *Server) Group(brokerName string) map[int64]string {
 	return s.table.Group(brokerName, func(r *Registration) string { return r.BrokerAddr }).BrokerAddrs
 }
+
+// lookUp serves a route lookup, and first creates the topic under autoCreateTopicOnLookup.
+func (s *Server) lookUp(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest) error {
+	if s.opts.CreateTopic == nil || !fromApplication(req) || !topicname.Is(req.Topic, topicname.User) || s.hasRoute(req.Topic) {
+		return s.route(ex, req)
+	}
+	resume := ex.Detach() // the creation waits for the disk
+	create := func(context.Context) {
+		if err := s.opts.CreateTopic(req.Topic); err != nil {
+			s.opts.Log.WithError(err).WithField("topic", req.Topic).Error("cannot create a topic for a route lookup")
+		}
+		resume(rpc.Handler(s.route))
+	}
+	if !s.tasks.Go(create) {
+		resume(rpc.Handler(s.route))
+	}
+	return nil
+}
+
+// fromApplication is false for the lookups of WheelMQ's own commands, brokers and proxies.
+func fromApplication(req *remoting.GetRouteInfoRequest) bool { return !req.Inspect && !req.Outages }
 
 func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest) error {
 	tooNew := !req.Outages && s.table.awaitsFirstMaster() // a proxy judges the name server's age itself
@@ -43,6 +65,9 @@ func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest)
 	if why := s.whyDoubtful(ex.Conn, &route, tooNew); why != "" {
 		s.turnAway(ex, req.Topic, why)
 		return nil
+	}
+	if fromApplication(req) {
+		s.noteLookup(ex, req.Topic, ok)
 	}
 	if !ok && req.Outages { // a proxy must know whether this name server is too new to have the topic
 		return encode(ex, &found)

@@ -98,6 +98,7 @@ func (s *service) sendHeartbeats(ctx context.Context, client *session.Session, p
 	errs := tasks.Map(brokers, func(broker backend.Broker) (err error) {
 		r := backend.NewRequest(client.Client, remoting.HeartBeat, nil)
 		defer r.Free()
+		r.Header.Bool(remoting.FieldProxied, true)
 		if namespace := header(ctx, namespaceHeader); namespace != "" {
 			r.Header.String(remoting.FieldNamespace, namespace) // doctor asks the brokers
 		}

@@ -159,6 +159,8 @@ type Connection struct {
 	ClientID   string `json:"clientId"`
 	Language   string `json:"language"`
 	Version    int32  `json:"version"`
+	// Duplicate says that another process of the consumer group has the same client ID. RocketMQ lacks it.
+	Duplicate bool `json:"wheelmqDuplicate,omitempty"`
 }
 
 // ConsumerConnection is the body of GET_CONSUMER_CONNECTION_LIST (203).

@@ -7,6 +7,7 @@ type GetRouteInfoRequest struct {
 	ZoneMode               bool // limits the route to ZoneName
 	ZoneName               string
 	Outages                bool // asks for TopicRouteData.Outages, which RocketMQ lacks
+	Inspect                bool // the sender is no producer or consumer, so the lookup has no side effects
 }
 
 func (h *GetRouteInfoRequest) fields(f *headerFields) {
@@ -15,6 +16,7 @@ func (h *GetRouteInfoRequest) fields(f *headerFields) {
 	f.boolOr("__ZONE_MODE", &h.ZoneMode, false)
 	f.optText("__ZONE_NAME", &h.ZoneName)
 	f.mark("showOutages", &h.Outages)
+	f.mark("wheelmqInspect", &h.Inspect)
 }
 
 // BrokerIdentity holds the fields common to a broker's requests to a name server.

@@ -29,17 +29,17 @@ func newPending(ex *Exchange) *Pending {
 	p.oneway = ex.Req.IsOneway()
 	p.plan = ex.plan
 	p.observation = ex.observation
-	p.ignoresRefusal = ex.ignoresRefusal()
+	p.ignoresRefusal = ex.IgnoresErrors()
 	if c, ok := p.conn.(awaiting); ok {
 		c.Await(1)
 	}
 	return p
 }
 
-// ignoresRefusal reports whether the sender may take any answer for a success. The Go client 2.1.0 does so with a
-// send-back, and commits past the message. A Pending therefore withholds SERVICE_NOT_AVAILABLE: after its timeout the
-// client consumes the message again.
-func (ex *Exchange) ignoresRefusal() bool {
+// IgnoresErrors reports whether the sender may take any response for a success. The Go client up to 2.1.2 does so with
+// a send-back, and commits past the message. A Pending therefore withholds SERVICE_NOT_AVAILABLE and SYSTEM_BUSY: after
+// its timeout the client consumes the message again.
+func (ex *Exchange) IgnoresErrors() bool {
 	if ex.Req.Code != ConsumerSendMsgBack || ex.Req.Language != LanguageGo {
 		return false
 	}
@@ -49,7 +49,7 @@ func (ex *Exchange) ignoresRefusal() bool {
 // Refuse returns the result of a handler that cannot serve a request for now. It withholds an answer that
 // would pass for a success.
 func (ex *Exchange) Refuse(why *Error) error {
-	if !ex.ignoresRefusal() {
+	if !ex.IgnoresErrors() {
 		return why
 	}
 	p := ex.Defer()
@@ -69,7 +69,7 @@ func (p *Pending) Conn() Conn { return p.conn }
 // released.
 func (p *Pending) Send() {
 	p.report()
-	p.oneway = p.oneway || (p.ignoresRefusal && p.Reply.Code == ServiceNotAvailable)
+	p.oneway = p.oneway || (p.ignoresRefusal && (p.Reply.Code == ServiceNotAvailable || p.Reply.Code == SystemBusy))
 	switch {
 	case p.plan != nil && p.plan.answer(p.conn, p.opaque, p.oneway, &p.Reply):
 	case p.oneway || (p.conn.Closed() && !repliesWhenClosed(p.conn)):

@@ -2,12 +2,13 @@ package remoting
 
 // Requests between broker groups, which RocketMQ lacks. The packages under broker/internal define their bodies.
 const (
-	ForwardRequest   int32 = 9060
-	SurveyKeys       int32 = 9061
-	ReleaseKey       int32 = 9062
-	TransferMessages int32 = 9063
-	LookUpKeys       int32 = 9070
-	BorrowTokens     int32 = 9071
+	ForwardRequest     int32 = 9060
+	SurveyKeys         int32 = 9061
+	ReleaseKey         int32 = 9062
+	TransferMessages   int32 = 9063
+	LookUpKeys         int32 = 9070
+	BorrowTokens       int32 = 9071
+	ListTopicConsumers int32 = 9072
 )
 
 // Requests that take a broker group out of its cluster, which RocketMQ lacks.

@@ -260,8 +260,10 @@ var (
 // refuse answers the loop's current request without running its handler.
 func (s *Server) refuse(c *conn, why error) {
 	ex := &c.loop.ex
-	ex.Reply.Fail(why)
 	s.opts.Router.Rejected(ex)
+	if known, ok := why.(*remoting.Error); !ok || ex.Refuse(known) != nil {
+		ex.Reply.Fail(why)
+	}
 	c.loop.recordServed(ex)
 	c.reply(ex)
 }

@@ -116,6 +116,10 @@ func VirtualClock(start ...time.Time) Option {
 // Profile disables, where possible, the behaviours that a RocketMQ version lacks. The only version is "5.5.0".
 func Profile(version string) Option { return Set("profile=" + version) }
 
+// AutoCreateTopicOnLookup creates a topic when a client first asks for its route, so that a consumer can start before
+// the first send. On RocketMQ, the Go consumer's Start fails for a missing topic.
+func AutoCreateTopicOnLookup() Option { return Set("autoCreateTopicOnLookup=true") }
+
 // SyncFlush flushes every message before acknowledging it, so that Kill loses none.
 func SyncFlush() Option { return Set("flushDiskType=SYNC_FLUSH") }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -264,6 +265,8 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		}
 	}
 	switch {
+	case passed && f.Skipped != nil && !unwanted && !f.Acked:
+		return skippedBy(g, f.Skipped), nil
 	case unwanted:
 		g.State, g.Says = Filtered, "filters it out: "+why
 		return g, nil
@@ -296,6 +299,15 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		g.Says = fmt.Sprintf("%s; the next attempt is in its retry topic and %s", whyAgain(m.ReconsumeTimes), g.Says)
 	}
 	return x.withExpiry(g, f.Expiry), nil
+}
+
+// skippedBy describes a message in a skipped range. Members that pop take turns within a queue, so another member may
+// have received it.
+func skippedBy(g Group, s *finding.Skipped) Group {
+	g.State = Filtered
+	g.Says = fmt.Sprintf("may have skipped it: while the members had inconsistent subscriptions, one read offsets %d-%d with the filter %q; "+
+		"to replay them and all later messages, run %s", s.First, s.Last, s.Filter, s.Replay)
+	return g
 }
 
 func (x *explainer) inFlight(g Group, f admin.Flight) Group {

@@ -111,7 +111,7 @@ var brokerRules = byCode(
 
 	// Other broker groups. They act for clients, on any topic.
 	added(superUser).on(remoting.ForwardRequest, remoting.SurveyKeys, remoting.ReleaseKey, remoting.TransferMessages, remoting.LookUpKeys,
-		remoting.BorrowTokens),
+		remoting.BorrowTokens, remoting.ListTopicConsumers),
 	added(cluster(update)).on(remoting.DrainBroker, remoting.ForgetBrokerGroup),
 	added(cluster(get)).on(remoting.GetDrainStatus, remoting.GetLanes),
 

@@ -128,7 +128,7 @@ func TestEveryRouteHasItsRule(t *testing.T) {
 			}
 			// Other groups need a super user; see TestKeys_WithUsersAndTLS.
 			betweenGroups := (route.Code >= remoting.ForwardRequest && route.Code <= remoting.TransferMessages) ||
-				route.Code == remoting.LookUpKeys || route.Code == remoting.BorrowTokens
+				route.Code == remoting.LookUpKeys || route.Code == remoting.BorrowTokens || route.Code == remoting.ListTopicConsumers
 			if !betweenGroups && !covered {
 				t.Errorf("%s (%d) needs a rule in table.go and a row here", route.Name, route.Code)
 			}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -24,6 +25,8 @@ type Member struct {
 	Version  int32
 	// LastUpdate is the last heartbeat, ms of the wire clock, when the snapshot was taken.
 	LastUpdate int64
+
+	identity // of consumers
 }
 
 // ConsumerGroup is a snapshot of a consumer group that is online.
@@ -36,6 +39,7 @@ type ConsumerGroup struct {
 
 	subscriptions map[string]*Subscription
 	byMember      map[uint64]memberSubscriptions
+	filters       map[string][]*filter.Filter // by topic
 }
 
 // Broadcast reports whether every member gets every record.
@@ -107,6 +111,7 @@ type consumers struct {
 	subscriptions                               map[string]*Subscription
 	byMember                                    map[uint64]memberSubscriptions // by connection
 	heartbeats                                  uint64                         // full heartbeats so far
+	beats                                       uint64                         // all heartbeats so far
 	announced                                   map[string]announcement        // by topic
 	conflicts                                   map[string]map[[2]string]bool  // logged conflicts, by topic
 	view                                        *ConsumerGroup                 // nil when stale
@@ -143,7 +148,7 @@ func (g *consumers) join(m Member, c *Consumer) (added bool) {
 func (g *consumers) snapshot() *ConsumerGroup {
 	return &ConsumerGroup{
 		Name: g.name, ConsumeType: g.consumeType, MessageModel: g.messageModel, ConsumeFromWhere: g.consumeFromWhere,
-		Members: sortedMembers(g.members), subscriptions: g.subscriptions, byMember: maps.Clone(g.byMember),
+		Members: sortedMembers(g.members), subscriptions: g.subscriptions, byMember: maps.Clone(g.byMember), filters: g.distinctFilters(),
 	}
 }
 

@@ -45,6 +45,8 @@ type Beat struct {
 	// they have not changed.
 	Fingerprint int32
 	WithoutSub  bool
+	// Proxied says that a proxy sends the heartbeat for a gRPC client.
+	Proxied bool
 }
 
 // Consumer is a heartbeat's entry about one consumer group.
@@ -167,6 +169,7 @@ func (r *Registry) addConsumer(
 	}
 	r.expected.remove(c.Group, member.ClientID)
 	changed = group.join(member, c)
+	group.identify(group.members[member.Conn.ID()], beat, c.Subscriptions)
 	r.consuming.Add(member.Conn.ID(), c.Group)
 	differs = group.fingerprint != beat.Fingerprint
 	if !beat.WithoutSub {

@@ -43,7 +43,7 @@ func Compile(expressionType, expression string) (*Filter, error) {
 	if err != nil {
 		return nil, broken("%v", err)
 	}
-	return &Filter{expr: expr}, nil
+	return &Filter{expr: expr, text: TypeSQL92 + " " + expression}, nil
 }
 
 func broken(format string, args ...any) error {

@@ -16,10 +16,11 @@ type Filter struct {
 	all   bool
 	codes []int32         // sorted
 	expr  *sql.Expression // instead of codes for SQL92
+	text  string
 }
 
 // All wants every record.
-var All = &Filter{all: true}
+var All = &Filter{all: true, text: TypeTag + " " + subAll}
 
 // Tags returns the filter that wants the given tags and the given tag hashes.
 func Tags(tags []string, hashes []int32) *Filter {
@@ -29,8 +30,12 @@ func Tags(tags []string, hashes []int32) *Filter {
 	}
 	codes = append(codes, hashes...)
 	slices.Sort(codes)
-	return &Filter{codes: slices.Compact(codes)}
+	distinct := slices.Compact(slices.Sorted(slices.Values(tags)))
+	return &Filter{codes: slices.Compact(codes), text: TypeTag + " " + strings.Join(distinct, " || ")}
 }
+
+// String returns the type and the expression, such as "TAG a || b". The order of tags does not affect it.
+func (f *Filter) String() string { return f.text }
 
 // Split cuts "a || b" into its tags. Java keeps a blank such as U+3000 at the end of a tag, and people type such
 // blanks around "||", so that tag counts in both forms.

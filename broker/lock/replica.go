@@ -7,6 +7,8 @@ type Holder struct {
 	Group, ClientID string
 	Queue
 	AgeMs int64
+	// Contested says that a second process has the same client ID, so the ID alone does not identify the owner.
+	Contested bool `json:",omitempty"`
 }
 
 // Changes returns a number that grows with every change of the table.
@@ -18,15 +20,7 @@ func (t *Table) Changes() int64 {
 
 // Holders lists the live locks.
 func (t *Table) Holders() (list []Holder) {
-	now := t.wireClock.NowMillis()
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.sweep(now)
-	for group, locks := range t.groups {
-		for queue, h := range locks {
-			list = append(list, Holder{group, h.clientID, queue, now - h.renewed})
-		}
-	}
+	t.eachLive(func(h Holder) { list = append(list, h) })
 	return list
 }
 
@@ -37,6 +31,7 @@ func (t *Table) Replace(list []Holder) {
 	defer t.mu.Unlock()
 	clear(t.groups)
 	for _, h := range list {
-		collect.Inner(t.groups, h.Group)[h.Queue] = held{h.ClientID, now - h.AgeMs}
+		collect.Inner(t.groups, h.Group)[h.Queue] = held{owner: owner{clientID: h.ClientID}, renewed: now - h.AgeMs, contested: h.Contested}
 	}
+	t.wake.Wake()
 }

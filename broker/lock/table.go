@@ -1,14 +1,16 @@
 package lock
 
 import (
-	"maps"
 	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/metrics"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // MaxLiveMillis is how long a lock outlives its last renewal
@@ -22,25 +24,22 @@ type Queue struct {
 	QueueID    int32
 }
 
-type held struct {
-	clientID string
-	renewed  int64 // ms
-}
-
-func (h held) expired(now int64) bool { return now-h.renewed > MaxLiveMillis }
-
 // Table holds the locks of all groups. It is safe for concurrent use.
 type Table struct {
-	wireClock clock.Clock
-	mu        sync.Mutex // guards the fields below
-	changes   int64
-	swept     int64 // time of the last sweep, ms
-	groups    map[string]map[Queue]held
+	wireClock   clock.Clock
+	members     Members         // may be nil; all its methods but Rebalance are called under mu
+	differences *difference.Set // set together with members
+	tasks       *tasks.Group
+	wake        tasks.Signal
+
+	mu      sync.Mutex // guards the fields below
+	changes int64
+	groups  map[string]map[Queue]held
 }
 
 // NewTable returns an empty table on the wire clock.
 func NewTable(wire clock.Clock) *Table {
-	return &Table{wireClock: wire, groups: make(map[string]map[Queue]held)}
+	return &Table{wireClock: wire, tasks: tasks.New(wire), wake: tasks.NewSignal(), groups: make(map[string]map[Queue]held)}
 }
 
 // Register registers the table's metrics.
@@ -48,22 +47,40 @@ func (t *Table) Register(registry prometheus.Registerer) error {
 	return metrics.Register(registry, "lock", metrics.Gauge("wheelmq_queue_locks", "Queues locked by orderly consumers.", t.Len))
 }
 
-// Lock takes or renews the queues that no other client holds, and returns them in request order.
+// Lock is LockFrom for a client that is known only by its ID.
 func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
-	now := t.wireClock.NowMillis()
+	return t.LockFrom(nil, group, clientID, queues)
+}
+
+// LockFrom takes or renews the queues that no other process holds, and returns them in request order.
+func (t *Table) LockFrom(conn remoting.Conn, group, clientID string, queues []Queue) []Queue {
+	now, requester := t.wireClock.NowMillis(), t.ownerAt(conn, group, clientID)
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if now-t.swept > MaxLiveMillis {
-		t.sweep(now)
+	if len(t.groups) == 0 {
+		t.wake.Wake() // the expiry loop has no deadline
 	}
 	locks := collect.Inner(t.groups, group)
 	t.changes++
 	granted := make([]Queue, 0, len(queues))
 	for _, queue := range queues {
-		if holder, ok := locks[queue]; ok && holder.clientID != clientID && !holder.expired(now) {
+		h, locked := locks[queue]
+		if locked && h.process == 0 {
+			h.owner = t.ownerAt(h.conn, group, h.clientID) // its heartbeat may have followed its request
+		}
+		// The old connection of a client may stay open for minutes after a network failure.
+		abandoned := h.clientID == clientID && now-h.renewed >= departedMillis
+		switch {
+		case h.ownedBy(requester):
+		case !locked, abandoned, t.expired(group, h, now):
+			h = held{}
+		default:
+			h.reject(requester)
+			locks[queue] = h
 			continue
 		}
-		locks[queue] = held{clientID: clientID, renewed: now}
+		h.renew(requester, now)
+		locks[queue] = h
 		granted = append(granted, queue)
 	}
 	if len(locks) == 0 {
@@ -72,19 +89,37 @@ func (t *Table) Lock(group, clientID string, queues []Queue) []Queue {
 	return granted
 }
 
-// Unlock releases the listed queues that the client holds.
+func (t *Table) ownerAt(conn remoting.Conn, group, clientID string) owner {
+	o := owner{clientID: clientID, conn: conn}
+	if conn != nil && t.members != nil {
+		o.process = t.members.Process(group, conn.ID())
+	}
+	return o
+}
+
+// Unlock is UnlockFrom for a client that is known only by its ID.
 func (t *Table) Unlock(group, clientID string, queues []Queue) {
+	t.UnlockFrom(nil, group, clientID, queues)
+}
+
+// UnlockFrom releases the listed queues that the process holds, and notifies the group if a member waits for one.
+func (t *Table) UnlockFrom(conn remoting.Conn, group, clientID string, queues []Queue) {
+	requester, wanted := t.ownerAt(conn, group, clientID), false
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.changes++
 	locks := t.groups[group]
 	for _, queue := range queues {
-		if locks[queue].clientID == clientID {
+		if h := locks[queue]; h.ownedBy(requester) {
+			wanted = wanted || h.wanted
 			delete(locks, queue)
 		}
 	}
 	if len(locks) == 0 {
 		delete(t.groups, group)
+	}
+	t.mu.Unlock()
+	if wanted {
+		t.notify(group)
 	}
 }
 
@@ -92,7 +127,7 @@ func (t *Table) Unlock(group, clientID string, queues []Queue) {
 func (t *Table) Holder(group string, queue Queue) string {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if holder := t.groups[group][queue]; !holder.expired(t.wireClock.NowMillis()) {
+	if holder := t.groups[group][queue]; !t.expired(group, holder, t.wireClock.NowMillis()) {
 		return holder.clientID
 	}
 	return ""
@@ -104,7 +139,7 @@ func (t *Table) AnyHeld(group string) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, holder := range t.groups[group] {
-		if !holder.expired(now) {
+		if !t.expired(group, holder, now) {
 			return true
 		}
 	}
@@ -120,22 +155,20 @@ func (t *Table) DeleteGroup(group string) {
 }
 
 // Len returns the number of live locks.
-func (t *Table) Len() int {
+func (t *Table) Len() (live int) {
+	t.eachLive(func(Holder) { live++ })
+	return live
+}
+
+func (t *Table) eachLive(visit func(Holder)) {
 	now := t.wireClock.NowMillis()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.sweep(now)
-}
-
-// sweep forgets the expired locks and counts the others. t.mu is held.
-func (t *Table) sweep(now int64) (live int) {
-	t.swept = now
 	for group, locks := range t.groups {
-		maps.DeleteFunc(locks, func(_ Queue, holder held) bool { return holder.expired(now) })
-		if len(locks) == 0 {
-			delete(t.groups, group)
+		for queue, h := range locks {
+			if !t.expired(group, h, now) {
+				visit(Holder{Group: group, ClientID: h.clientID, Queue: queue, AgeMs: now - h.renewed, Contested: h.contested})
+			}
 		}
-		live += len(locks)
 	}
-	return live
 }

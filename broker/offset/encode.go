@@ -2,6 +2,7 @@ package offset
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 
@@ -53,4 +54,17 @@ func appendOffsets(b []byte, key string, committed []queueOffset) []byte {
 		separator = ','
 	}
 	return append(b, '}')
+}
+
+// queueIDs holds a queue ID for each topic@group.
+type queueIDs map[string]int32
+
+// MarshalJSON implements json.Marshaler without an allocation for each row.
+func (ids queueIDs) MarshalJSON() ([]byte, error) {
+	var members object
+	for _, key := range slices.Sorted(maps.Keys(ids)) {
+		members = append(remoting.AppendJSONString(append(members, ','), key), ':')
+		members = strconv.AppendInt(members, int64(ids[key]), 10)
+	}
+	return members.MarshalJSON()
 }

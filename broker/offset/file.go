@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"reflect"
 	"slices"
 	"strings"
 
@@ -37,6 +38,9 @@ type file struct {
 	Resets map[string][]int32 `json:"wheelmqResets,omitempty"`
 	// Starts are the start offsets of groups that have not committed. RocketMQ ignores them.
 	Starts byQueue `json:"wheelmqStarts,omitempty"`
+	// FirstAdded holds row.firstAdded where the offsets do not imply it.
+	FirstAdded queueIDs         `json:"wheelmqFirstAdded,omitempty"`
+	Gaps       map[string][]Gap `json:"wheelmqGaps,omitempty"`
 	// ResetTimes tell replicas of the queues' last resets.
 	ResetTimes byQueue `json:"wheelmqResetTimes,omitempty"`
 	// Skips are the offsets that a skip has set, and that no commit has passed.
@@ -145,7 +149,7 @@ type queueOffset struct {
 func (t *Table) read(visit func(r *row, committed []queueOffset)) *file {
 	f := &file{
 		Resets: make(map[string][]int32), Starts: byQueue{}, ResetTimes: byQueue{}, Unreturned: byQueue{},
-		Skips: byQueue{}, LMQVersion: t.lmqVersion,
+		Skips: byQueue{}, FirstAdded: make(map[string]int32), Gaps: make(map[string][]Gap), LMQVersion: t.lmqVersion,
 	}
 	t.mu.RLock()
 	rows := slices.AppendSeq(make([]*row, 0, len(t.rows)), maps.Values(t.rows))
@@ -173,7 +177,11 @@ func (t *Table) read(visit func(r *row, committed []queueOffset)) *file {
 func (f *file) addRow(r *row, committed []queueOffset) []queueOffset {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	var reached int32 // one beyond the last queue with an offset
 	for queueID, p := range r.queues {
+		if p.begun() {
+			reached = max(reached, queueID+1)
+		}
 		if p.committed != None {
 			committed = append(committed, queueOffset{queueID, p.committed})
 		} else if p.start != None {
@@ -192,7 +200,31 @@ func (f *file) addRow(r *row, committed []queueOffset) []queueOffset {
 			f.Resets[r.key] = append(f.Resets[r.key], queueID)
 		}
 	}
+	f.addFirstAdded(r, reached)
+	if len(r.gaps) > 0 {
+		f.Gaps[r.key] = cloneGaps(r.gaps)
+	}
 	return committed
+}
+
+// loadRows takes over the members that describe whole rows, and reports whether any has changed.
+func (t *Table) loadRows(f *file) (changed bool) {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	for key, r := range t.rows {
+		if f.OffsetTable[key] == nil && f.Starts[key] == nil {
+			continue
+		}
+		firstAdded, gaps := f.firstAdded(key), cloneGaps(f.Gaps[key])
+		r.mu.Lock()
+		changed = changed || firstAdded != r.firstAdded || !reflect.DeepEqual(gaps, r.gaps)
+		r.firstAdded, r.gaps = firstAdded, gaps
+		r.mu.Unlock()
+	}
+	if len(f.Gaps) > 0 {
+		t.anyGaps.Store(true)
+	}
+	return changed
 }
 
 // load reads the file. An unreadable one is logged and ignored, so that the broker still starts.
@@ -213,7 +245,7 @@ func (t *Table) load() {
 		}
 		r := t.row([]byte(group), []byte(topic))
 		for queueID, committed := range offsets {
-			r.queue(queueID).committed = max(committed, 0)
+			r.queue(queueID).committed = max(committed, None) // RocketMQ stores the Go client's -1
 			r.queue(queueID).skippedTo = f.Skips[key][queueID]
 		}
 		for _, queueID := range f.Resets[key] {
@@ -230,6 +262,7 @@ func (t *Table) load() {
 			}
 		}
 	}
+	t.loadRows(&f)
 	t.loadReplication(&f)
 }
 

@@ -46,9 +46,11 @@ func (r *row) begun() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.queues {
-		if p.committed != None || p.start != None {
+		if p.begun() {
 			return true
 		}
 	}
 	return false
 }
+
+func (p *progress) begun() bool { return p.committed != None || p.start != None }

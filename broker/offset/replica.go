@@ -71,6 +71,9 @@ func (t *Table) eachProgress(visit func(key string, r *row, queueID int32, p *pr
 func (t *Table) Import(master *Snapshot, fallIsReset bool) {
 	t.addRows(master.OffsetTable)
 	t.addRows(master.Starts)
+	if t.loadRows((*file)(master)) {
+		t.changed()
+	}
 	used := make(map[*row]bool)
 	t.eachProgress(func(key string, r *row, queueID int32, p *progress) {
 		if before := *p; !t.Owned(r.group) {
@@ -79,7 +82,7 @@ func (t *Table) Import(master *Snapshot, fallIsReset bool) {
 				t.changed()
 			}
 		}
-		used[r] = used[r] || p.committed != None || p.start != None
+		used[r] = used[r] || p.begun()
 	})
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -41,6 +41,8 @@ type Options struct {
 	FlushMs int64
 	// End, if not nil, returns the end of a queue, or 0 for an unknown one. Loaded offsets are clamped to it.
 	End func(topic string, queueID int32) int64
+	// Queues, if not nil, returns the number of read queues of a topic.
+	Queues func(topic string) int32
 	// Before, if not nil, syncs the state that the offsets depend on. If it fails, they are not saved.
 	Before func() error
 	// Online, if not nil, reports whether a group has members that subscribe to a topic.
@@ -77,6 +79,7 @@ type Table struct {
 
 	standby    atomic.Bool
 	anyLocal   atomic.Bool  // a progress may be local
+	anyGaps    atomic.Bool  // a row may have gaps
 	ownLogEnd  atomic.Int64 // see RelyOn
 	lmqVersion int64        // see importLMQ
 
@@ -92,8 +95,11 @@ type Table struct {
 type row struct {
 	key, topic, group string
 
-	mu     sync.Mutex // guards queues
+	mu     sync.Mutex // guards the fields below
 	queues map[int32]*progress
+	// firstAdded is the ID from which the topic's queues are newer than the row.
+	firstAdded int32
+	gaps       []Gap
 }
 
 type progress struct {
@@ -109,14 +115,17 @@ type progress struct {
 	local     bool // on a replica: a client committed here
 }
 
-// Commit sets a group's offset (request code 15), even backwards. A negative offset counts as 0, unless the group has
-// only a start offset. The commit is ignored during a reset and refused for the broker's own group.
+// Commit sets a group's offset (request code 15), even backwards. A negative offset stores nothing.
+// The commit is ignored during a reset and refused for the broker's own group.
 func (t *Table) Commit(group, topic []byte, queueID int32, offset int64) CommitResult {
 	if t.opts.Own != "" && string(group) == t.opts.Own {
 		if t.opts.Differences != nil {
 			t.opts.Differences.Use(difference.OwnOffsets)
 		}
 		return Refused
+	}
+	if offset < 0 {
+		return Stored // the Go client commits -1 until it has consumed; 0 would replay the whole queue
 	}
 	if t.light(group, topic) {
 		return t.commitLight(group, topic, queueID, offset)
@@ -145,9 +154,6 @@ func (t *Table) Owned(group string) bool { return t.opts.Own != "" && group == t
 
 // commit sets an offset. A local one comes from a replica's client, and the replica returns that offset to the master.
 func (t *Table) commit(group, topic []byte, queueID int32, offset int64, local bool) CommitResult {
-	if offset < 0 && t.QueryStart(group, topic, queueID) != None {
-		return Stored // the Go client commits -1 until it has consumed; 0 would replay the whole queue
-	}
 	offset = max(offset, 0)
 	if t.opts.Rewound != nil &&
 		(t.opts.Rewound.Has(string(group), string(topic), queueID) || offset > t.opts.End(string(topic), queueID)) {
@@ -312,6 +318,9 @@ func (t *Table) row(group, topic []byte) *row {
 	r := t.rows[key]
 	if r == nil {
 		r = &row{key: key, topic: key[:len(topic)], group: key[len(topic)+1:], queues: make(map[int32]*progress)}
+		if t.opts.Queues != nil {
+			r.firstAdded = t.opts.Queues(r.topic)
+		}
 		t.rows[key] = r
 		t.byTopic.Add(r.topic, r)
 		t.byGroup.Add(r.group, r)

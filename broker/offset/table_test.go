@@ -37,7 +37,7 @@ func TestCommitAndQuery(t *testing.T) {
 	t.Parallel()
 	table := open(t, t.TempDir(), clock.NewVirtual(0))
 	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "unknown group has offset")
-	for _, step := range []struct{ commit, want int64 }{{999, 999}, {1, 1}, {-5, 0}} {
+	for _, step := range []struct{ commit, want int64 }{{999, 999}, {1, 1}, {-5, 1}} {
 		table.Commit(b("g"), b("T"), 2, step.commit)
 		assert.Equal(t, table.Query(b("g"), b("T"), 2), step.want, "after a commit of %d", step.commit)
 	}

@@ -72,6 +72,13 @@ func (c *ConsumerAdmin) consumerConnections(ex *remoting.Exchange, req *remoting
 		MessageModel: group.MessageModel, ConsumeFromWhere: group.ConsumeFromWhere,
 		SubscriptionTable: make(map[string]remoting.SubscriptionData),
 	}
+	duplicates := make(map[uint64]bool)
+	for _, m := range c.Clients.Duplicates(group.Name) {
+		duplicates[m.Conn.ID()] = true
+	}
+	for i, m := range group.Members {
+		body.ConnectionSet[i].Duplicate = duplicates[m.Conn.ID()]
+	}
 	for _, s := range group.Subscriptions() {
 		body.SubscriptionTable[s.Topic] = subscriptionData(s)
 	}

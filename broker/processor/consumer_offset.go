@@ -5,6 +5,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/start"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/subscription"
@@ -62,18 +63,18 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 	}
 	ex.Reply.Ext.Open()
 	stored := c.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
-	if stored == offset.None {
-		stored = c.Lanes.StartOf(string(req.ConsumerGroup), c.Store.Queue(req.Topic, req.QueueID))
-	}
-	if stored == offset.None {
-		if !req.SetZeroIfNotFound {
+	switch queue := c.Store.Queue(req.Topic, req.QueueID); {
+	case stored != offset.None:
+	case !req.SetZeroIfNotFound:
+		// The start of a lane counts as committed.
+		if stored = c.Lanes.StartOf(string(req.ConsumerGroup), queue); stored == offset.None {
 			return &remoting.Error{Code: remoting.QueryNotFound, Remark: offsetNotFoundYet}
 		}
-		if queue := c.Store.Queue(req.Topic, req.QueueID); !ex.Detached() && !c.allRecent() && c.Cold.MissesUnits(queue, 0, 1) {
-			c.Cold.AfterUnit(ex, c.query, queue, 0)
-			return nil
-		}
-		if stored = c.initial(req.ConsumerGroup, req.Topic, req.QueueID); stored == offset.None {
+	case !ex.Detached() && c.recentFrom() > 0 && c.Cold.MissesUnits(queue, 0, 1):
+		c.Cold.AfterUnit(ex, c.query, queue, 0)
+		return nil
+	default:
+		if stored = c.initial(&req, queue); stored == offset.None {
 			return &remoting.Error{Code: remoting.QueryNotFound, Remark: offsetNotFound}
 		}
 	}
@@ -83,40 +84,21 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 }
 
 // initial returns where a group without a committed offset starts, or offset.None to let the client decide.
-func (c *ConsumerOffset) initial(group, topicName []byte, queueID int32) int64 {
-	at := offset.None
-	// Emptiness is checked first and once: the first message may arrive at any moment.
-	if queue := c.Store.Queue(topicName, queueID); queue == nil || queue.Max() == 0 {
-		config := c.Topics.Get(topicName)
-		listed := config != nil && queueID >= 0 && queueID < config.ReadQueueNums
-		if listed && !lightname.Is(topicName) && c.Differences.Use(difference.EmptyQueueOffset) {
-			at = 0
-		}
-	} else if c.young(queue) {
-		at = 0
+func (c *ConsumerOffset) initial(req *remoting.QueryConsumerOffsetRequest, queue *store.ConsumeQueue) int64 {
+	if queue != nil && queue.Max() > 0 {
+		rules := start.Rules{Offsets: c.Offsets, Lanes: c.Lanes, Differences: c.Differences, RecentFrom: c.recentFrom()}
+		return rules.Offset(req.ConsumerGroup, queue, start.ByClient)
 	}
-	if start := c.Offsets.QueryStart(group, topicName, queueID); start > at && c.Differences.Use(difference.ResumeAtFirstPull) {
-		return start
+	// An empty queue can only start at 0. A client that asked for its end instead could miss the first message.
+	config := c.Topics.Get(req.Topic)
+	listed := config != nil && req.QueueID >= 0 && req.QueueID < config.ReadQueueNums
+	if listed && !lightname.Is(req.Topic) && c.Differences.Use(difference.EmptyQueueOffset) {
+		return 0
 	}
-	return at
+	return offset.None
 }
 
-// young reports whether a queue's record 0 exists and is recent.
-func (c *ConsumerOffset) young(queue *store.ConsumeQueue) bool {
-	if queue.Min() > 0 {
-		return false
-	}
-	if c.allRecent() {
-		return true
-	}
-	first, ok := queue.Unit(0)
-	return ok && first.CommitLogOffset >= c.Store.MaxCommitLogOffset()-c.HotBytes
-}
-
-// allRecent reports whether the whole log counts as recent.
-func (c *ConsumerOffset) allRecent() bool {
-	return c.HotBytes <= 0 || c.Store.MaxCommitLogOffset() <= c.HotBytes
-}
+func (c *ConsumerOffset) recentFrom() int64 { return recentFrom(c.Store, c.HotBytes) }
 
 // update stores an offset, even backwards or past the end, unless a reset is pending. A client that adopts a reset
 // drops the queue until its next rebalance, up to 20 s later, so update triggers that rebalance.
@@ -147,7 +129,7 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	if result != offset.Stored {
 		ex.Reply.Remark = offsetWasReset
 	}
-	if result == offset.Stored && req.CommitOffset != before {
+	if result == offset.Stored && req.CommitOffset >= 0 && req.CommitOffset != before {
 		wakePops(c.Polls, c.Differences, string(req.Topic), string(req.ConsumerGroup))
 		if c.Lite != nil && lightname.IsLite(req.Topic) {
 			c.Lite.Moved(string(req.ConsumerGroup), string(req.Topic), false)

@@ -3,11 +3,13 @@ package processor
 import (
 	"sync"
 
+	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/transaction"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // EndTransaction serves END_TRANSACTION (37), which commits or rolls back a half message, and
@@ -109,4 +111,17 @@ func (p *EndTransaction) resume(ex *remoting.Exchange, req *remoting.ResumeCheck
 		done.answer(err)
 	}
 	return nil
+}
+
+// putAnswer answers a request when its record is confirmed.
+type putAnswer struct{ pending *remoting.Pending }
+
+// PutDone implements store.Completion.
+func (d putAnswer) PutDone(res store.PutResult) { d.answer(appender.Refusal(res)) }
+
+func (d putAnswer) answer(err error) {
+	if err != nil {
+		d.pending.Reply.Fail(err)
+	}
+	d.pending.Send()
 }

@@ -58,6 +58,7 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatDat
 		ClientID: data.ClientID, Language: ex.Req.Language, Version: ex.Req.Version,
 		Fingerprint: data.HeartbeatFingerprint, WithoutSub: data.HeartbeatFingerprint != 0 && data.WithoutSub,
 	}
+	_, beat.Proxied = ex.Req.Ext.Get(remoting.FieldProxied)
 	beat.Producers = collect.Map(data.ProducerDataSet, func(p remoting.ProducerData) string { return p.GroupName })
 	for i := range data.ConsumerDataSet {
 		if consumer, ok := h.consumer(&data.ConsumerDataSet[i]); ok {

@@ -32,7 +32,7 @@ func (l *Lock) lock(ex *remoting.Exchange, req *remoting.LockBatchBody) error {
 			return err
 		}
 	}
-	granted := l.Locks.Lock(req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
+	granted := l.Locks.LockFrom(ex.Conn, req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
 	resp := remoting.LockBatchResponseBody{LockOKMQSet: make([]remoting.MessageQueue, 0, len(granted))}
 	for _, queue := range granted {
 		resp.LockOKMQSet = append(resp.LockOKMQSet, remoting.MessageQueue{
@@ -43,7 +43,7 @@ func (l *Lock) lock(ex *remoting.Exchange, req *remoting.LockBatchBody) error {
 }
 
 func (l *Lock) unlock(ex *remoting.Exchange, req *remoting.LockBatchBody) error {
-	l.Locks.Unlock(req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
+	l.Locks.UnlockFrom(ex.Conn, req.ConsumerGroup, req.ClientID, lockQueues(req.MQSet))
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -59,8 +60,9 @@ type PopOptions struct {
 	Pace        *pace.Service  // may be nil
 	Lanes       *lanes.Service // may be nil
 	Deciders    []decide.Source
-	Expiry      *expiry.Service // Deprecated: reads ask Deciders.
-	Cold        *cold.Service   // nil: the store has no disk
+	Skipped     *skipped.Tracker // may be nil
+	Expiry      *expiry.Service  // Deprecated: reads ask Deciders.
+	Cold        *cold.Service    // nil: the store has no disk
 	Stats       *stats.Service
 	Clock       clock.Clock
 	WireClock   clock.Clock
@@ -115,7 +117,7 @@ type Pop struct {
 // NewPop returns the pop processor.
 func NewPop(opts PopOptions) *Pop {
 	p := &Pop{opts: opts, driver: driver{
-		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log},
+		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, skipped: opts.Skipped, verdicts: opts.Verdicts, log: opts.Log},
 		polls:   opts.Polls, pace: opts.Pace, wireClock: opts.WireClock, differences: opts.Differences,
 	}}
 	p.Limit(opts.Limits)
@@ -159,6 +161,9 @@ func (p *Pop) pop(ex *remoting.Exchange) error {
 		return err
 	}
 	p.opts.Lanes.Reading(r.group.GroupName, r.topic.TopicName)
+	if r.http {
+		p.opts.Skipped.Receiving(r.group.GroupName, r.topic.TopicName, r.filter)
+	}
 	if p.opts.Popping != nil {
 		p.opts.Popping(r.group.GroupName)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/start"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/pop"
@@ -214,14 +215,14 @@ func (r *popPoll) initialOffset() int64 {
 	if r.source.queue == nil {
 		return 0
 	}
-	if start := r.p.opts.Lanes.StartOf(r.source.key.Group, r.source.queue); start != offset.None {
-		return start
+	byDefault := start.Latest
+	if !r.fromMax || retryFlag(r.source.key.Topic) != '0' {
+		byDefault = start.Earliest
+	} else if r.p.settings.Load().NewGroupsAtEnd {
+		byDefault = start.AlwaysLatest
 	}
-	if !r.fromMax || retryFlag(r.source.key.Topic) != '0' ||
-		(!r.p.settings.Load().NewGroupsAtEnd && r.got.min == 0 && r.got.max > 0 && !r.old(r.source.queue, 0)) {
-		return r.got.min
-	}
-	return max(r.got.max-1, r.got.min)
+	rules := start.Rules{Offsets: r.p.opts.Offsets, Lanes: r.p.opts.Lanes, Cold: r.disk, Differences: r.differences, RecentFrom: r.hotFrom()}
+	return min(rules.Offset(r.groupName, r.source.queue, byDefault), r.got.max) // the queue may have grown during this read
 }
 
 // take reads from an acquired window unless an ordered pop blocks the queue or a limit is reached.

@@ -15,6 +15,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lanes"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
@@ -63,8 +64,9 @@ type PullOptions struct {
 	Pace        *pace.Service  // may be nil
 	Lanes       *lanes.Service // may be nil
 	Deciders    []decide.Source
-	Expiry      *expiry.Service // Deprecated: reads ask Deciders.
-	Cold        *cold.Service   // nil: the store has no disk
+	Skipped     *skipped.Tracker // may be nil
+	Expiry      *expiry.Service  // Deprecated: reads ask Deciders.
+	Cold        *cold.Service    // nil: the store has no disk
 	Stats       *stats.Service
 	WireClock   clock.Clock
 	Differences *difference.Set
@@ -122,7 +124,7 @@ type Pull struct {
 // NewPull returns the pull processor.
 func NewPull(opts PullOptions) *Pull {
 	p := &Pull{opts: opts, driver: driver{
-		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, verdicts: opts.Verdicts, log: opts.Log},
+		records: records{store: opts.Store, disk: opts.Cold, deciders: opts.Deciders, skipped: opts.Skipped, verdicts: opts.Verdicts, log: opts.Log},
 		polls:   opts.Polls, pace: opts.Pace, wireClock: opts.WireClock, differences: opts.Differences,
 	}}
 	p.Set(opts.PullSettings)

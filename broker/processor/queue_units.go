@@ -5,9 +5,11 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/consume/expiry"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
 	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -20,9 +22,10 @@ const maxQueueUnits = 65_536
 type QueueUnits struct {
 	Clients onlineGroups
 	Store   queueFinder
-	Pops    *pop.Service    // may be nil
-	Lite    *lite.Service   // may be nil
-	Expiry  *expiry.Service // may be nil
+	Pops    *pop.Service     // may be nil
+	Lite    *lite.Service    // may be nil
+	Expiry  *expiry.Service  // may be nil
+	Skipped *skipped.Tracker // may be nil
 	// Differences is required if Pops is set.
 	Differences *difference.Set
 }
@@ -58,6 +61,8 @@ type queueUnit struct {
 	PopDeliveries int32 `json:"popDeliveries,omitempty"`
 	// Expiry is set for a single unit whose message has a time to live.
 	Expiry *remoting.Expiry `json:"expiry,omitempty"`
+	// Skipped is set for a single unit that the group may have missed because of inconsistent subscriptions.
+	Skipped *finding.Skipped `json:"skipped,omitempty"`
 }
 
 type popInFlight struct {
@@ -96,6 +101,7 @@ func (q *QueueUnits) units(ex *remoting.Exchange, req *remoting.QueryConsumeQueu
 	}
 	if req.ConsumerGroup != "" && len(body.QueueData) == 1 {
 		body.QueueData[0].Expiry = q.Expiry.Describe(req.ConsumerGroup, queue, req.Index)
+		body.QueueData[0].Skipped = q.Skipped.Describe(req.ConsumerGroup, queue, req.Index)
 	}
 	return encodeBody(ex, &body)
 }

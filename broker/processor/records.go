@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/cold"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/retries"
+	"github.com/wheelmq/wheelmq/broker/internal/consume/skipped"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
@@ -58,6 +59,7 @@ type batch struct {
 	offsets  []int64      // of the slices' records, of one queue
 	deciders decide.Chain // see each record that passes the filter
 	judged   decide.Record
+	skips    skips
 	release  func()
 }
 
@@ -101,6 +103,7 @@ type records struct {
 	disk     *cold.Service // may be nil
 	limits   atomic.Pointer[PullLimits]
 	deciders []decide.Source
+	skipped  *skipped.Tracker // may be nil
 	verdicts *filter.Verdicts // may be nil
 	log      logrus.FieldLogger
 }
@@ -154,7 +157,9 @@ loop:
 		}
 		for i := range units {
 			unit := &units[i]
-			if p.filter.Match(unit.TagsCode) && !slices.Contains(w.skip, got.next) {
+			if !p.filter.Match(unit.TagsCode) {
+				b.skips.filteredOut(got.next, unit.TagsCode, nil)
+			} else if !slices.Contains(w.skip, got.next) {
 				if p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
 					break loop
 				}
@@ -167,7 +172,7 @@ loop:
 				case err == nil && message.IsAddressed(unit.TagsCode) && !isFor(record.Bytes, p.group.GroupName):
 					record.Release()
 				case err == nil:
-					p.takeRecord(w, record)
+					p.takeRecord(w, record, unit.TagsCode)
 					if got.stopped {
 						break loop
 					}
@@ -191,6 +196,7 @@ loop:
 	if p.filter.ByProperties() && p.verdicts != nil {
 		p.verdicts.Add(&got.verdicts)
 	}
+	p.recordSkips(queue, w.offset)
 	return removed
 }
 
@@ -201,6 +207,7 @@ func (p *poll) prepare(queue *store.ConsumeQueue, w *want) *batch {
 	}
 	b := p.batch
 	b.offsets, b.deciders = b.offsets[:0], b.deciders[:0]
+	p.watchSkips(&b.skips)
 	b.deciders.Add(p.denial)
 	if p.how != decide.Peek {
 		for _, source := range p.deciders {
@@ -281,7 +288,7 @@ func (r *records) missing(w *want, offset int64, unit *store.Unit, err error) {
 }
 
 // takeRecord adds a record that passes the filter and the deciders to the reply.
-func (p *poll) takeRecord(w *want, record store.Slice) {
+func (p *poll) takeRecord(w *want, record store.Slice, tagsCode int64) {
 	b, got := p.batch, &p.got
 	if w.owner != "" && isForeign(record.Bytes, w.owner) {
 		record.Release()
@@ -290,6 +297,7 @@ func (p *poll) takeRecord(w *want, record store.Slice) {
 	verdict := p.filter.Judge(record.Bytes)
 	got.verdicts[verdict]++
 	if verdict != sql.True {
+		b.skips.filteredOut(got.next, tagsCode, record.Bytes)
 		record.Release()
 		return
 	}
@@ -356,12 +364,13 @@ func (r *records) smallBelow(w *want) int64 {
 }
 
 // hotFrom returns the CommitLog offset from which records count as recent.
-func (r *records) hotFrom() int64 {
-	hot := r.limits.Load().HotBytes
-	if hot <= 0 {
+func (r *records) hotFrom() int64 { return recentFrom(r.store, r.limits.Load().HotBytes) }
+
+func recentFrom(log logReader, hotBytes int64) int64 {
+	if hotBytes <= 0 {
 		return 0
 	}
-	return r.store.MaxCommitLogOffset() - hot
+	return log.MaxCommitLogOffset() - hotBytes
 }
 
 // old reports whether a message is not recent. A message whose unit is not in memory counts as old.

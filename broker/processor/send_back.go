@@ -1,6 +1,7 @@
 package processor
 
 import (
+	"errors"
 	"math/rand/v2"
 	"net/netip"
 	"strconv"
@@ -16,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/provenance"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
@@ -39,8 +41,9 @@ type SendBack struct {
 	Expiry    *expiry.Service // may be nil
 	Stats     *stats.Service
 	StoreHost netip.AddrPort
-	InFlight  *inflight.Tracker // may be nil
-	Writable  func() bool       // the write bit of brokerPermission; nil means true
+	InFlight  *inflight.Tracker  // may be nil
+	Writable  func() bool        // the write bit of brokerPermission; nil means true
+	Rejected  *RejectedSendBacks // may be nil
 
 	Differences *difference.Set
 	Log         logrus.FieldLogger
@@ -59,9 +62,21 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	if err := remoting.DecodeHeader(&ex.Req.Ext, &req); err != nil {
 		return err
 	}
+	err := s.serve(ex, &req)
+	if err == nil {
+		return nil
+	}
+	err = s.rejection(&req, ex.IgnoresErrors(), err)
+	if known, ok := errors.AsType[*remoting.Error](err); ok {
+		return ex.Refuse(known)
+	}
+	return err
+}
+
+func (s *SendBack) serve(ex *remoting.Exchange, req *remoting.ConsumerSendMsgBackRequest) error {
 	group := s.Groups.Find([]byte(req.Group))
 	if group == nil {
-		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "subscription group not exist, %s%s", req.Group, faq)
+		return rejectForGood(remoting.SubscriptionGroupNotExist, "subscription group not exist, %s%s", req.Group, faq)
 	}
 	if s.Writable != nil && !s.Writable() {
 		return remoting.Errorf(remoting.NoPermission, "the broker[%s] sending message is forbidden", s.StoreHost.Addr())
@@ -75,17 +90,17 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	}
 	slice, err := s.Store.Record(req.Offset, 0)
 	if err != nil {
-		return remoting.Errorf(remoting.SystemError, "look message by offset failed, %d", req.Offset)
+		return unreadableOriginal(req.Offset, err)
 	}
 	defer slice.Release()
 	v, err := message.Parse(slice.Bytes)
 	if err != nil {
-		return remoting.Errorf(remoting.SystemError, "look message by offset failed, %d", req.Offset)
+		return unreadableOriginal(req.Offset, err)
 	}
 	if v.IsOtherThan(req.OriginMsgID) {
 		// Clients then send their own copy to the retry topic.
 		s.Differences.Use(difference.OffsetsNameOneMessage)
-		return remoting.Errorf(remoting.SystemError, "the message at offset %d is not %s", req.Offset, req.OriginMsgID)
+		return rejectForGood(remoting.SystemError, "the message at offset %d is not %s", req.Offset, req.OriginMsgID)
 	}
 	if origin := provenance.RetryTopic(&v); s.Topics.DeletedSince(origin, v.CommitLogOffset) {
 		// A refusal would make the client send its own copy, which the consumers of the topic's successor would get.
@@ -93,7 +108,7 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 			Info("not retrying a message whose topic was deleted")
 		return nil
 	}
-	rec, err := s.copy(&v, &req, group)
+	rec, err := s.copy(&v, req, group)
 	if err != nil {
 		return err
 	}
@@ -101,8 +116,8 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 		s.Topics.MarkUnitSub(message.PrefixRetry + group.GroupName)
 	}
 	// The consumer commits past the message on getting the answer, so the answer waits for the disk and the replicas.
-	done := putAnswer{ex.Defer()}
-	res, pending, err := s.put(rec, &req, group, done)
+	done := sendBackAnswer{s, req, ex.IgnoresErrors(), ex.Defer()}
+	res, pending, err := s.put(rec, req, group, done)
 	if !pending {
 		defer done.answer(err)
 	}
@@ -116,15 +131,29 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 	return nil
 }
 
-// putAnswer answers a request when its record is confirmed.
-type putAnswer struct{ pending *remoting.Pending }
+// unreadableOriginal rejects a send-back whose message cannot be read. A disk fault or a repair may end.
+func unreadableOriginal(logOffset int64, cause error) error {
+	err := remoting.Errorf(remoting.SystemError, "look message by offset failed, %d", logOffset)
+	if pagefault.Is(cause) || errors.Is(cause, store.ErrRepairing) {
+		return err
+	}
+	return permanentError{err}
+}
+
+// sendBackAnswer answers a send-back when its record is confirmed.
+type sendBackAnswer struct {
+	s             *SendBack
+	req           *remoting.ConsumerSendMsgBackRequest
+	ignoresErrors bool
+	pending       *remoting.Pending
+}
 
 // PutDone implements store.Completion.
-func (d putAnswer) PutDone(res store.PutResult) { d.answer(appender.Refusal(res)) }
+func (d sendBackAnswer) PutDone(res store.PutResult) { d.answer(appender.Refusal(res)) }
 
-func (d putAnswer) answer(err error) {
+func (d sendBackAnswer) answer(err error) {
 	if err != nil {
-		d.pending.Reply.Fail(err)
+		d.pending.Reply.Fail(d.s.rejection(d.req, d.ignoresErrors, err))
 	}
 	d.pending.Send()
 }
@@ -132,7 +161,7 @@ func (d putAnswer) answer(err error) {
 // put stores a copy. If the client chose no delay level and the group has its own retry policy, the retry waits on a
 // timer. If the timer rejects the copy, the copy's delay level applies, so the retry is not lost.
 func (s *SendBack) put(
-	rec *message.Record, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config, done putAnswer,
+	rec *message.Record, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config, done sendBackAnswer,
 ) (store.PutResult, bool, error) {
 	policy := group.GroupRetryPolicy
 	_, waits := message.PropertyGet(rec.Properties, message.PropertyDelay)

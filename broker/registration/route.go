@@ -35,7 +35,7 @@ func (s *Service) routeFrom(ctx context.Context, addr, topic string) (route remo
 		return route, fmt.Errorf("registration: %w", err)
 	}
 	defer conn.Close()
-	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topic}), nil)
+	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topic, Inspect: true}), nil)
 	if err != nil {
 		return route, fmt.Errorf("registration: route of %s: %w", topic, err)
 	}

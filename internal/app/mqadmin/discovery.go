@@ -85,7 +85,7 @@ func addressOf(group remoting.BrokerData) string {
 }
 
 func (s *session) currentRoute(topic string) (route remoting.TopicRouteData, err error) {
-	err = s.askNameServer(remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic}, &route)
+	err = s.askNameServer(remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic, Inspect: true}, &route)
 	if err == nil && len(route.BrokerDatas) == 0 {
 		err = fmt.Errorf("the route of %s has no broker", topic)
 	}
@@ -119,7 +119,7 @@ func (s *session) awaitRoute(topic string, brokers int, changed func(remoting.Qu
 	for _, addr := range s.nameServers {
 		s.poll(s.listWait(), func() bool {
 			var route remoting.TopicRouteData
-			if err := s.request(addr, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic}, &route); err != nil {
+			if err := s.request(addr, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: topic, Inspect: true}, &route); err != nil {
 				return brokers == 0 || rpc.Code(err) != remoting.TopicNotExist
 			}
 			return len(slices.DeleteFunc(route.QueueDatas, func(q remoting.QueueData) bool { return !changed(q) })) >= brokers

@@ -34,6 +34,7 @@ var continuingCodes = []int32{
 var messagelessCodes = []int32{
 	remoting.BatchAckMessage, remoting.AckLiteMessage, remoting.Notification, remoting.LockBatchMQ, remoting.UnlockBatchMQ,
 	remoting.LiteSubscriptionCtl, remoting.TriggerLiteDispatch, remoting.SurveyKeys, remoting.ReleaseKey, remoting.LookUpKeys,
+	remoting.ListTopicConsumers,
 	remoting.BorrowTokens, remoting.DrainBroker, remoting.GetDrainStatus, remoting.ForgetBrokerGroup,
 }
 

@@ -201,6 +201,12 @@ func (n *node) startNameServer() error {
 		opts.Missing = n.faults.BrokerMissing
 	}
 	opts.Memory = n.budget
+	if n.cfg.AutoCreateTopicOnLookup {
+		opts.CreateTopic = func(topic string) (err error) {
+			n.slot.use(func(run *brokerRun) { err = run.broker.CreateOnLookup(topic) })
+			return err
+		}
+	}
 	ns := namesrv.New(opts)
 	if err := ns.OpenKVConfig(n.storeFS(), "namesrv/kvConfig.json"); err != nil {
 		return err

@@ -20,6 +20,7 @@ func (c *Config) Validate() error {
 		c.checkController,
 		c.checkPorts,
 		c.checkBroker,
+		c.checkCreateOnLookup,
 		c.checkReplication,
 		c.checkTransport,
 		c.checkProxy,
@@ -95,4 +96,15 @@ func (c *Config) checkProxy() (err error) {
 		_, err = schedule.ParseLevels(c.MessageDelayLevel)
 	}
 	return err
+}
+
+func (c *Config) checkCreateOnLookup() error {
+	switch {
+	case !c.AutoCreateTopicOnLookup:
+	case c.Protected() || c.AuthorizationEnabled:
+		return errors.New("autoCreateTopicOnLookup cannot be combined with authentication or ACLs, because route lookups are not authenticated")
+	case c.WithoutBroker || c.WithoutNameServer:
+		return errors.New("autoCreateTopicOnLookup needs the name server and the broker in one process: use wheelmq serve")
+	}
+	return nil
 }

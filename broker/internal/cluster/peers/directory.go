@@ -170,7 +170,7 @@ func (d *Directory) routeAt(ctx context.Context, addr, topicName string) *remoti
 	if err != nil {
 		return nil
 	}
-	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topicName}), nil)
+	reply, err := conn.Exchange(ctx, remoting.GetRouteInfoByTopic, rpc.Ext(&remoting.GetRouteInfoRequest{Topic: topicName, Inspect: true}), nil)
 	if err != nil || (reply.Code != remoting.Success && reply.Code != remoting.TopicNotExist) {
 		return nil
 	}

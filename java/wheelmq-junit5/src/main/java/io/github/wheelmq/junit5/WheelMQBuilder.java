@@ -92,6 +92,15 @@ public final class WheelMQBuilder {
     }
 
     /**
+     * Creates a topic when a client first asks for its route, so that a consumer can start before the first send.
+     *
+     * @return this
+     */
+    public WheelMQBuilder autoCreateTopicOnLookup() {
+        return set("autoCreateTopicOnLookup", "true");
+    }
+
+    /**
      * Sets a key of broker.conf.
      *
      * @param key its name, as in RocketMQ

@@ -166,6 +166,9 @@ public final class WheelMQExtension
         if (!annotation.profile().isEmpty()) {
             settings.keys.add("profile=" + annotation.profile());
         }
+        if (annotation.autoCreateTopicOnLookup()) {
+            settings.keys.add("autoCreateTopicOnLookup=true");
+        }
         settings.keys.addAll(List.of(annotation.config()));
         return settings;
     }

@@ -56,6 +56,13 @@ public @interface WheelMQTest {
     String profile() default "";
 
     /**
+     * Whether a client's route lookup creates a missing topic, so that a consumer can start before the first send.
+     *
+     * @return true to create topics on lookup
+     */
+    boolean autoCreateTopicOnLookup() default false;
+
+    /**
      * Keys of broker.conf.
      *
      * @return {@code key=value} each

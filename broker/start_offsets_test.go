@@ -1,0 +1,104 @@
+package broker_test
+
+import (
+	"testing"
+
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/headers"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/remoting"
+)
+
+// clientDecides is the result of startOf if the broker leaves the start to the client's consumeFromWhere.
+const clientDecides int64 = -1
+
+// startOf returns where a pull consumer would start in a queue of T.
+func (l *lab) startOf(group string, queueID int32) int64 {
+	l.t.Helper()
+	reply := l.request(remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{
+		ConsumerGroup: []byte(group), Topic: []byte("T"), QueueID: queueID, SetZeroIfNotFound: true,
+	})
+	if reply.Code == remoting.QueryNotFound {
+		return clientDecides
+	}
+	var head remoting.QueryConsumerOffsetResponse
+	require.NoError(l.t, remoting.DecodeHeader(&reply.Ext, &head))
+	return head.Offset
+}
+
+// popLatest pops from T as gRPC and HTTP consumers do, and counts the messages.
+func (l *lab) popLatest(group string) int64 {
+	return count(l.ask(remoting.PopMessage, headers.Of(&remoting.PopMessageRequest{
+		ConsumerGroup: []byte(group), Topic: []byte("T"), QueueID: -1, MaxMsgNums: 32, InvisibleTime: 60_000, InitMode: 1,
+	}), nil).Body)
+}
+
+// fillOldQueues leaves the offsets 1 to 3 in empty queues of T. Without message 0, a new group starts at the end.
+func (l *lab) fillOldQueues(queueIDs ...int32) {
+	for _, id := range queueIDs {
+		l.send("T", id, "purged", 0)
+	}
+	l.purge("T")
+	for _, id := range queueIDs {
+		for range 3 {
+			l.send("T", id, "x", 0)
+		}
+	}
+}
+
+func TestStartOffset_InAddedQueues(t *testing.T) {
+	l := openedLab(t)
+	l.setQueues("T", 1, 1)
+	l.mustEditGroup("pulls")
+	l.commitIn("pulls", "T", 0, 0)
+	l.popLatest("pops")
+	l.setQueues("T", 3, 3)
+	l.fillOldQueues(1, 2)
+
+	assert.Equal(t, l.startOf("pulls", 2), 1, "an existing group")
+	l.commitIn("pulls", "T", 2, 4)
+	l.restart()
+	assert.Equal(t, l.startOf("pulls", 1), 1, "after a commit in a higher queue and a restart")
+	assert.Equal(t, l.popLatest("pops"), 6, "an existing group that pops")
+	assert.Equal(t, l.popLatest("new"), 2, "a new group pops the last message of each queue")
+}
+
+func TestStartOffset_OfANewGroup(t *testing.T) {
+	l := openedLab(t)
+	l.setQueues("T", 2, 2)
+	l.fillOldQueues(0, 1)
+	l.mustEditGroup("G")
+
+	l.commitIn("G", "T", 0, -1)
+	assert.Equal(t, l.startOf("G", 0), clientDecides, "after a commit of -1")
+	l.commitIn("G", "T", 0, 4)
+	l.commitIn("G", "T", 0, -1)
+	assert.Equal(t, l.startOf("G", 0), 4, "a commit of -1 keeps an earlier commit")
+	assert.Equal(t, l.startOf("G", 1), clientDecides, "a queue that is older than the group")
+	l.restart()
+	assert.Equal(t, l.startOf("G", 1), clientDecides, "the same after a restart")
+}
+
+func TestStartOffset_OnAnAddedBrokerGroup(t *testing.T) {
+	old := openedLab(t)
+	old.setQueues("T", 1, 1)
+	old.mustEditGroup("G")
+	old.commitIn("G", "T", 0, 0)
+
+	added := newLab(t)
+	added.config.BrokerName = "broker-b"
+	added.route.Store(&remoting.TopicRouteData{
+		BrokerDatas: []remoting.BrokerData{{BrokerName: "a", BrokerAddrs: map[int64]string{0: rig.Listen(t, old.broker.Router().Handle)}}},
+		QueueDatas:  []remoting.QueueData{{BrokerName: "a", Perm: 6}},
+	})
+	added.openUntilTheEnd()
+	added.setQueues("T", 1, 1)
+	added.fillOldQueues(0)
+
+	await.Until(t, "the start offset on the added broker group", func() bool { return added.startOf("G", 0) == 1 })
+	added.restart()
+	assert.Equal(t, added.startOf("new", 0), clientDecides)
+	assert.Equal(t, added.popLatest("G"), 3)
+}
