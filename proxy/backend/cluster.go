@@ -45,6 +45,7 @@ type Cluster struct {
 	nameServer atomic.Int64 // index of the one that answered last
 	doubtedMs  atomic.Int64 // when a broker last failed as it does in a failover
 	orderMoves atomic.Int64 // see OrderMoves
+	loads      atomic.Int64 // numbers the loads of routes
 	creating   sync.Mutex   // serializes Create
 
 	silentMs        sync.Map     // by address: when a request to a name server last timed out

@@ -47,7 +47,9 @@ func (c *Cluster) noteOutages(ctx context.Context, t *Topic) {
 	// The route of a single group is only in the cache.
 	if previous := cmp.Or(kept, cached); previous != nil && previous.ordered.Load() {
 		t.ordered.Store(true)
-		c.reportOrder(previous, t)
+		if !t.olderThan(cached) { // otherwise Reload discards it
+			c.reportOrder(previous, t)
+		}
 	}
 }
 

@@ -140,6 +140,9 @@ func (c *Cluster) Reload(ctx context.Context, from *Client, name string) (*Topic
 			delete(c.last, name)
 		}
 		return nil, err
+	case t.olderThan(c.topics[name]):
+		// Loads overlap when a server is slow. Going back would move the keys of ordered messages twice more.
+		return c.topics[name], nil
 	case generation == c.changed:
 		c.topics[name] = t
 	}
@@ -150,6 +153,9 @@ func (c *Cluster) Reload(ctx context.Context, from *Client, name string) (*Topic
 	}
 	return t, err
 }
+
+// olderThan reports whether the load of t began before that of other, which may be nil.
+func (t *Topic) olderThan(other *Topic) bool { return other != nil && t.sequence < other.sequence }
 
 // Invalidate drops the cached routes of the named topics.
 func (c *Cluster) Invalidate(names ...string) {
@@ -186,7 +192,7 @@ func (c *Cluster) Broker(ctx context.Context, topic, name string) (Broker, error
 
 // loadShares asks the name servers, and no broker. A topic that does not exist has no shares.
 func (c *Cluster) loadShares(ctx context.Context, from *Client, name string, known *Topic) (*Topic, error) {
-	t := &Topic{Name: name, loadedMs: time.Now().UnixMilli()}
+	t := &Topic{Name: name, loadedMs: time.Now().UnixMilli(), sequence: c.loads.Add(1)}
 	t.turn.Store(rand.Uint32())
 	r := NewRequest(from, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: name, Outages: true})
 	defer r.Free()

@@ -37,6 +37,7 @@ type Topic struct {
 
 	held     []Share // see holdOrder
 	loadedMs int64
+	sequence int64                   // see olderThan
 	renewal  atomic.Pointer[renewal] // the latest
 	ordered  atomic.Bool             // this server has sent ordered messages to the topic
 	turn     atomic.Uint32
