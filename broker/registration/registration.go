@@ -9,6 +9,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -334,8 +335,8 @@ func (l *link) registerAll() error {
 		l.conn = conn
 	}
 	// The full table includes the changes so far.
-	l.take()
-	return l.register(l.s.opts.Topics.Wrapper())
+	changed := l.take()
+	return l.registerWith(changed, l.s.opts.Topics.Wrapper())
 }
 
 // registerChanged registers the changed topics alone.
@@ -346,6 +347,21 @@ func (l *link) registerChanged() error {
 	}
 	wrapper := l.s.withoutTopics()
 	wrapper.TopicConfigTable = changed
+	return l.registerWith(changed, wrapper)
+}
+
+// registerWith makes a registration that includes changed topics. The previous one may have read the data version after a
+// change that it did not carry. A name server ignores changes under a version that it knows, and later renewals would not
+// repair that, so they first go out under a version of their own.
+func (l *link) registerWith(changed map[string]remoting.TopicConfig, wrapper remoting.TopicConfigWrapper) error {
+	if len(changed) > 0 && l.version != nil && l.version.Counter == wrapper.DataVersion.Counter {
+		increment := wrapper
+		increment.TopicConfigTable = changed
+		increment.DataVersion.Counter = math.MinInt64
+		if err := l.register(increment); err != nil {
+			return err
+		}
+	}
 	return l.register(wrapper)
 }
 

@@ -338,3 +338,14 @@ func TestRegister_TableLargerThanAFrame(t *testing.T) {
 		assert.AtLeast(t, len(part), 2, "a name server takes the part %v for an increment", part)
 	}
 }
+
+// A registration can read the data version between a change and the notification of that change.
+func TestRegister_ChangeUnderAKnownVersion_ReachesTheRoute(t *testing.T) {
+	t.Parallel()
+	n := startNameServer(t, freeport.Addr(t))
+	topics := newTable("T", "U")
+	s := startService(t, Options{NameServers: []string{n.addr()}, Topics: topics, WireClock: clock.NewVirtual(1000)})
+	await.Until(t, "the registration", s.HasRegistered)
+	topics.tell([]*topic.Config{{TopicName: "T", Perm: 6, ReadQueueNums: 4, WriteQueueNums: 2}}, nil)
+	await.Until(t, "the changed route", func() bool { return strings.Contains(n.route("T"), `"writeQueueNums":2`) })
+}
