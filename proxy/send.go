@@ -144,6 +144,9 @@ func (s *service) writeQueue(
 	}
 	broker, queueID := s.queueOf(topic, send)
 	if broker == nil {
+		broker, queueID = s.queueOf(s.Cluster.AwaitMaster(ctx, topic), send)
+	}
+	if broker == nil {
 		return nil, 0, errNoWritableQueue
 	}
 	if send.Type == v2.MessageType_TRANSACTION && client.Learn(v2.ClientType_PRODUCER, "", send.Topic, convert.Filter{}) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -51,6 +52,24 @@ func (c *Cluster) noteOutages(ctx context.Context, t *Topic) {
 			c.reportOrder(previous, t)
 		}
 	}
+}
+
+// AwaitMaster returns a newer route for a topic that has no writable queue. During a hand-over the route lacks a master
+// for a moment, in which clients would use up their attempts. It does not wait in a longer outage.
+func (c *Cluster) AwaitMaster(ctx context.Context, t *Topic) *Topic {
+	justLost := func(s Share) bool {
+		return s.lacksMaster() && time.Since(time.UnixMilli(s.outMs)) < handover.Patience()
+	}
+	var retry handover.Retry
+	for slices.ContainsFunc(t.Shares, justLost) && retry.Wait(ctx) {
+		// The cache renews such a route often, and once for all waiting sends.
+		renewed, err := c.Topic(ctx, t.Name)
+		if err != nil {
+			break // the caller reports that no queue is writable
+		}
+		t = renewed
+	}
+	return t
 }
 
 // misses reports whether only this server knows that a group has left the route without a drain. The name servers decide

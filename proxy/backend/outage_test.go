@@ -114,3 +114,26 @@ func TestNoteOutages_RemembersOnlyWhatNoNameServerSaw(t *testing.T) {
 		})
 	}
 }
+
+func TestAwaitMaster(t *testing.T) {
+	// Times in the future keep the outage young and the cache fresh, however slow the machine is.
+	future := time.Now().Add(time.Hour).UnixMilli()
+	for name, c := range map[string]struct {
+		share Share
+		want  string
+	}{
+		"a hand-over":        {Share{IDs: []int64{1}, outMs: future}, "a:4"},
+		"a long outage":      {Share{IDs: []int64{1}, outMs: 1}, ""},
+		"a read-only master": {Share{IDs: []int64{0}}, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			cluster := New(Options{Log: testlog.Quiet()})
+			defer cluster.Close()
+			renewed := &Topic{Name: "T", loadedMs: future}
+			renewed.add(Share{Broker: cluster.remoteNamed("a"), IDs: []int64{0}, WriteQueues: 4, perm: permWrite})
+			cluster.topics["T"] = renewed
+			got := cluster.AwaitMaster(t.Context(), &Topic{Name: "T", Shares: []Share{c.share}})
+			assert.Equal(t, got.orderedQueues(), c.want)
+		})
+	}
+}
