@@ -53,7 +53,7 @@ LAST_RELEASE := 99f2919a
 OLDER_BIN := $(CURDIR)/bin/wheelmq-$(LAST_RELEASE)
 # Pinned separately from the server's dependencies.
 STATICCHECK := go tool -modfile=$(CURDIR)/tools/lint.mod staticcheck
-MODULES := . test wheelmqcontainer tools/release/image
+MODULES := . test test/lifecycle/testdata/golang wheelmqcontainer tools/release/image
 # Each package that has a fuzz target.
 FUZZED = $(sort $(dir $(shell grep -rl --include="*_test.go" --exclude-dir={bin,test} "^func Fuzz" .)))
 FUZZTIME := 5m
@@ -87,7 +87,20 @@ build: ## bin/wheelmq, one static binary
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
 
-lint: ## gofmt, go vet, staticcheck, actionlint, shellcheck
+PYTHON_LINTERS := $(CURDIR)/bin/python-linters
+LINTED_PYTHON := test/lifecycle/testdata/python
+
+$(PYTHON_LINTERS)/ready: tools/lint-requirements.txt
+	python3 -m venv --clear $(@D)
+	$(@D)/bin/pip install --quiet --disable-pip-version-check --no-compile -r $<
+	touch $@
+
+.PHONY: lint-python
+lint-python: $(PYTHON_LINTERS)/ready
+	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
+	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
+
+lint: lint-python ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy
 	shellcheck --shell=bash test/readme/testdata/reader.sh
 	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
@@ -121,6 +134,7 @@ ci test-all: export WHEELMQ_CHROMIUM ?= chromium
 ci: deps test ## what every change must pass: adds lint, the race detector and the other suites, and installs what they need
 	$(MAKE) -j 2 other-tests meanwhile
 	WHEELMQ_BIN=$(BIN) go test -C test/bench $(COMPILE) -vet=off -run '^TestCounts$$' # alone: periodic work adds to the counts of a slow run
+	$(THRIFTY) $(SUITE) -parallel 2 ./lifecycle # alone: its clients keep their default timeouts
 	$(SUITE) ./abuse # alone: its floods would slow the others down
 	@cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
 	@$(SLOWEST)
@@ -157,6 +171,10 @@ test-peer: deps ## the same suites against the real RocketMQ 5.5.0, and both ser
 
 test-grpc: deps build ## all eight official gRPC clients in all three arrangements; needs cargo
 	cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_GRPC_CLIENTS=all WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 40m ./proxy/...
+
+.PHONY: test-lifecycle
+test-lifecycle: deps build ## seven default clients through deploys and maintenance; WHEELMQ_TARGET=peer for RocketMQ, RECORD=1 to update the manual
+	$(THRIFTY) cd test && WHEELMQ_REQUIRE_JAVA=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 90m -parallel 2 -v ./lifecycle $(if $(RECORD),-record)
 
 test-kubernetes: deps build $(OLDER_BIN) ## the chart on a real control plane: thirty rolling updates under Java producers; needs micromamba
 	$(THRIFTY) cd test && WHEELMQ_BIN=$(BIN) WHEELMQ_OLDER_BIN=$(OLDER_BIN) go test -count=1 -timeout 60m -parallel 6 -v ./kubernetes -control-plane

@@ -22,6 +22,9 @@ const proxyMain = "org.apache.rocketmq.proxy.ProxyStartup"
 // proxyJVM are the JVM flags of a proxy in a functional test.
 var proxyJVM = slices.Concat(QuickJVM, []string{"-Xmx512m", "-XX:MaxDirectMemorySize=512m"})
 
+// ProxyClasspath resolves the jars of RocketMQ's proxy.
+func ProxyClasspath(ctx context.Context) (string, error) { return ownProject(ctx, "proxy") }
+
 // Proxy is a gRPC proxy in a process of its own. It is killed when its test ends.
 type Proxy struct {
 	GRPCAddr string
@@ -106,7 +109,7 @@ func (p *Proxy) ownCommand(nameServer string, conf map[string]string) []string {
 
 func (p *Proxy) javaCommand(jvm []string, mode, nameServer string, conf map[string]string) []string {
 	RequireJava(p.tb)
-	classpath, err := ownProject(p.tb.Context(), "proxy")
+	classpath, err := ProxyClasspath(p.tb.Context())
 	p.must(err)
 	keys := map[string]string{
 		"proxyMode": mode, "rocketMQClusterName": "DefaultCluster", "namesrvAddr": nameServer,
