@@ -223,6 +223,19 @@ func TestRollingDeploy_ThatChangesTags(t *testing.T) {
 		wide.leave()
 		assert.Equal(t, l.reported("messages-skipped"), "")
 	})
+	t.Run("the placeholder in a pull consumer's heartbeat is no subscription", func(t *testing.T) {
+		l := deployLab(t)
+		p := &process{l: l}
+		p.connect()
+		p.do(remoting.HeartBeat, remoting.HeartbeatData{ClientID: "app", ConsumerDataSet: []remoting.ConsumerData{{
+			GroupName: "G", ConsumeType: client.ConsumeActively, MessageModel: client.Clustering,
+			SubscriptionDataSet: []remoting.SubscriptionData{{Topic: "T", SubString: "*"}},
+		}}})
+		l.sendTagged("b", "a")
+		l.pullAt("G", "T", 0, 0, 32, "a")
+		l.commitIn("G", "T", 0, 2)
+		assert.Equal(t, l.reported("messages-skipped"), "")
+	})
 	t.Run("broadcasting members skip nothing for each other", func(t *testing.T) {
 		l, _, _ := read(t, client.Broadcasting, pull)
 		assert.Equal(t, l.reported("messages-skipped"), "")

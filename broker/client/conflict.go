@@ -133,6 +133,10 @@ func (g *consumers) distinctFilters() map[string][]*filter.Filter {
 	byTopic := make(map[string][]*filter.Filter)
 	for _, m := range g.byMember {
 		for topic, s := range m.topics {
+			// Java's DefaultMQPullConsumer announces this placeholder, and sends its real filter with each pull.
+			if g.consumeType == ConsumeActively && s.Version == 0 && s.Expression == "*" {
+				continue
+			}
 			same := func(f *filter.Filter) bool { return f.String() == s.Filter.String() }
 			if list := byTopic[topic]; s.Filter != nil && len(list) < maxSharedFilters && !slices.ContainsFunc(list, same) {
 				byTopic[topic] = append(list, s.Filter)

@@ -49,20 +49,21 @@ type receive struct {
 	atMs   int64
 }
 
+func (r receive) expired(nowMs int64) bool { return nowMs-r.atMs > receiveLivesMs }
+
 // Receiving notes the filter of an HTTP consumer, which sends no heartbeats.
 func (t *Tracker) Receiving(group, topic string, f *filter.Filter) {
 	if t == nil {
 		return
 	}
 	now, key := t.WireClock.NowMillis(), subscription{group, topic}
-	expired := func(r receive) bool { return now-r.atMs > receiveLivesMs }
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if now-t.sweptMs > receiveLivesMs {
 		t.sweptMs = now
-		maps.DeleteFunc(t.receives, func(_ subscription, list []receive) bool { return expired(list[len(list)-1]) })
+		maps.DeleteFunc(t.receives, func(_ subscription, list []receive) bool { return list[len(list)-1].expired(now) })
 	}
-	list := slices.DeleteFunc(t.receives[key], func(r receive) bool { return expired(r) || r.filter.String() == f.String() })
+	list := slices.DeleteFunc(t.receives[key], func(r receive) bool { return r.expired(now) || r.filter.String() == f.String() })
 	collect.Put(&t.receives, key, append(list[max(0, len(list)-maxFilters):], receive{f, now}))
 }
 
@@ -83,7 +84,9 @@ func (t *Tracker) Others(list []*filter.Filter, group, topic, own string) (_ []*
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	for _, r := range t.receives[subscription{group, topic}] {
-		add(r.filter)
+		if !r.expired(t.WireClock.NowMillis()) { // only a later receive removes it
+			add(r.filter)
+		}
 	}
 	return list, inUse
 }
