@@ -158,6 +158,10 @@ loop:
 		for i := range units {
 			unit := &units[i]
 			if !p.filter.Match(unit.TagsCode) {
+				if got.msgs > 0 && !p.differences.On(difference.FullReadsSkipOtherTags) &&
+					p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
+					break loop
+				}
 				b.skips.filteredOut(got.next, unit.TagsCode, nil)
 			} else if !slices.Contains(w.skip, got.next) {
 				if p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
@@ -186,9 +190,6 @@ loop:
 					removed = true
 					p.missing(w, got.next, unit, err)
 				}
-			} else if got.msgs > 0 && !p.differences.On(difference.FullReadsSkipOtherTags) &&
-				p.full(got, w.maxNums, int64(unit.Size), unit.CommitLogOffset >= hotFrom) {
-				break loop
 			}
 			got.next++
 		}
