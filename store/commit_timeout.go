@@ -51,10 +51,10 @@ func (s *Store) timeOutPuts(now int64) (next int64) {
 	for i := range late {
 		w := &late[i]
 		w.result.Status = FlushSlaveTimeout
-		if s.awaited() == nil || w.end() > s.HeldEnd() {
+		if awaited := s.awaited(); awaited == nil || w.end() > s.HeldEnd() {
 			w.result.Status = FlushDiskTimeout
 			s.timeouts.Add(1)
-		} else if r, ok := s.awaited().Replicas.(timeoutExplainer); ok {
+		} else if r, ok := awaited.Replicas.(timeoutExplainer); ok {
 			w.result.Reason = r.TimeoutCause()
 		}
 		w.done.PutDone(w.result)
