@@ -67,6 +67,12 @@ func (n *node) listenRemotingPort() error {
 		listener.Observer = &n.slot
 		listener.OnClose = n.slot.connClosed
 	}
+	if closed := listener.OnClose; n.namesrv != nil { // the name server remembers the consumers that look up routes here
+		listener.OnClose = func(c remoting.Conn) {
+			closed(c)
+			n.namesrv.ConnClosed(c)
+		}
+	}
 	_, err := n.listen("remotingListenPort", uint16(number), listener)
 	if err != nil && n.cfg.remotingPort() == 0 {
 		n.log.WithError(err).Warn("running without the proxy's port for remoting clients; set remotingListenPort to another port, or to 0")
