@@ -112,6 +112,7 @@ func TestBuiltIn_SignsWithToolsFile(t *testing.T) {
 	target, java := start(t, map[string]string{
 		"authenticationEnabled":                "true",
 		"authenticationMetadataProvider":       "org.apache.rocketmq.auth.authentication.provider.LocalAuthenticationMetadataProvider",
+		"authorizationMetadataProvider":        "org.apache.rocketmq.auth.authorization.provider.LocalAuthorizationMetadataProvider",
 		"initAuthenticationUser":               `{"username":"operator","password":"right-secret"}`,
 		"innerClientAuthenticationCredentials": `{"accessKey":"inner","secretKey":"inner-secret"}`,
 	})
@@ -123,10 +124,37 @@ func TestBuiltIn_SignsWithToolsFile(t *testing.T) {
 			assert.Equal(t, c.builtIn(t, "brokerStatus", "-b", target.BrokerAddr).Stderr == "", secret == "right-secret")
 			for _, line := range []string{
 				"updateTopic -c DefaultCluster -t BI_Signed -r 1 -w 1", "topicStatus -t BI_Signed", "sendMessage -t BI_Signed -p hello",
-				"updateSubGroup -c DefaultCluster -g BI_Signed", "deleteSubGroup -b BROKER -g BI_Signed",
+				"updateSubGroup -c DefaultCluster -g BI_Signed", "getConsumerConfig -g BI_Signed", "deleteSubGroup -b BROKER -g BI_Signed",
+				"getConsumerConfig -g BI_Signed", "listUser -c DefaultCluster",
 			} {
 				c.check(t, line, exactly)
 			}
+			if secret == "right-secret" {
+				c.checkUsers(t)
+			}
 		})
+	}
+}
+
+// checkUsers makes each change with the built-in tool alone, and compares what both tools then read.
+func (c comparison) checkUsers(t *testing.T) {
+	for _, step := range []struct{ change, action, read, want string }{
+		{"createUser -u shop -p first-secret", "create user", "getUser -u shop", `first-secret +Normal +enable`},
+		{"updateUser -u shop -s disable", "update user", "listUser -f sho", `first-secret +Normal +disable`},
+		{"createAcl -s User:shop -r Topic:a,Group:* -a Pub,Sub -d Allow", "create acl", "getAcl -s User:shop", `Group:\* +\[Pub, Sub\]`},
+		{"updateAcl -s User:shop -r Topic:a -a Sub -i 192.0.2.0/24 -d Deny", "update acl", "listAcl -r Topic:a", `\[192.0.2.0/24\] +Deny`},
+		{"deleteAcl -s User:shop -r Topic:a", "delete acl", "listAcl -s shop", `^#.*\n.*Group:.*\n$`},
+		{"deleteAcl -s User:shop", "delete acl", "getAcl -s User:shop", `^$`},
+		{"deleteUser -u shop", "delete user", "getUser -u shop", `^$`},
+	} {
+		cluster := " -c DefaultCluster -n " + c.target.NameServerAddr
+		changed := c.builtIn(t, strings.Fields(step.change+cluster)...)
+		require.Equal(t, changed.Stdout+changed.Stderr, step.action+" to "+c.target.BrokerAddr+" success.\n")
+		read := c.builtIn(t, strings.Fields(step.read+cluster)...).Stdout
+		assert.True(t, regexp.MustCompile(step.want).MatchString(read), "after %s: %s", step.change, read)
+		c.check(t, step.read+" -b BROKER", exactly)
+	}
+	for _, line := range []string{"updateUser -b BROKER -u shop -t Super", "createUser -b BROKER -u operator -p again", "listAcl -c NoCluster"} {
+		c.check(t, line, exactly)
 	}
 }

@@ -26,7 +26,9 @@ func TestRun_Mistakes(t *testing.T) {
 		exit int
 		want string
 	}{
-		"createuser -u a":                       {1, "try wheelmq users"},
+		"updateUser -c a -u b":                  {1, "-p, -t and -s"},
+		"deleteAcl -s User:a":                   {1, "-b and -c"},
+		"copyuser -u a":                         {1, "try wheelmq users"},
 		"noSuchCommand":                         {1, "Java mqadmin"},
 		"help printMsg":                         {1, "try wheelmq tail"},
 		"clusterList --bogus":                   {1, "Unrecognized option: --bogus; try wheelmq cluster"},

@@ -10,14 +10,14 @@ import (
 // alternatives lists, for each wheelmq command, the commands of the Java tool that it replaces.
 var alternatives = map[string]string{
 	"topics":        "updateTopicPerm updateTopicList topicClusterList statsAll",
-	"groups":        "updateSubGroupList getConsumerConfig consumerStatus",
+	"groups":        "updateSubGroupList consumerStatus",
 	"lag":           "brokerConsumeStats",
 	"offsets reset": "skipAccumulatedMessage",
 	"msg":           "queryMsgById queryMsgByUniqueKey",
 	"why":           "queryMsgTraceById",
 	"tail":          "printMsg printMsgByQueue consumeMessage queryMsgByOffset",
-	"users":         "createUser updateUser deleteUser getUser listUser",
-	"acl":           "createAcl updateAcl deleteAcl getAcl listAcl updateAclConfig deleteAclConfig",
+	"users":         "copyUser",
+	"acl":           "copyAcl updateAclConfig deleteAclConfig",
 	"cluster":       "haStatus getSyncStateSet getBrokerEpoch getControllerMetaData",
 	"promote":       "electMaster",
 	"doctor":        "checkMsgSendRT clusterRT sendMsgStatus",

@@ -51,3 +51,11 @@ func mapText[K comparable](keys []K, table map[K]string) string {
 func listText[N int8 | int64](numbers []N) string {
 	return strings.ReplaceAll(fmt.Sprint(numbers), " ", ", ")
 }
+
+// stringsText formats strings as Java formats a list.
+func stringsText(items []string) string {
+	if items == nil {
+		return "null"
+	}
+	return "[" + strings.Join(items, ", ") + "]"
+}

@@ -33,9 +33,11 @@ type command struct {
 
 var commands = []*command{
 	updateTopic, deleteTopic, topicList, topicRoute, topicStatus,
-	updateSubGroup, deleteSubGroup, consumerProgress, consumerConnection, resetOffsetByTime,
+	updateSubGroup, deleteSubGroup, getConsumerConfig, consumerProgress, consumerConnection, resetOffsetByTime,
 	clusterList, brokerStatus, getBrokerConfig, updateBrokerConfig,
 	sendMessage, queryMsgByKey,
+	createUser, updateUser, deleteUser, getUser, listUser,
+	createACL, updateACL, deleteACL, getACL, listACL,
 }
 
 // A usageError is a command line that the tool does not accept.

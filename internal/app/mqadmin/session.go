@@ -91,12 +91,16 @@ func (s *session) onceListening(call func() error) (err error) {
 // header, a value for the JSON body, or nil.
 func (s *session) request(addr string, code int32, h remoting.Header, result any) error {
 	response, err := s.admin.Request(s.ctx, addr, code, h, nil)
-	if err != nil || result == nil {
+	if err != nil {
 		return err
 	}
+	return decodeResponse(addr, response, result)
+}
+
+func decodeResponse(addr string, response *remoting.Command, result any) (err error) {
 	if header, ok := result.(remoting.Header); ok {
 		err = remoting.DecodeHeader(&response.Ext, header)
-	} else if len(response.Body) > 0 {
+	} else if result != nil && len(response.Body) > 0 {
 		err = fastjson.Unmarshal(response.Body, result)
 	}
 	if err != nil {
