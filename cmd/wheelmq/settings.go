@@ -56,7 +56,10 @@ func (f *flags) serverConfig(cmd *cobra.Command, p parts) (c wheelmq.Config, war
 	c.WithoutBroker, c.WithoutNameServer = p.withoutBroker, p.withoutNameServer || (none && !p.withoutBroker)
 	c.WithController, c.StartedByScript = p.controller, runsAsScript()
 	if !c.WithoutBroker {
-		warnings = ignoredVariables(c.Config)
+		if warnings, err = adoptMasterID(c.Config); err != nil {
+			return c, nil, err
+		}
+		warnings = append(warnings, ignoredVariables(c.Config)...)
 	}
 	if !c.WithoutBroker && c.Test == nil {
 		stores, err := adoptHomeStore(c.Config)
@@ -156,6 +159,19 @@ func adoptListenPort(cfg *config.Config) (warnings []string, err error) {
 		return []string{"listenPort beside brokerName is the broker's port; set namesrvListenPort for the name server"}, nil
 	}
 	return nil, apply(cfg, []setting{{cfg.Source("listenPort"), "namesrvListenPort", fmt.Sprint(cfg.ListenPort)}})
+}
+
+// adoptMasterID gives a declared master the ID 0 under a script's name, as RocketMQ does. A broker that may be meant as a
+// slave keeps its ID and fails validation, because it would become a second master of its group.
+func adoptMasterID(cfg *config.Config) (warnings []string, err error) {
+	source := cfg.Source("brokerRole")
+	mayBeSlave := source == config.SourceDefault || cfg.BrokerRole == "SLAVE" || cfg.HAMasterAddress != "" || cfg.AsyncLearner
+	if !runsAsScript() || cfg.BrokerID == 0 || cfg.EnableControllerMode || mayBeSlave {
+		return nil, nil
+	}
+	warning := fmt.Sprintf("brokerId=%d has no effect, as in RocketMQ: brokerRole=%s makes this broker the master of %s; "+
+		"a slave needs brokerRole=SLAVE", cfg.BrokerID, cfg.BrokerRole, cfg.BrokerName)
+	return []string{warning}, apply(cfg, []setting{{source, "brokerId", "0"}})
 }
 
 // ignoredVariables warns about variables that compose files set although RocketMQ does not read them.
