@@ -166,6 +166,10 @@ func (s *Survey) ask(ctx context.Context, brokerGroup string) error {
 		cancel()
 		switch {
 		case errors.Is(err, peers.ErrUnsupported):
+			if _, warned := s.answered[brokerGroup]; !warned {
+				s.opts.Log.WithError(err).Warn("cannot ask a broker group who consumes the topics of new queues; " +
+					"run wheelmq grow for this broker group, or offline consumer groups may skip their messages")
+			}
 		case errors.Is(err, peers.ErrStranger):
 			s.answered[brokerGroup] = len(s.queues) // a retry would only be rejected again
 			return err
