@@ -96,6 +96,17 @@ func TestQueueLock_Release(t *testing.T) {
 		l.turnWireClock(59_000)
 		assert.False(t, next.locks())
 	})
+	t.Run("a member that renews only another queue loses it after 35 s", func(t *testing.T) {
+		l := deployLab(t)
+		old, next := l.startProcess("old"), l.startProcess("next")
+		require.True(t, old.locks())
+		l.turnWireClock(20_000)
+		old.do(remoting.LockBatchMQ, remoting.LockBatchBody{ConsumerGroup: "G", ClientID: "old", MQSet: []remoting.MessageQueue{{Topic: "U"}}})
+		l.turnWireClock(14_000)
+		assert.False(t, next.locks())
+		l.turnWireClock(1000)
+		assert.True(t, next.locks())
+	})
 	t.Run("an unlock notifies the member that waits", func(t *testing.T) {
 		l := deployLab(t)
 		old, next := l.startProcess("old"), l.startProcess("next")

@@ -89,6 +89,9 @@ func (b *Broker) countUnconsumed(s *remoting.DrainStatus) {
 			s.Problem = fmt.Sprintf("a shrink of %s hides unconsumed messages: give the topic its former number of queues", rest.Topic)
 		}
 	})
+	if s.Unconsumed > 0 && s.Problem == "" && int32(b.Config().BrokerPermission)&topic.PermWrite == 0 && len(b.sendBacks.Findings()) > 0 {
+		s.Problem = "Go consumers cannot return failed messages to a read-only broker: set brokerPermission=6, since the drain already keeps sends away"
+	}
 	for name, n := range unread {
 		if n > 0 {
 			s.Unread = append(s.Unread, remoting.Backlog{Topic: name, Messages: n})

@@ -1,6 +1,8 @@
 package lock
 
 import (
+	"maps"
+
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 )
@@ -50,6 +52,7 @@ func (t *Table) sweep(now int64) (freed []string, next int64) {
 			delete(t.groups, group)
 		}
 	}
+	maps.DeleteFunc(t.lastGrant, func(_ member, ms int64) bool { return now-ms > MaxLiveMillis })
 	return freed, next
 }
 

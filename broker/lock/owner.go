@@ -8,6 +8,12 @@ import (
 // departedMillis is how long the lock of a member that has left outlives its last renewal. Clients trust a lock for 30 s.
 const departedMillis = 35_000
 
+// renewalGapMillis is longer than one round of renewals, and shorter than the 20 s between two rounds.
+const renewalGapMillis = 15_000
+
+// A member names a client of a group.
+type member struct{ group, clientID string }
+
 // Members is what the table needs to know of the consumer groups.
 type Members interface {
 	// Process identifies the process behind a member's connection. It returns 0 for any other connection.
@@ -75,6 +81,8 @@ func (t *Table) expired(group string, h held, now int64) bool {
 		return true
 	case age < departedMillis, h.conn == nil, t.members == nil, !t.differences.On(difference.LocksReleasedEarly):
 		return false
+	case t.lastGrant[member{group, h.clientID}]-h.renewed >= renewalGapMillis:
+		return true // the Go client gives up a queue without unlocking it, and goes on renewing its other locks
 	}
 	// A client may hold locks without being a member. It has left only when its connection is closed.
 	left := h.conn.Closed() || (h.process != 0 && t.members.Process(group, h.conn.ID()) == 0)

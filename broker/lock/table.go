@@ -32,9 +32,10 @@ type Table struct {
 	tasks       *tasks.Group
 	wake        tasks.Signal
 
-	mu      sync.Mutex // guards the fields below
-	changes int64
-	groups  map[string]map[Queue]held
+	mu        sync.Mutex // guards the fields below
+	changes   int64
+	groups    map[string]map[Queue]held
+	lastGrant map[member]int64 // ms
 }
 
 // NewTable returns an empty table on the wire clock.
@@ -82,6 +83,9 @@ func (t *Table) LockFrom(conn remoting.Conn, group, clientID string, queues []Qu
 		h.renew(requester, now)
 		locks[queue] = h
 		granted = append(granted, queue)
+	}
+	if len(granted) > 0 {
+		collect.Put(&t.lastGrant, member{group, clientID}, now)
 	}
 	if len(locks) == 0 {
 		delete(t.groups, group)
