@@ -94,6 +94,10 @@ func planChanges(ctx context.Context, c *admin.Client, brokers []admin.Broker, p
 				}
 				return nil, &exitError{exitNotFound, err}
 			}
+			// Brokers that register the same address would get each other's messages.
+			if len(brokers) > 1 && before != p.Value && (p.Key == "brokerIP1" || p.Key == "listenPort") {
+				return nil, &exitError{exitRefused, fmt.Errorf("%s is part of one broker's address: name that broker with --broker", p.Key)}
+			}
 			changes = append(changes, keyChange{b.Name, p.Key, config.Mask(p.Key, before), config.Mask(p.Key, p.Value)})
 		}
 	}

@@ -81,6 +81,29 @@ func TestScript_AddressAtRunTime(t *testing.T) {
 	})
 }
 
+func TestScript_ConfigSetChangesOneAddress(t *testing.T) {
+	t.Parallel()
+	ns := startServer(t, onLoopback("namesrv")...).ready.NameServer
+	for _, name := range []string{"a", "b"} {
+		s := startServer(t, onLoopback("mqbroker", "-n", ns, "brokerName="+name)...)
+		await.Until(t, name+" has registered", func() bool {
+			_, list := execute("mqadmin", "clusterList", "-n", ns)
+			return strings.Contains(list, s.ready.Broker)
+		})
+	}
+	for key, value := range map[string]string{"brokerIP1": "localhost", "listenPort": freePort(t)} {
+		t.Run(key+" of all is rejected", func(t *testing.T) {
+			code, output := execute("config", "set", key+"="+value, "-n", ns)
+			assert.True(t, code == exitRefused, "exit code %d", code)
+			assert.Contains(t, output, "--broker")
+		})
+	}
+	t.Run("that of one is changed", func(t *testing.T) {
+		code, output := execute("config", "set", "brokerIP1=localhost", "-n", ns, "--broker", "a")
+		assert.Equal(t, code, 0, "%s", output)
+	})
+}
+
 func TestScript_HAPort(t *testing.T) {
 	t.Parallel()
 	ports := func(t *testing.T) (flag, haAddr string) {
