@@ -2,6 +2,7 @@ package mqadmin
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -74,7 +75,7 @@ func (c *command) parse(args []string) (v values, stray []string, err error) {
 			continue
 		}
 		f, value, hasValue := c.match(word)
-		if f == nil || (f.kind == noValue && hasValue) {
+		if f == nil || (f.kind == noValue && hasValue) || (hasValue && isMistypedFlag(word, args[i+1:])) {
 			return nil, nil, usagef("Unrecognized option: %s; %s", word, advice(c.alternative))
 		}
 		if f.kind != noValue && !hasValue {
@@ -89,6 +90,18 @@ func (c *command) parse(args []string) (v values, stray []string, err error) {
 		}
 	}
 	return v, stray, nil
+}
+
+var lettersOnly = regexp.MustCompile(`^-[A-Za-z]+$`)
+
+// isMistypedFlag reports whether a word of the form -tvalue is followed by a value of its own. Otherwise
+// "-topicName orders" would name the topic "opicName".
+func isMistypedFlag(word string, rest []string) bool {
+	if len(rest) == 0 || !lettersOnly.MatchString(word) {
+		return false
+	}
+	next := strings.TrimSpace(rest[0])
+	return next != "" && next[0] != '-'
 }
 
 // unquote removes the double quotes that remain when no shell has read the command.
