@@ -41,7 +41,7 @@ func (l *groupsLab) sendCompressed(s *server, topic string, size int, properties
 	require.Equal(l, reply.Code, remoting.Success, reply.Remark)
 }
 
-func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
+func TestLists_OfLargeMessagesFillTheirLimitAndLeadToTheRest(t *testing.T) {
 	l, a, b := newOrdersLab(t)
 	for _, s := range []*server{b, a, a, a} {
 		l.sendCompressed(s, "orders", 4<<20, "KEYS\x01k\x02TIMER_DELAY_SEC\x013600\x02")
@@ -53,9 +53,9 @@ func TestLists_EndAtTheirBytesAndLeadToTheRest(t *testing.T) {
 			page := printed[struct {
 				Pending, Parked []struct{ ID string }
 				Next            string
-			}](l, line+" --timeout 1m"+after)
+			}](l, line+" --limit 3 --timeout 1m"+after)
 			rows := append(page.Pending, page.Parked...)
-			assert.AtMost(t, len(rows), 2, "%s: a page has this many messages of 4 MiB", line)
+			assert.Equal(t, len(rows), min(3, want-len(ids)), "%s: a page has this many messages of 4 MiB", line)
 			for _, row := range rows {
 				ids = append(ids, row.ID)
 			}

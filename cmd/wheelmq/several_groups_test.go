@@ -222,8 +222,8 @@ func TestSeveralGroups_UndeliveredMessages(t *testing.T) {
 	body := fixture.File(t, "body", string(make([]byte, 3<<20)))
 	l.expect(0, "", "send orders --count 10 --in 1h --file "+body)
 	large := printed[control.PendingPage](l, "timers list --broker broker-a").Pending
-	require.Equal(t, len(large), 3)
-	assert.Equal(t, len(large[2].Body), 3<<20)
+	require.Equal(t, len(large), 5)
+	assert.Equal(t, len(large[4].Body), 3<<20)
 	l.expect(0, "", "timers cancel --all")
 
 	l.expect(0, "", "send orders x --count 4 --in 1h")

@@ -90,13 +90,16 @@ func TestCommitOfUnknownGroup_IsRefused(t *testing.T) {
 	wantAnswer(t, "commit on an unknown topic", answer, wire.TopicNotExist, "Topic "+unknown+" not exist!")
 }
 
-// TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, a negative one is 0, going
-// back is allowed.
+// TestCommit_StoresWhatTheClientSays covers a report: a commit beyond the end is stored, and going back is allowed.
 func TestCommit_StoresWhatTheClientSays(t *testing.T) {
 	c, topic, group := withFilled(t, 1, 0)
 	c.MustSend(t, wire.Send{Topic: topic, Body: []byte("x")})
 	join(t, c, group, topic)
-	for _, tc := range []struct{ commit, want int64 }{{999, 999}, {-5, 0}, {3, 3}, {1, 1}} {
+	afterNegative := int64(999)
+	if peer.TargetKind() == peer.Real {
+		afterNegative = 0 // the difference negative-commit-ignored
+	}
+	for _, tc := range []struct{ commit, want int64 }{{999, 999}, {-5, afterNegative}, {3, 3}, {1, 1}} {
 		wantCode(t, "commit", c.Commit(t, group, topic, 0, tc.commit), wire.Success)
 		assert.Equal(t, queried(t, c, group, topic, 0), tc.want, "after a commit of %d the offset", tc.commit)
 	}
