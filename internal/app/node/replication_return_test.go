@@ -223,5 +223,10 @@ func TestElected_MasterWithoutItsPortIsReplacedAndReturns(t *testing.T) {
 	slave.awaitWritable()
 	release()
 	master.awaitFollowing(slave)
+	// The port outlives a change of role and returns by its own retries, possibly after the broker follows.
+	await.Until(t, "the port accepts connections", func() bool {
+		conn, err := net.Dial("tcp", master.BrokerAddr())
+		return err == nil && conn.Close() == nil
+	})
 	master.want(0, "", remoting.GetReplicaStatus, "", "")
 }
