@@ -7,7 +7,7 @@ import (
 
 // sources are the machine's clocks.
 type sources struct {
-	mono   func() int64 // ns; stands still during a suspend
+	mono   func() int64 // ns; stops during a suspend, except on Windows
 	boot   func() int64 // ns; keeps running during a suspend
 	wall   func() int64 // ns since the Unix epoch
 	bootID string       // names the boot that boot counts from, "" when unknown

@@ -36,7 +36,7 @@ type TimelineOptions struct {
 // resumes at the saved distance from the wall clock, but never before the last saved instant. Removing the file while
 // the server is stopped resets the clock to the wall clock.
 //
-// Only Linux reports suspends and boots; elsewhere a suspend looks like a step.
+// Suspends count on Linux, macOS and Windows. Only Linux and macOS identify boots.
 type Timeline struct {
 	opts   TimelineOptions
 	src    sources

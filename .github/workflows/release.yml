@@ -18,7 +18,7 @@ jobs:
         with: {go-version: 1.26.x, check-latest: true}
       - run: make test-short
         if: runner.os == 'Linux'
-      - run: go test . ./internal/app/node ./wheelmqtest # the other suites need tmpfs and /proc
+      - run: go test . ./clock ./internal/app/node ./wheelmqtest # the other suites need tmpfs and /proc
         if: runner.os == 'macOS'
 
   publish:
