@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -24,11 +25,12 @@ func TestLocalBroker_AdvertisedAsReached(t *testing.T) {
 	}{
 		{"through loopback", "", "127.0.0.1", "127.0.0.1:10911", 10911},
 		{"through another address", "", "127.0.0.2", "127.0.0.2:10911", 10911},
-		{"brokerIP1 is configured", "", "127.0.0.2", "10.1.2.3:10911", 0},
-		{"as the real one", "5.5.0", "127.0.0.2", "10.1.2.3:10911", 10911},
+		{"brokerIP1 is configured", "", "127.0.0.1", "10.1.2.3:10911", 0},
+		{"as the real one", "5.5.0", "127.0.0.1", "10.1.2.3:10911", 10911},
 	}
 	for _, tc := range cases {
 		t.Run(tc.name, func(t *testing.T) {
+			freeport.SkipUnlessLocal(t, tc.reach)
 			f := startParallel(t, tc.profile, nil)
 			f.ns.RegisterLocal(localBroker(tc.port))
 			p := f.dial(tc.reach)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -136,8 +137,11 @@ func TestConnection_LocalAddr_IsTheOneReached(t *testing.T) {
 	}}}
 	s := start(t, Options{Addr: ":0"}, routes)
 	for _, ip := range []string{"127.0.0.1", "127.0.0.2"} {
-		addr := fmt.Sprint(ip, ":", s.Addr().Port())
-		assert.Equal(t, dialAt(t, addr).call(1).Remark, addr)
+		t.Run(ip, func(t *testing.T) {
+			freeport.SkipUnlessLocal(t, ip)
+			addr := fmt.Sprint(ip, ":", s.Addr().Port())
+			assert.Equal(t, dialAt(t, addr).call(1).Remark, addr)
+		})
 	}
 }
 

@@ -63,7 +63,8 @@ func TestExamine(t *testing.T) {
 	t.Parallel()
 	mq := start(t, func(c *wheelmq.Config) { c.SharePorts = false })
 	alone := start(t, func(c *wheelmq.Config) { c.WithoutBroker = true })
-	elsewhere := start(t, func(c *wheelmq.Config) { c.BrokerIP1 = "127.0.0.2" })
+	closed := freeport.Addr(t)
+	elsewhere := start(t, func(c *wheelmq.Config) { c.Advertise = closed })
 	strict := start(t, func(c *wheelmq.Config) { c.AutoCreateTopicEnable = false })
 	page := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(page.Close)
@@ -92,7 +93,7 @@ func TestExamine(t *testing.T) {
 		"no name server":          {freeport.Addr(t), "", NameServerDown, "nothing listens at"},
 		"no such host":            {"nowhere.invalid:9876", "", NotResolved, "nowhere.invalid"},
 		"no broker":               {alone.NameServerAddr(), "", NotRegistered, "no broker is registered"},
-		"an address out of reach": {elsewhere.NameServerAddr(), "", Unreachable, "clients are told that broker-a is at 127.0.0.2:"},
+		"an address out of reach": {elsewhere.NameServerAddr(), "", Unreachable, "clients are told that broker-a is at " + closed},
 		"no topic, out of reach":  {elsewhere.NameServerAddr(), "none", Unreachable, "clients are told"},
 		"no topic":                {mq.NameServerAddr(), "none", TopicMissing, "the first send creates it"},
 		"no topic, and no send":   {strict.NameServerAddr(), "none", TopicMissing, "wheelmq topics create none"},

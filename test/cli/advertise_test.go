@@ -13,6 +13,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/primitive"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/goclient"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -69,6 +70,7 @@ func (m *mappedPort) pass(ctx context.Context, from net.Conn) {
 // TestAdvertise: a client behind mapped ports sends and receives through them, and the doctor goes the same way.
 func TestAdvertise(t *testing.T) {
 	peer.OnlyOurs(t, "the real broker has no advertise")
+	freeport.SkipUnlessLocal(t, outside)
 	t.Parallel()
 	for name, rule := range map[string]string{"everybody": "%s", "a network": outside + "=%s"} {
 		t.Run(name, func(t *testing.T) {

@@ -210,6 +210,7 @@ func TestElected_HandsOverToASlaveThatHasJustCaughtUp(t *testing.T) {
 
 // Its connection to the name server comes from 127.0.0.1, where it does not listen.
 func TestSlave_RegistersItsBoundAddress(t *testing.T) {
+	freeport.SkipUnlessLocal(t, "127.0.0.2")
 	t.Parallel()
 	master := startFirstMember(t)
 	master.awaitRoute(master, master.startSlave(1, "bindAddress=127.0.0.2", "brokerIP1="))
