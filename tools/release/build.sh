@@ -83,6 +83,7 @@ if [ ${#linux[@]} -gt 0 ]; then
   images -rocketmq "${linux[@]}"
 fi
 tools/release/maven.sh
+tools/release/wheel.sh "$dist"
 
 cd "$dist"
 shasum -a 256 wheelmq_* | tee SHA256SUMS

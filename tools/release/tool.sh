@@ -26,6 +26,17 @@ conda_tool() {
   command -v micromamba >/dev/null && micromamba create -qy -p "$dir" --override-channels -c conda-forge "$3=$2"
 }
 
+# python_tool COMMAND REQUIREMENT...
+python_tool() {
+  local dir=$cache/$1
+  shift
+  found+=$dir/bin:
+  [ "$(cat "$dir/installed" 2>/dev/null)" = "$*" ] && return
+  python3 -m venv --clear "$dir"
+  "$dir/bin/pip" install --quiet --disable-pip-version-check --no-compile "$@"
+  echo "$*" >"$dir/installed"
+}
+
 # debian_tool COMMAND PACKAGE...
 debian_tool() {
   local name=$1 dir=$cache/$1 tmp deb
@@ -60,6 +71,7 @@ for tool; do
       fi ;;
     garage) conda_tool garage 2.2.0 garage || { echo "Garage needs micromamba and conda-forge" && exit 1; } ;;
     seaweedfs) conda_tool weed 4.18 seaweedfs || { echo "SeaweedFS needs micromamba and conda-forge" && exit 1; } ;;
+    wheel) python_tool wheel flit_core==4.2.0 wheel==0.48.0 packaging==26.4 ;;
     runc | debootstrap) debian_tool "$tool" "$tool" ;;
     dockerd) debian_tool dockerd docker.io containerd ;;
     *) echo "unknown tool $tool" && exit 1 ;;
