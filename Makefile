@@ -131,13 +131,13 @@ deps: # install the tools that the tests need (on Debian, as root)
 # Linters.
 
 PYTHON_LINTERS := bin/python-linters
-LINTED_PYTHON := test/lifecycle/testdata/python
+LINTED_PYTHON := test/lifecycle/testdata/python python examples/python
 
 lint: export GOFLAGS := $(GOFLAGS) -pgo=off
 lint: $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy
 	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
 	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
-	shellcheck --shell=bash test/readme/testdata/reader.sh
+	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh
 	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
 	@test -z "$$(gofmt -l . | tee -a /dev/stderr)"
@@ -178,7 +178,7 @@ test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user
 	GOARCH=arm64 go test -exec $(QEMU) -short -count=1 -timeout 30m -skip '$(NOT_EMULATED)' ./store/...
 	cd test && WHEELMQ_BIN=$(BIN)-qemu go test -short -count=1 -timeout 30m -parallel 6 -skip '$(NOT_EMULATED)' ./cases
 
-release: ## binaries, packages, images and Maven artifacts in dist/; publishes nothing (see docs/reference/packages.md)
+release: ## binaries, packages, images, Maven artifacts and wheels in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
 image: ## the image that replaces apache/rocketmq, for this machine, in dist/; BINARY=bin/wheelmq saves compiling
