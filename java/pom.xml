@@ -37,8 +37,7 @@
     <url>https://github.com/wheelmq/wheelmq</url>
   </scm>
   <properties>
-    <!-- java.net.http.HttpClient needs 11; nothing here needs more. -->
-    <maven.compiler.release>11</maven.compiler.release>
+    <maven.compiler.release>8</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <junit.version>5.12.2</junit.version>
     <gson.version>2.13.2</gson.version>
@@ -81,7 +80,8 @@
         <version>3.13.0</version>
         <configuration>
           <compilerArgs>
-            <arg>-Xlint:all,-processing</arg>
+            <!-- With "options", JDK 21 warns that Java 8 is obsolete. -->
+            <arg>-Xlint:all,-processing,-options</arg>
             <arg>-Werror</arg>
           </compilerArgs>
         </configuration>

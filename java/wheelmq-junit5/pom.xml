@@ -47,6 +47,12 @@
       <version>${rocketmq.version}</version>
       <scope>test</scope>
     </dependency>
+    <dependency>
+      <groupId>org.awaitility</groupId>
+      <artifactId>awaitility</artifactId>
+      <version>4.1.0</version>
+      <scope>test</scope>
+    </dependency>
   </dependencies>
   <!-- A release adds one profile per platform, which depends on its wheelmq-binary. -->
   <profiles>

@@ -9,7 +9,7 @@ final class FailureReport {
 
     static String of(String test, WheelMQ server) {
         return "WheelMQ when \"" + test + "\" failed: " + orError(() -> server.clock().state().toString())
-            + "\nlast exchanges:\n" + orError(server::exchanges).stripTrailing()
+            + "\nlast exchanges:\n" + orError(server::exchanges).trim()
             + "\nwarnings:\n" + server.process().log().warnings();
     }
 

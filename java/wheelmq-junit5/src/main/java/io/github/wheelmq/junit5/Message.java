@@ -2,6 +2,7 @@ package io.github.wheelmq.junit5;
 
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.Map;
 
 /** A message in a queue. */
@@ -118,7 +119,7 @@ public final class Message {
      * @return a map that cannot be changed
      */
     public Map<String, String> properties() {
-        return properties == null ? Map.of() : Map.copyOf(properties);
+        return properties == null ? Collections.emptyMap() : Collections.unmodifiableMap(properties);
     }
 
     /**

@@ -8,6 +8,7 @@ import java.net.URL;
 import java.net.URLConnection;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.Paths;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.security.MessageDigest;
@@ -22,7 +23,7 @@ import java.util.zip.ZipInputStream;
 final class ReleasedBinary {
     private static final String CENTRAL = "https://repo.maven.apache.org/maven2";
     private static final int TIMEOUT_MS = 60_000;
-    /** Bounds the memory that a wrong file can take; a truncated one fails the checksum. */
+    /** Bounds the memory that a wrong file can take. */
     private static final int MAX_BYTES = 128 << 20;
 
     private static Path installed;
@@ -43,7 +44,7 @@ final class ReleasedBinary {
             Properties release = release();
             String platform = platform(System.getProperty("os.name"), System.getProperty("os.arch"));
             if (release.containsKey(platform)) {
-                Path cache = Path.of(setting("cache", System.getProperty("user.home") + "/.cache/wheelmq"));
+                Path cache = Paths.get(setting("cache", System.getProperty("user.home") + "/.cache/wheelmq"));
                 installed = new ReleasedBinary(release.getProperty("version"), platform, release.getProperty(platform))
                     .install(cache, setting("mirror", CENTRAL));
             }
@@ -66,20 +67,22 @@ final class ReleasedBinary {
 
     private static String setting(String name, String fallback) {
         String value = System.getProperty("wheelmq." + name, System.getenv("WHEELMQ_" + name.toUpperCase(Locale.ROOT)));
-        return value == null || value.isBlank() ? fallback : value.strip();
+        return value == null || value.trim().isEmpty() ? fallback : value.trim();
     }
 
     /** Translates Java's names of a platform into Go's. */
     static String platform(String os, String arch) {
-        return (os.startsWith("Mac") ? "darwin" : os.toLowerCase(Locale.ROOT))
-            + "-" + arch.replace("x86_64", "amd64").replace("aarch64", "arm64");
+        // Windows appends its version, as in "Windows 11".
+        String system = os.startsWith("Mac") ? "darwin" : os.split(" ")[0].toLowerCase(Locale.ROOT);
+        return system + "-" + arch.replace("x86_64", "amd64").replace("aarch64", "arm64");
     }
 
     /** Returns the binary from the cache, the class path, or a Maven repository given as a URL or directory. */
     Path install(Path cache, String mirror) {
-        Path binary = cache.resolve("wheelmq-" + version + "-" + platform).toAbsolutePath();
+        String suffix = platform.startsWith("windows-") ? ".exe" : "";
+        Path binary = cache.resolve("wheelmq-" + version + "-" + platform + suffix).toAbsolutePath();
         try {
-            if (!Files.isExecutable(binary) || !sha256.equals(sha256(Files.readAllBytes(binary)))) {
+            if (!intact(binary)) {
                 write(binary, fetch(mirror));
             }
             return binary;
@@ -87,6 +90,10 @@ final class ReleasedBinary {
             throw new WheelMQException("start", "cannot write " + binary + ": " + e
                 + "; name another directory with wheelmq.cache or WHEELMQ_CACHE", e);
         }
+    }
+
+    private boolean intact(Path binary) throws IOException {
+        return Files.isExecutable(binary) && sha256.equals(sha256(Files.readAllBytes(binary)));
     }
 
     private byte[] fetch(String mirror) {
@@ -98,7 +105,7 @@ final class ReleasedBinary {
             throw new WheelMQException("start", "the mirror's URL must not hold credentials; " + advice());
         }
         try (InputStream in = bundled != null ? bundled.openStream() : open(source)) {
-            byte[] content = bundled != null ? in.readNBytes(MAX_BYTES) : unzip(in, entry);
+            byte[] content = bundled != null ? Streams.read(in, MAX_BYTES) : unzip(in, entry);
             String actual = sha256(content);
             if (!actual.equals(sha256)) {
                 throw new IOException("the binary has SHA-256 " + actual + ", want " + sha256);
@@ -116,7 +123,7 @@ final class ReleasedBinary {
 
     private static InputStream open(String source) throws IOException {
         if (!source.matches("(https?|file):.*")) {
-            return Files.newInputStream(Path.of(source));
+            return Files.newInputStream(Paths.get(source));
         }
         URLConnection connection = URI.create(source).toURL().openConnection();
         connection.setConnectTimeout(TIMEOUT_MS);
@@ -128,7 +135,7 @@ final class ReleasedBinary {
         try (ZipInputStream zip = new ZipInputStream(jar)) {
             for (ZipEntry entry = zip.getNextEntry(); entry != null; entry = zip.getNextEntry()) {
                 if (entry.getName().equals(name)) {
-                    return zip.readNBytes(MAX_BYTES);
+                    return Streams.read(zip, MAX_BYTES);
                 }
             }
         }
@@ -136,12 +143,19 @@ final class ReleasedBinary {
     }
 
     /** Replaces the file atomically, because other JVMs may be running or writing it. */
-    private static void write(Path binary, byte[] content) throws IOException {
+    private void write(Path binary, byte[] content) throws IOException {
         Path staged = Files.createTempFile(Files.createDirectories(binary.getParent()), "wheelmq", ".tmp");
         try {
             Files.write(staged, content);
-            Files.setPosixFilePermissions(staged, PosixFilePermissions.fromString("rwxr-xr-x"));
+            if (staged.getFileSystem().supportedFileAttributeViews().contains("posix")) {
+                Files.setPosixFilePermissions(staged, PosixFilePermissions.fromString("rwxr-xr-x"));
+            }
             Files.move(staged, binary, StandardCopyOption.ATOMIC_MOVE);
+        } catch (IOException e) {
+            // Windows cannot replace a running program, and another JVM may have installed and started it in the meantime.
+            if (!intact(binary)) {
+                throw e;
+            }
         } finally {
             Files.deleteIfExists(staged);
         }

@@ -1,10 +1,13 @@
 package io.github.wheelmq.junit5;
 
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.Paths;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.List;
 import java.util.UUID;
 import java.util.concurrent.TimeUnit;
@@ -22,7 +25,7 @@ final class ServerProcess implements AutoCloseable {
     private ServerProcess(Process process, Path ready) {
         this.process = process;
         this.ready = ready;
-        this.reader = new Thread(() -> log.readAll(process.getInputStream()), "wheelmq-log-" + process.pid());
+        this.reader = new Thread(() -> log.readAll(process.getInputStream()), "wheelmq-log");
         reader.setDaemon(true);
         reader.start();
     }
@@ -42,8 +45,8 @@ final class ServerProcess implements AutoCloseable {
 
     private static ServerProcess launch(Path binary, Settings settings) {
         // Removed by the server when it ends, so that not even a JVM that is killed leaves it behind.
-        Path ready = Path.of(System.getProperty("java.io.tmpdir"), "wheelmq-" + UUID.randomUUID() + ".json").toAbsolutePath();
-        List<String> command = new ArrayList<>(List.of(binary.toString(), "serve", "--bind", "127.0.0.1", "--free-ports",
+        Path ready = Paths.get(System.getProperty("java.io.tmpdir"), "wheelmq-" + UUID.randomUUID() + ".json").toAbsolutePath();
+        List<String> command = new ArrayList<>(Arrays.asList(binary.toString(), "serve", "--bind", "127.0.0.1", "--free-ports",
             "--ready-file", ready.toString(), "--exit-with-stdin"));
         command.addAll(settings.flags());
         try {
@@ -65,7 +68,7 @@ final class ServerProcess implements AutoCloseable {
                     throw failed("WheelMQ was not ready after " + timeout);
                 }
             }
-            return TestApi.parse(Files.readString(ready), Addresses.class);
+            return TestApi.parse(new String(Files.readAllBytes(ready), StandardCharsets.UTF_8), Addresses.class);
         } catch (IOException e) {
             throw new WheelMQException("start", "cannot read " + ready + ": " + e, e);
         } catch (InterruptedException e) {
@@ -90,11 +93,7 @@ final class ServerProcess implements AutoCloseable {
         return process.isAlive();
     }
 
-    long pid() {
-        return process.pid();
-    }
-
-    /** Stops the process by closing its input, then by signals. */
+    /** Stops the process by closing its input, which is also a clean shutdown on Windows, and kills it if that fails. */
     @Override
     public void close() {
         try {

@@ -3,6 +3,7 @@ package io.github.wheelmq.junit5;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -62,11 +63,11 @@ final class Settings {
 
     /** Returns the flags other than files and ports. */
     List<String> flags() {
-        List<String> flags = new ArrayList<>(List.of("--memory", "--test-api"));
+        List<String> flags = new ArrayList<>(Arrays.asList("--memory", "--test-api"));
         if (virtualClock) {
             flags.add("--virtual-clock");
         }
-        keys.forEach(key -> flags.addAll(List.of("--set", key)));
+        keys.forEach(key -> flags.addAll(Arrays.asList("--set", key)));
         return flags;
     }
 }

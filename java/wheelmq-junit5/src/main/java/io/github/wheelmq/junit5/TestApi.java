@@ -6,25 +6,25 @@ import com.google.gson.JsonDeserializer;
 import com.google.gson.JsonObject;
 import com.google.gson.JsonParseException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UnsupportedEncodingException;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
 import java.net.URI;
 import java.net.URLEncoder;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpRequest.BodyPublisher;
-import java.net.http.HttpRequest.BodyPublishers;
-import java.net.http.HttpResponse;
-import java.net.http.HttpResponse.BodyHandlers;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Base64;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
 
 /** The server's HTTP API below /test. */
 final class TestApi {
     /** Longer than any wait inside the server. */
     private static final Duration TIMEOUT = Duration.ofMinutes(10);
 
-    private static final HttpClient HTTP =
-        HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).connectTimeout(Duration.ofSeconds(5)).build();
+    private static final Duration CONNECT_TIMEOUT = Duration.ofSeconds(5);
 
     private static final Gson GSON = new GsonBuilder()
         .registerTypeAdapter(byte[].class,
@@ -64,7 +64,11 @@ final class TestApi {
 
     /** Escapes a name for a path or a query. */
     static String encode(String name) {
-        return URLEncoder.encode(name, StandardCharsets.UTF_8).replace("+", "%20");
+        try {
+            return URLEncoder.encode(name, "UTF-8").replace("+", "%20");
+        } catch (UnsupportedEncodingException e) {
+            throw new AssertionError("every JVM has UTF-8", e);
+        }
     }
 
     static <T> T parse(String json, Class<T> type) {
@@ -76,24 +80,61 @@ final class TestApi {
     }
 
     private String call(String method, String path, JsonObject body) {
-        BodyPublisher content = body == null ? BodyPublishers.noBody() : BodyPublishers.ofString(body.toString());
-        HttpRequest.Builder request = HttpRequest.newBuilder(base.resolve(path)).timeout(TIMEOUT).method(method, content);
-        if (body != null) {
-            request.header("Content-Type", "application/json");
-        }
-        HttpResponse<String> response;
+        URI uri = base.resolve(path);
         try {
-            response = HTTP.send(request.build(), BodyHandlers.ofString());
+            return interruptibly(open(method, uri), body);
         } catch (IOException e) {
-            throw new WheelMQException("connection", method + " " + base.resolve(path) + ": " + e, e);
+            throw new WheelMQException("connection", method + " " + uri + ": " + e, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new WheelMQException("interrupted", method + " " + base.resolve(path) + " was interrupted", e);
+            throw new WheelMQException("interrupted", method + " " + uri + " was interrupted", e);
         }
-        if (response.statusCode() >= 300) {
-            throw refused(response);
+    }
+
+    private static HttpURLConnection open(String method, URI uri) throws IOException {
+        HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
+        connection.setRequestMethod(method);
+        connection.setConnectTimeout((int) CONNECT_TIMEOUT.toMillis());
+        connection.setReadTimeout((int) TIMEOUT.toMillis());
+        connection.setRequestProperty("Accept", "*/*");
+        connection.setRequestProperty("Content-Type", "application/json");
+        // A pooled connection could belong to an earlier server on the same port.
+        connection.setRequestProperty("Connection", "close");
+        return connection;
+    }
+
+    /** HttpURLConnection ignores interrupts, which JUnit's timeouts rely on, so another thread does the blocking. */
+    private static String interruptibly(HttpURLConnection connection, JsonObject body) throws IOException, InterruptedException {
+        FutureTask<String> exchange = new FutureTask<>(() -> exchange(connection, body));
+        Thread thread = new Thread(exchange, "wheelmq-http");
+        thread.setDaemon(true);
+        thread.start();
+        try {
+            String response = exchange.get();
+            if (connection.getResponseCode() >= 300) {
+                throw rejected(connection, response);
+            }
+            return response;
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IOException ? (IOException) e.getCause() : new IOException(e.getCause());
+        } finally {
+            connection.disconnect();
         }
-        return response.body();
+    }
+
+    private static String exchange(HttpURLConnection connection, JsonObject body) throws IOException {
+        if (connection.getRequestMethod().equals("POST")) {
+            byte[] content = body == null ? new byte[0] : body.toString().getBytes(StandardCharsets.UTF_8);
+            // Streaming also disables the JDK's silent retry, which could advance the clock twice.
+            connection.setFixedLengthStreamingMode(content.length);
+            connection.setDoOutput(true);
+            try (OutputStream out = connection.getOutputStream()) {
+                out.write(content);
+            }
+        }
+        try (InputStream in = connection.getResponseCode() < 400 ? connection.getInputStream() : connection.getErrorStream()) {
+            return in == null ? "" : Streams.text(in);
+        }
     }
 
     /** The members of an error response. */
@@ -102,16 +143,16 @@ final class TestApi {
         private String kind;
     }
 
-    private static WheelMQException refused(HttpResponse<String> response) {
+    private static WheelMQException rejected(HttpURLConnection connection, String response) throws IOException {
         Problem problem = null;
         try {
-            problem = GSON.fromJson(response.body(), Problem.class);
+            problem = GSON.fromJson(response, Problem.class);
         } catch (JsonParseException e) {
             // Not an answer of the API: shown as it is.
         }
         if (problem == null || problem.kind == null) {
             return new WheelMQException("internal",
-                response.uri() + " answered " + response.statusCode() + ": " + response.body());
+                connection.getURL() + " answered " + connection.getResponseCode() + ": " + response);
         }
         return new WheelMQException(problem.kind, problem.error);
     }

@@ -6,19 +6,24 @@ import com.google.gson.JsonObject;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.logging.Level;
+import java.util.logging.Logger;
 
 /**
  * A running WheelMQ: name server and broker in one process, with an empty store in memory. Clients need nothing but
  * {@link #nameServer()} or {@link #endpoints()}.
  */
 public final class WheelMQ implements AutoCloseable {
-    private static final System.Logger LOG = System.getLogger(WheelMQ.class.getName());
+    private static final Logger LOG = Logger.getLogger(WheelMQ.class.getName());
 
     private final Settings settings;
     private final ServerProcess process;
     private final TestApi api;
     private final VirtualClock clock;
     private final Faults faults;
+    private final Set<String> loggedDifferences = ConcurrentHashMap.newKeySet();
 
     private WheelMQ(Settings settings, ServerProcess process) {
         this.settings = settings;
@@ -316,13 +321,25 @@ public final class WheelMQ implements AutoCloseable {
     @Override
     public void close() {
         try {
-            if (process.running()) {
-                differences().forEach(one -> LOG.log(System.Logger.Level.WARNING, "relied on {0}", one));
-            }
-        } catch (WheelMQException e) {
-            LOG.log(System.Logger.Level.WARNING, "no list of differences", e);
+            logDifferences();
         } finally {
             process.close();
+        }
+    }
+
+    /** Logs each difference once in the server's lifetime. */
+    void logDifferences() {
+        if (!process.running()) {
+            return;
+        }
+        try {
+            for (Difference difference : differences()) {
+                if (loggedDifferences.add(difference.name())) {
+                    LOG.log(Level.WARNING, "relied on {0}", difference);
+                }
+            }
+        } catch (WheelMQException e) {
+            LOG.log(Level.WARNING, "no list of differences", e);
         }
     }
 

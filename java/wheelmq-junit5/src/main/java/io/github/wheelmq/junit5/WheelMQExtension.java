@@ -1,7 +1,7 @@
 package io.github.wheelmq.junit5;
 
 import java.lang.reflect.AnnotatedElement;
-import java.util.List;
+import java.util.Arrays;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -169,7 +169,7 @@ public final class WheelMQExtension
         if (annotation.autoCreateTopicOnLookup()) {
             settings.keys.add("autoCreateTopicOnLookup=true");
         }
-        settings.keys.addAll(List.of(annotation.config()));
+        settings.keys.addAll(Arrays.asList(annotation.config()));
         return settings;
     }
 }

@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
-import java.util.List;
+import java.util.Collections;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -123,6 +123,6 @@ class CookbookTest {
     @Test
     void orders_needNothingThatRocketMQLacks(WheelMQ mq) throws Exception {
         producer.send(Clients.message("orders", "no 1"));
-        assertEquals(List.of(), mq.differences());
+        assertEquals(Collections.emptyList(), mq.differences());
     }
 }

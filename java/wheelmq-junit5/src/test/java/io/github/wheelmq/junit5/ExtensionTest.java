@@ -11,17 +11,16 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 import static org.junit.platform.engine.discovery.DiscoverySelectors.selectClass;
 
 import java.io.ByteArrayOutputStream;
+import java.io.IOException;
 import java.io.PrintStream;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.List;
-import java.util.Set;
 import java.util.logging.Handler;
 import java.util.logging.LogRecord;
 import java.util.logging.Logger;
 import java.util.logging.SimpleFormatter;
-import java.util.stream.Collectors;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Nested;
@@ -44,14 +43,14 @@ class ExtensionTest {
     void annotation_startsOneServerForTheClassAndThoseInIt() {
         run(PerClass.class).assertStatistics(events -> events.succeeded(3));
         assertEquals(4, GIVEN.size());
-        assertEquals(1, Set.copyOf(GIVEN).size());
+        assertEquals(1, new HashSet<>(GIVEN).size());
         assertNoneIsLeft();
     }
 
     @Test
     void annotationPerMethod_startsAFreshServerForEach() {
         run(PerMethod.class).assertStatistics(events -> events.succeeded(2));
-        assertEquals(2, Set.copyOf(GIVEN).size());
+        assertEquals(2, new HashSet<>(GIVEN).size());
         assertNoneIsLeft();
     }
 
@@ -64,16 +63,16 @@ class ExtensionTest {
     }
 
     @Test
-    void failure_printsExchangesAndWarningsAndLeavesNoProcess() {
+    void failure_printsExchangesAndWarningsAndLeavesNoProcess() throws IOException {
         PrintStream before = System.err;
         ByteArrayOutputStream printed = new ByteArrayOutputStream();
-        System.setErr(new PrintStream(printed, true, StandardCharsets.UTF_8));
+        System.setErr(new PrintStream(printed, true, "UTF-8"));
         try {
             run(Failing.class).assertStatistics(events -> events.failed(1).aborted(1));
         } finally {
             System.setErr(before);
         }
-        String text = printed.toString(StandardCharsets.UTF_8);
+        String text = printed.toString("UTF-8");
         assertTrue(text.contains("WheelMQ when \"fails()\" failed") || text.contains("WheelMQ when \"fails(WheelMQ)\" failed"), text);
         assertTrue(text.contains("TEST API IS ON"), text);
         assertFalse(text.contains("\"skips"), text);
@@ -129,9 +128,7 @@ class ExtensionTest {
     }
 
     private static void assertNoneIsLeft() {
-        List<Long> left = GIVEN.stream().map(mq -> mq.process().pid())
-            .filter(pid -> ProcessHandle.of(pid).map(ProcessHandle::isAlive).orElse(false)).collect(Collectors.toList());
-        assertEquals(List.of(), left);
+        GIVEN.forEach(mq -> assertFalse(mq.process().running(), mq.http()));
     }
 
     @WheelMQTest(topics = "t:1")

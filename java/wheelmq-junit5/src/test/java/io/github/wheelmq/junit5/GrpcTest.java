@@ -4,8 +4,7 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
-import java.util.List;
-import java.util.Map;
+import java.util.Collections;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
@@ -36,7 +35,7 @@ class GrpcTest {
             long due = System.currentTimeMillis() + Duration.ofHours(2).toMillis();
             producer.send(message("unpaid").setDeliveryTimestamp(due).build());
             mq.clock().advance(Duration.ofMinutes(110));
-            assertEquals(List.of(), mq.messages("unpaid"));
+            assertEquals(Collections.emptyList(), mq.messages("unpaid"));
 
             mq.clock().advance(Duration.ofMinutes(10));
             consumer.ack(consumer.receive(1, INVISIBLE).get(0));
@@ -52,7 +51,7 @@ class GrpcTest {
                 producer.send(message("steps").setMessageGroup("order-1").build());
             }
             MessageView first = consumer.receive(1, INVISIBLE).get(0);
-            assertEquals(List.of(), consumer.receive(1, INVISIBLE));
+            assertEquals(Collections.emptyList(), consumer.receive(1, INVISIBLE));
             consumer.ack(first);
             assertEquals(1, consumer.receive(1, INVISIBLE).size());
         }
@@ -69,6 +68,6 @@ class GrpcTest {
     private static SimpleConsumer consumer(String group, String topic) throws Exception {
         return PROVIDER.newSimpleConsumerBuilder().setClientConfiguration(configuration).setConsumerGroup(group)
             .setAwaitDuration(Duration.ofMillis(100))
-            .setSubscriptionExpressions(Map.of(topic, FilterExpression.SUB_ALL)).build();
+            .setSubscriptionExpressions(Collections.singletonMap(topic, FilterExpression.SUB_ALL)).build();
     }
 }

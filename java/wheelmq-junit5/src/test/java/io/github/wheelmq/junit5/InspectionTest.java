@@ -6,6 +6,8 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
@@ -46,7 +48,7 @@ class InspectionTest {
                 got.add(message.getTags() + message.getKeys() + message.getUserProperty("p") + Clients.text(message)));
             mq.produce(Outgoing.to("made", "x".getBytes()).tags("t").keys("k").property("p", "v").queue(0));
             mq.awaitConsumed("readers", 1, Duration.ofSeconds(60));
-            assertEquals(List.of("tkvx"), got);
+            assertEquals(Arrays.asList("tkvx"), got);
             assertTrue(mq.consumed("readers") >= 1);
         }
         // The consumer has committed when it was shut down.
@@ -66,7 +68,7 @@ class InspectionTest {
         WheelMQException e = assertThrows(WheelMQException.class, () -> mq.messages("never-heard-of"));
         assertEquals("not-found", e.kind());
         assertTrue(e.getMessage().contains("never-heard-of"), e.getMessage());
-        assertEquals(List.of(), mq.dlq("no-dead-letters"));
+        assertEquals(Collections.emptyList(), mq.dlq("no-dead-letters"));
     }
 
     @Test
@@ -80,7 +82,7 @@ class InspectionTest {
         try (Clients clients = new Clients()) {
             clients.consumer(mq.nameServer(), "newcomers", "seen", message -> true);
             Difference relied = mq.differences().stream()
-                .filter(one -> one.name().equals("retry-route-at-first-query")).findFirst().orElseThrow();
+                .filter(one -> one.name().equals("retry-route-at-first-query")).findFirst().get();
             assertTrue(relied.count() > 0, relied.toString());
             assertTrue(relied.toString().contains(relied.ours()) && relied.toString().contains(relied.real()));
         }

@@ -1,17 +1,21 @@
 package io.github.wheelmq.junit5;
 
+import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import java.io.File;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
-import java.util.List;
+import java.nio.file.Paths;
+import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class ProcessTest {
     @Test
@@ -33,21 +37,33 @@ class ProcessTest {
         Stopwatch watch = new Stopwatch();
         WheelMQ mq = WheelMQ.builder().start();
         watch.print("a start");
-        ProcessHandle process = ProcessHandle.of(mq.process().pid()).orElseThrow();
-        assertTrue(process.isAlive());
+        assertTrue(mq.process().running());
         mq.close();
-        assertFalse(process.isAlive());
+        assertFalse(mq.process().running());
         mq.close();
     }
 
     @Test
-    void server_endsWithTheJvmThatStartedIt() throws Exception {
+    void server_endsWithTheJvmThatStartedIt(@TempDir Path temporary) throws Exception {
         String classpath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        Process jvm = new ProcessBuilder(List.of(Path.of(System.getProperty("java.home"), "bin", "java").toString(),
-            "-XX:TieredStopAtLevel=1", "-cp", classpath, Halting.class.getName())).redirectError(ProcessBuilder.Redirect.DISCARD).start();
-        long pid = Long.parseLong(new String(jvm.getInputStream().readAllBytes(), StandardCharsets.UTF_8).trim());
-        assertTrue(jvm.waitFor(30, TimeUnit.SECONDS));
-        ProcessHandle.of(pid).ifPresent(server -> server.onExit().orTimeout(30, TimeUnit.SECONDS).join());
+        Process jvm = new ProcessBuilder(Arrays.asList(Paths.get(System.getProperty("java.home"), "bin", "java").toString(),
+            "-XX:TieredStopAtLevel=1", "-Djava.io.tmpdir=" + temporary, "-cp", classpath, Halting.class.getName()))
+            .redirectErrorStream(true).start();
+        String output = Streams.text(jvm.getInputStream());
+        assertEquals(0, jvm.waitFor(), output);
+        assertTrue(output.contains(".json"), output);
+        // The server removes its ready file when it exits.
+        await().atMost(Duration.ofMinutes(1)).until(() -> temporary.toFile().list().length == 0);
+    }
+
+    @Test
+    void interrupt_endsAWaitingCall() {
+        try (WheelMQ mq = WheelMQ.builder().group("idle", 1).start()) {
+            Thread.currentThread().interrupt();
+            WheelMQException e = assertThrows(WheelMQException.class, () -> mq.awaitConsumed("idle", 1, Duration.ofMinutes(1)));
+            assertTrue(Thread.interrupted());
+            assertEquals("interrupted", e.kind());
+        }
     }
 
     /** A JVM that ends without any of its hooks. */
@@ -56,8 +72,8 @@ class ProcessTest {
         }
 
         public static void main(String[] args) throws IOException {
-            WheelMQ mq = WheelMQ.builder().start();
-            System.out.println(mq.process().pid());
+            WheelMQ.builder().start();
+            System.out.println(Arrays.toString(new File(System.getProperty("java.io.tmpdir")).list()));
             System.out.flush();
             Runtime.getRuntime().halt(0);
         }

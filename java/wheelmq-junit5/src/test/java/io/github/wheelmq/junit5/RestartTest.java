@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.Arrays;
+import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.apache.rocketmq.client.exception.MQClientException;
@@ -43,7 +45,7 @@ class RestartTest {
         mq.restart();
         producer.send(Clients.message("orders", "after"));
         mq.awaitConsumed("readers", 1, Duration.ofSeconds(60));
-        assertTrue(got.containsAll(List.of("before", "after")), got.toString());
+        assertTrue(got.containsAll(Arrays.asList("before", "after")), got.toString());
         assertEquals(2, mq.messages("orders").size());
     }
 
@@ -72,8 +74,8 @@ class RestartTest {
         producer.send(Clients.message("orders", "forgotten"));
         mq.produce(Outgoing.to("orders", "forgotten too").delayLevel(18));
         mq.reset();
-        assertEquals(List.of(), mq.messages("orders"));
-        assertEquals(List.of(), mq.pending());
+        assertEquals(Collections.emptyList(), mq.messages("orders"));
+        assertEquals(Collections.emptyList(), mq.pending());
         producer.send(Clients.message("orders", "anew"));
         assertEquals(0, mq.messages("orders").get(0).queueOffset());
     }

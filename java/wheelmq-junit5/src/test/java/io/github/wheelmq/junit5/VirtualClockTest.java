@@ -5,6 +5,7 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -82,7 +83,7 @@ class VirtualClockTest {
         mq.clock().advance(Duration.ofMinutes(1));
         mq.awaitConsumed("mailer", 1, Duration.ofSeconds(60));
         watch.print("a message delayed by two hours, from the send to the consumer");
-        assertEquals(List.of("pay"), got);
+        assertEquals(Arrays.asList("pay"), got);
     }
 
     @Test

@@ -1,14 +1,20 @@
 package io.github.wheelmq.testcontainers;
 
 import com.github.dockerjava.api.command.InspectContainerResponse;
+import java.io.BufferedReader;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.io.UncheckedIOException;
+import java.net.HttpURLConnection;
+import java.net.Proxy;
 import java.net.URI;
-import java.net.http.HttpClient;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.UUID;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.FutureTask;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.Wait;
@@ -20,7 +26,7 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
     private static final int PORT = 9876;
     private static final String CONFIG = "/testcontainers.conf";
     private static final String TOKEN = "WHEELMQ_TEST_TOKEN";
-    private static final HttpClient HTTP = HttpClient.newBuilder().version(HttpClient.Version.HTTP_1_1).build();
+    private static final int TIMEOUT_MS = 600_000;
 
     /**
      * Creates a container.
@@ -90,18 +96,48 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
      */
     public void advance(Duration duration) {
         URI uri = URI.create("http://" + getAddress() + "/test/clock/advance?duration=" + duration.toMillis());
-        HttpRequest request = HttpRequest.newBuilder(uri).header("Authorization", "Bearer " + getToken())
-            .timeout(Duration.ofMinutes(10)).POST(HttpRequest.BodyPublishers.noBody()).build();
+        // HttpURLConnection ignores interrupts, which test timeouts rely on, so another thread does the blocking.
+        FutureTask<String> response = new FutureTask<>(() -> post(uri));
+        Thread thread = new Thread(response, "wheelmq-http");
+        thread.setDaemon(true);
+        thread.start();
         try {
-            HttpResponse<String> response = HTTP.send(request, HttpResponse.BodyHandlers.ofString());
-            if (response.statusCode() != 200) {
-                throw new IllegalStateException("cannot advance the clock: " + response.body());
+            if (response.get().contains("\"warning\"")) {
+                logger().warn("the clock advanced without a client's response: {}", response.get());
             }
-        } catch (IOException e) {
-            throw new UncheckedIOException("cannot reach " + uri, e);
+        } catch (ExecutionException e) {
+            if (e.getCause() instanceof IOException) {
+                throw new UncheckedIOException("cannot reach " + uri, (IOException) e.getCause());
+            }
+            throw new IllegalStateException("cannot advance the clock: " + e.getCause().getMessage(), e.getCause());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new IllegalStateException("interrupted while the clock advanced", e);
         }
+    }
+
+    private String post(URI uri) throws IOException {
+        HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection(Proxy.NO_PROXY);
+        connection.setRequestProperty("Authorization", "Bearer " + getToken());
+        connection.setConnectTimeout(TIMEOUT_MS);
+        connection.setReadTimeout(TIMEOUT_MS);
+        connection.setRequestMethod("POST");
+        // Streaming disables the JDK's silent retry, which could advance the clock twice.
+        connection.setFixedLengthStreamingMode(0);
+        connection.setDoOutput(true);
+        try {
+            connection.getOutputStream().close();
+            if (connection.getResponseCode() != HttpURLConnection.HTTP_OK) {
+                InputStream error = connection.getErrorStream();
+                throw new IllegalStateException(error == null ? connection.getResponseMessage() : text(error));
+            }
+            return text(connection.getInputStream());
+        } finally {
+            connection.disconnect();
+        }
+    }
+
+    private static String text(InputStream in) {
+        return new BufferedReader(new InputStreamReader(in, StandardCharsets.UTF_8)).lines().collect(Collectors.joining("\n"));
     }
 }

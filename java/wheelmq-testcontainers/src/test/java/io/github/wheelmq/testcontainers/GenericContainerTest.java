@@ -7,6 +7,7 @@ import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.message.Message;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
+import org.testcontainers.containers.Container.ExecResult;
 import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.images.builder.Transferable;
 
@@ -38,7 +39,7 @@ class GenericContainerTest {
     }
 
     private static void mqadmin(GenericContainer<?> mq, String command) throws Exception {
-        var result = mq.execInContainer(("sh mqadmin " + command).split(" "));
+        ExecResult result = mq.execInContainer(("sh mqadmin " + command).split(" "));
         assertTrue(result.getStdout().contains("success"), result.toString());
     }
 }
