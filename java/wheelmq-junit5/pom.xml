@@ -13,11 +13,32 @@
   <description>A RocketMQ-compatible server for the tests of one class or method, with a clock to turn and faults to inject.</description>
   <properties>
     <module.name>io.github.wheelmq.junit5</module.name>
+    <!-- The last line that runs on Java 8. Applications bring their own version, or none. -->
+    <spring.version>5.3.31</spring.version>
   </properties>
   <dependencies>
     <dependency>
       <groupId>org.junit.jupiter</groupId>
       <artifactId>junit-jupiter-api</artifactId>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-context</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.springframework</groupId>
+      <artifactId>spring-test</artifactId>
+      <version>${spring.version}</version>
+      <scope>provided</scope>
+    </dependency>
+    <dependency>
+      <!-- Spring's annotations refer to it, and javac warns if it is missing. -->
+      <groupId>com.google.code.findbugs</groupId>
+      <artifactId>jsr305</artifactId>
+      <version>3.0.2</version>
       <scope>provided</scope>
     </dependency>
     <dependency>

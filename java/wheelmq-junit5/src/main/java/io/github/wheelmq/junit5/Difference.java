@@ -6,6 +6,7 @@ public final class Difference {
     private long count;
     private String real;
     private String ours;
+    private boolean benign;
 
     private Difference() {
     }
@@ -44,6 +45,15 @@ public final class Difference {
      */
     public String ours() {
         return ours;
+    }
+
+    /**
+     * Reports whether a test can expect the same result on RocketMQ despite this difference. Benign differences are not logged.
+     *
+     * @return true if it cannot change a test's result
+     */
+    public boolean benign() {
+        return benign;
     }
 
     @Override

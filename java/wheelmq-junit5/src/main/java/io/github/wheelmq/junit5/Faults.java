@@ -1,6 +1,6 @@
 package io.github.wheelmq.junit5;
 
-/** The fault rules of a server. They survive restarts; a reset removes them. */
+/** The fault rules of a server. They survive restarts; a clear or a reset removes them. */
 public final class Faults {
     private final TestApi api;
 

@@ -2,6 +2,7 @@ package io.github.wheelmq.junit5;
 
 import java.time.Duration;
 import java.time.Instant;
+import java.util.Optional;
 
 /** The result of advancing the clock. */
 public final class Moved {
@@ -9,12 +10,22 @@ public final class Moved {
     private long nowMs;
     private int steps;
     private long delivered;
+    private String warning;
 
-    Moved(Instant from, Instant now, int steps, long delivered) {
-        this.fromMs = from.toEpochMilli();
-        this.nowMs = now.toEpochMilli();
-        this.steps = steps;
-        this.delivered = delivered;
+    /** Creates an advance of length zero. */
+    Moved(Instant now) {
+        fromMs = now.toEpochMilli();
+        nowMs = fromMs;
+    }
+
+    /** Adds a later advance to this one. */
+    void add(Moved later) {
+        nowMs = later.nowMs;
+        steps += later.steps;
+        delivered += later.delivered;
+        if (warning == null) {
+            warning = later.warning;
+        }
     }
 
     /**
@@ -60,6 +71,15 @@ public final class Moved {
      */
     public long delivered() {
         return delivered;
+    }
+
+    /**
+     * Describes a client that did not respond in time, so that the clock advanced without it. The warning is also logged.
+     *
+     * @return empty if all clients responded
+     */
+    public Optional<String> warning() {
+        return Optional.ofNullable(warning);
     }
 
     @Override

@@ -5,7 +5,7 @@ import java.util.Map;
 import org.junit.jupiter.api.extension.ExtensionContext.Store.CloseableResource;
 
 /**
- * A server in the store of a test context, which closes it, and the system properties that name it. JUnit 5.13 and later
+ * A server in the store of a test context, which releases it, and the system properties that name it. JUnit 5.13 and later
  * close every AutoCloseable in a store and deprecate CloseableResource, earlier ones know nothing else.
  */
 @SuppressWarnings("deprecation")
@@ -13,17 +13,18 @@ final class RunningServer implements CloseableResource, AutoCloseable {
     /** Read by rocketmq-spring, and by clients that are given no name server. */
     private static final String[] PROPERTIES = {"rocketmq.name-server", "rocketmq.namesrv.addr"};
 
-    private final WheelMQ server;
+    private final SharedServer shared;
     private final Runnable onClose;
     private final Map<String, String> before = new HashMap<>();
 
-    private RunningServer(WheelMQ server, Runnable onClose) {
-        this.server = server;
+    private RunningServer(SharedServer shared, Runnable onClose) {
+        this.shared = shared;
         this.onClose = onClose;
     }
 
-    static RunningServer start(Settings settings, Runnable onClose) {
-        RunningServer running = new RunningServer(WheelMQ.start(settings), onClose);
+    /** Takes over one reference to the server. */
+    static RunningServer of(SharedServer shared, Settings settings, Runnable onClose) {
+        RunningServer running = new RunningServer(shared, onClose);
         if (settings.systemProperties) {
             running.setProperties();
         }
@@ -31,12 +32,16 @@ final class RunningServer implements CloseableResource, AutoCloseable {
     }
 
     WheelMQ server() {
-        return server;
+        return shared.server();
+    }
+
+    SharedServer shared() {
+        return shared;
     }
 
     private void setProperties() {
         for (String name : PROPERTIES) {
-            before.put(name, System.setProperty(name, server.nameServer()));
+            before.put(name, System.setProperty(name, server().nameServer()));
         }
     }
 
@@ -50,6 +55,6 @@ final class RunningServer implements CloseableResource, AutoCloseable {
             }
         });
         onClose.run();
-        server.close();
+        shared.release();
     }
 }

@@ -25,6 +25,26 @@ final class Settings {
     final List<String> orderedGroups = new ArrayList<>();
     final List<String> keys = new ArrayList<>();
 
+    static Settings of(WheelMQTest annotation) {
+        Settings settings = new Settings();
+        settings.autoSkip = annotation.autoSkip();
+        settings.virtualClock = annotation.virtualClock() || annotation.autoSkip();
+        for (String topic : annotation.topics()) {
+            settings.topic(topic);
+        }
+        for (String group : annotation.groups()) {
+            settings.group(group);
+        }
+        if (!annotation.profile().isEmpty()) {
+            settings.keys.add("profile=" + annotation.profile());
+        }
+        if (annotation.autoCreateTopicOnLookup()) {
+            settings.keys.add("autoCreateTopicOnLookup=true");
+        }
+        settings.keys.addAll(Arrays.asList(annotation.config()));
+        return settings;
+    }
+
     Settings copy() {
         Settings copy = new Settings();
         copy.virtualClock = virtualClock;

@@ -22,7 +22,7 @@ public final class Until {
     }
 
     /**
-     * Holds when a group has successfully consumed at least {@code count} messages since the server last started.
+     * Holds when a group has successfully consumed at least {@code count} messages since the last start or clear.
      *
      * @param group its name
      * @param count how many
@@ -33,7 +33,7 @@ public final class Until {
     }
 
     /**
-     * Holds when no message is pending and all consumers are idle.
+     * Holds when no message is pending and clients have finished their work.
      *
      * @return the condition
      */

@@ -5,12 +5,17 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.Optional;
 import java.util.function.BooleanSupplier;
+import java.util.logging.Logger;
 
 /**
  * The server's message clock. Delays and retries use it; sockets, long polls and heartbeats use real time. A server
  * without a virtual clock reports the machine's time and refuses to advance.
+ *
+ * <p>Before each step, the clock waits for the work that connected clients owe: running listeners, retry requests,
+ * acknowledgements, commits and responses to transaction checks. The wait is bounded; see {@link Moved#warning()}.
  */
 public final class VirtualClock {
+    private static final Logger LOG = Logger.getLogger(WheelMQ.class.getName());
     private static final Duration PATIENCE = Duration.ofSeconds(10);
 
     private final TestApi api;
@@ -38,7 +43,8 @@ public final class VirtualClock {
     }
 
     /**
-     * Advances the clock. When this returns, every message that became due is in its topic, in due order.
+     * Advances the clock. When this returns, every message that became due is in its topic, in due order, and push
+     * consumers have handled it. A duration of zero only waits for the clients.
      *
      * @param duration how far, in virtual time
      * @return the result
@@ -46,7 +52,17 @@ public final class VirtualClock {
     public Moved advance(Duration duration) {
         JsonObject body = new JsonObject();
         body.addProperty("ms", duration.toMillis());
-        return api.post("/test/clock/advance", body, Moved.class);
+        return move("advance", body);
+    }
+
+    /**
+     * Advances the clock without waiting for clients, for example to time out a transaction whose checker is blocked.
+     *
+     * @param duration how far, in virtual time
+     * @return the result
+     */
+    public Moved advanceWithoutWaiting(Duration duration) {
+        return move("advance?wait=false&ms=" + duration.toMillis(), null);
     }
 
     /**
@@ -56,11 +72,11 @@ public final class VirtualClock {
      * @throws WheelMQException of kind {@code nothing-pending} when nothing waits
      */
     public Moved advanceToNext() {
-        return api.post("/test/clock/advance-to-next", null, Moved.class);
+        return move("advance-to-next", null);
     }
 
     /**
-     * Advances the clock from one due time to the next until a condition holds. It waits for consumers before each
+     * Advances the clock from one due time to the next until a condition holds. It waits for clients before each
      * step, so a failing consumer runs through all its retries.
      *
      * @param condition evaluated by the server
@@ -72,7 +88,7 @@ public final class VirtualClock {
         JsonObject body = new JsonObject();
         body.add("until", condition.json());
         body.addProperty("limit", limit.toMillis());
-        return api.post("/test/clock/advance-until", body, Moved.class);
+        return move("advance-until", body);
     }
 
     /**
@@ -87,7 +103,7 @@ public final class VirtualClock {
     }
 
     /**
-     * Advances the clock from one due time to the next until the test's own condition holds. It waits for consumers
+     * Advances the clock from one due time to the next until the test's own condition holds. It waits for clients
      * before each step.
      *
      * @param condition evaluated between steps, by the calling thread
@@ -99,24 +115,22 @@ public final class VirtualClock {
      *     is left that could make it hold, {@code busy} when clients do not finish
      */
     public Moved advanceUntil(BooleanSupplier condition, Duration limit, Duration patience) {
-        Instant begin = now();
-        Instant end = begin.plus(limit);
-        int steps = 0;
-        long delivered = 0;
-        while (!condition.getAsBoolean()) {
-            letClientsFinish();
-            Optional<Instant> next = nextDueUnless(condition, patience);
-            if (next.isEmpty()) {
-                break;
+        Moved total = new Moved(now());
+        Long idleSince = null;
+        while (!holdsOnceClientsFinish(condition, total)) {
+            Optional<Moved> step = stepWithin(limit.minus(total.by()));
+            if (step.isPresent()) {
+                total.add(step.get());
+                idleSince = null;
+            } else if (idleSince == null) {
+                idleSince = System.nanoTime();
+            } else if (System.nanoTime() - idleSince < patience.toNanos()) {
+                pause();
+            } else {
+                throw new WheelMQException("nothing-pending", "the condition does not hold, and nothing waits that could change it");
             }
-            if (next.get().isAfter(end)) {
-                throw new WheelMQException("limit", "the condition does not hold after " + limit + ": " + state());
-            }
-            Moved moved = advanceToNext();
-            steps += moved.steps();
-            delivered += moved.delivered();
         }
-        return new Moved(begin, now(), steps, delivered);
+        return total;
     }
 
     /**
@@ -128,7 +142,38 @@ public final class VirtualClock {
         api.put("/test/clock/auto-skip?on=" + on);
     }
 
-    /** Waits until all consumers are idle, without advancing the clock. */
+    private Moved move(String route, JsonObject body) {
+        Moved moved = api.post("/test/clock/" + route, body, Moved.class);
+        moved.warning().ifPresent(LOG::warning);
+        return moved;
+    }
+
+    /** Advances to the next due time. The result is empty if nothing is pending. */
+    private Optional<Moved> stepWithin(Duration limit) {
+        try {
+            return Optional.of(move("advance-to-next?limit=" + Math.max(0, limit.toMillis()), null));
+        } catch (WheelMQException e) {
+            if (e.kind().equals("nothing-pending")) {
+                return Optional.empty();
+            }
+            throw e;
+        }
+    }
+
+    private boolean holdsOnceClientsFinish(BooleanSupplier condition, Moved total) {
+        Moved waited = advance(Duration.ZERO);
+        total.add(waited);
+        if (waited.warning().isPresent()) {
+            // The test may be blocking a listener on purpose. If not, the listener gets the server's full timeout.
+            if (condition.getAsBoolean()) {
+                return true;
+            }
+            letClientsFinish();
+        }
+        return condition.getAsBoolean();
+    }
+
+    /** Fails with the kind "busy" if a consumer does not finish. */
     private void letClientsFinish() {
         try {
             advanceUntil(Until.idle(), Duration.ZERO);
@@ -137,22 +182,6 @@ public final class VirtualClock {
                 throw e;
             }
         }
-    }
-
-    /** When the next message is due; empty when the condition holds. */
-    private Optional<Instant> nextDueUnless(BooleanSupplier condition, Duration patience) {
-        long end = System.nanoTime() + patience.toNanos();
-        do {
-            if (condition.getAsBoolean()) {
-                return Optional.empty();
-            }
-            Optional<Instant> next = state().nextDue();
-            if (next.isPresent()) {
-                return next;
-            }
-            pause();
-        } while (System.nanoTime() - end < 0);
-        throw new WheelMQException("nothing-pending", "the condition does not hold, and nothing waits that could change it");
     }
 
     private static void pause() {

@@ -227,7 +227,7 @@ public final class WheelMQ implements AutoCloseable {
     }
 
     /**
-     * Returns how many messages a group has successfully consumed since the server last started.
+     * Returns how many messages a group has successfully consumed since the last start or clear.
      *
      * @param group its name
      * @return the number
@@ -237,7 +237,7 @@ public final class WheelMQ implements AutoCloseable {
     }
 
     /**
-     * Waits until a group has successfully consumed {@code count} messages since the server last started.
+     * Waits until a group has successfully consumed {@code count} messages since the last start or clear.
      *
      * @param group its name
      * @param count how many
@@ -250,8 +250,18 @@ public final class WheelMQ implements AutoCloseable {
     }
 
     /**
+     * Removes messages, pending messages, retries, dead letters, open transactions and faults, and restarts the consumed counts.
+     * Connections, topics, groups and the clock are kept, and offsets keep rising. Use it between tests that share a server.
+     */
+    public void clear() {
+        logDifferences();
+        api.post("/test/clear");
+        applyAutoSkip();
+    }
+
+    /**
      * Deletes messages, topics, groups, offsets and faults, and recreates the topics and groups of the settings.
-     * Connected consumers resume after about three seconds.
+     * Offsets start at 0 again. Connected consumers take seconds to resume, so prefer {@link #clear()}.
      */
     public void reset() {
         api.post("/test/reset");
@@ -327,14 +337,14 @@ public final class WheelMQ implements AutoCloseable {
         }
     }
 
-    /** Logs each difference once in the server's lifetime. */
+    /** Logs each difference that could change a test's result, once in the server's lifetime. */
     void logDifferences() {
         if (!process.running()) {
             return;
         }
         try {
             for (Difference difference : differences()) {
-                if (loggedDifferences.add(difference.name())) {
+                if (!difference.benign() && loggedDifferences.add(difference.name())) {
                     LOG.log(Level.WARNING, "relied on {0}", difference);
                 }
             }
@@ -348,6 +358,10 @@ public final class WheelMQ implements AutoCloseable {
         settings.topics.forEach((name, queues) -> createTopic(name, queues, settings.topicTypes.getOrDefault(name, "")));
         settings.groups.forEach(this::createGroup);
         settings.orderedGroups.forEach(name -> createOrderedGroup(name, settings.groups.get(name)));
+        applyAutoSkip();
+    }
+
+    private void applyAutoSkip() {
         if (settings.autoSkip) {
             clock.autoSkip(true);
         }

@@ -1,7 +1,6 @@
 package io.github.wheelmq.junit5;
 
 import java.lang.reflect.AnnotatedElement;
-import java.util.Arrays;
 import java.util.Optional;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -18,10 +17,13 @@ import org.opentest4j.TestAbortedException;
  * Starts and stops a WheelMQ for the tests of a class. A static {@code @RegisterExtension} field gives one server per
  * class, an instance field one per method; {@link WheelMQTest} is the short form. With one such field a test can take
  * a {@link WheelMQ} parameter; with several it calls {@link #server()}. When a test fails, the last exchanges and the
- * server's warnings go to standard error.
+ * server's warnings go to standard error. In a Spring test, a server per class lives as long as the class's application
+ * context, and classes that share the context share the server.
  */
 public final class WheelMQExtension
     implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback, ParameterResolver {
+
+    static final boolean SPRING = springIsPresent();
 
     /** If null, the annotation supplies the settings. */
     private final Settings given;
@@ -82,8 +84,17 @@ public final class WheelMQExtension
 
     @Override
     public void beforeAll(ExtensionContext context) {
-        if (!annotation(context).map(WheelMQTest::perMethod).orElse(false)) {
-            startUnlessRunning(context);
+        Optional<WheelMQTest> annotation = annotation(context);
+        if (annotation.map(WheelMQTest::perMethod).orElse(false)) {
+            return;
+        }
+        if (SPRING && SpringContext.manages(context)) {
+            Object declaration = given == null && annotation.isPresent() ? annotation.get() : this;
+            store(context).put(SpringContext.class, new SpringContext(context.getRequiredTestClass(), declaration));
+        }
+        startUnlessRunning(context);
+        if (spring(context) != null) {
+            spring(context).classStarted(running(context).get().shared());
         }
     }
 
@@ -100,11 +111,15 @@ public final class WheelMQExtension
     @Override
     public void afterAll(ExtensionContext context) {
         reportFailure(context);
+        if (spring(context) != null) {
+            spring(context).classEnded();
+        }
     }
 
     @Override
     public boolean supportsParameter(ParameterContext parameter, ExtensionContext context) {
-        return parameter.getParameter().getType() == WheelMQ.class;
+        // JUnit rejects a parameter that two extensions support, such as one of an @Autowired constructor.
+        return parameter.getParameter().getType() == WheelMQ.class && !(SPRING && SpringContext.resolves(parameter, context));
     }
 
     @Override
@@ -114,11 +129,15 @@ public final class WheelMQExtension
     }
 
     private void startUnlessRunning(ExtensionContext context) {
-        if (running(context).isPresent()) {
+        SharedServer running = running(context).map(RunningServer::shared).orElse(null);
+        // The context's server wins. It can differ from the class's if a concurrent class has loaded the context.
+        SharedServer cached = spring(context) == null ? null : spring(context).server();
+        if (running != null && (cached == null || cached == running)) {
             return;
         }
-        Settings settings = given != null ? given : annotation(context).map(WheelMQExtension::settings).orElseGet(Settings::new);
-        RunningServer started = RunningServer.start(settings, () -> current = null);
+        Settings settings = given != null ? given : annotation(context).map(Settings::of).orElseGet(Settings::new);
+        SharedServer shared = cached != null ? cached.retain() : new SharedServer(settings);
+        RunningServer started = RunningServer.of(shared, settings, () -> current = running == null ? null : running.server());
         // The store closes the server after all other extensions have finished.
         store(context).put(RunningServer.class, started);
         current = started.server();
@@ -137,6 +156,11 @@ public final class WheelMQExtension
         return Optional.ofNullable(store(context).get(RunningServer.class, RunningServer.class));
     }
 
+    /** Returns null unless the server is tied to a Spring context. */
+    private SpringContext spring(ExtensionContext context) {
+        return SPRING ? store(context).get(SpringContext.class, SpringContext.class) : null;
+    }
+
     private ExtensionContext.Store store(ExtensionContext context) {
         return context.getStore(ExtensionContext.Namespace.create(WheelMQExtension.class, this));
     }
@@ -153,23 +177,13 @@ public final class WheelMQExtension
         return Optional.empty();
     }
 
-    private static Settings settings(WheelMQTest annotation) {
-        Settings settings = new Settings();
-        settings.autoSkip = annotation.autoSkip();
-        settings.virtualClock = annotation.virtualClock() || annotation.autoSkip();
-        for (String topic : annotation.topics()) {
-            settings.topic(topic);
+    /** Spring is optional, so {@link SpringContext} must not be loaded without it. The method exists since Spring 5.2. */
+    private static boolean springIsPresent() {
+        try {
+            Class.forName("org.springframework.test.context.TestContext").getMethod("hasApplicationContext");
+            return true;
+        } catch (ReflectiveOperationException | NoClassDefFoundError e) {
+            return false;
         }
-        for (String group : annotation.groups()) {
-            settings.group(group);
-        }
-        if (!annotation.profile().isEmpty()) {
-            settings.keys.add("profile=" + annotation.profile());
-        }
-        if (annotation.autoCreateTopicOnLookup()) {
-            settings.keys.add("autoCreateTopicOnLookup=true");
-        }
-        settings.keys.addAll(Arrays.asList(annotation.config()));
-        return settings;
     }
 }

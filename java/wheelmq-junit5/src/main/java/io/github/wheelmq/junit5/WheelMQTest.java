@@ -13,6 +13,9 @@ import org.junit.jupiter.api.extension.ExtendWith;
  * While it runs, the system properties {@code rocketmq.name-server} and {@code rocketmq.namesrv.addr} hold its
  * address; classes that run concurrently must use {@link WheelMQ#nameServer()} instead. {@code @Nested} classes share
  * the server of the enclosing class.
+ *
+ * <p>In a Spring test, the server belongs to the application context. It is a bean, and its addresses are set for the RocketMQ
+ * starters and Spring Cloud Stream. Classes that share a context share its server, so call {@link WheelMQ#clear()} before each test.
  */
 @Documented
 @Inherited
@@ -70,7 +73,7 @@ public @interface WheelMQTest {
     String[] config() default {};
 
     /**
-     * Whether each method gets a fresh server.
+     * Whether each method gets a fresh server. Such a server is not part of a Spring context.
      *
      * @return true for a server per method
      */

@@ -3,11 +3,15 @@ package io.github.wheelmq.junit5;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.Deque;
+import java.util.function.Supplier;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
+import org.apache.rocketmq.client.producer.LocalTransactionState;
+import org.apache.rocketmq.client.producer.TransactionListener;
+import org.apache.rocketmq.client.producer.TransactionMQProducer;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 
@@ -28,7 +32,27 @@ final class Clients implements AutoCloseable {
     private final Deque<Runnable> shutdowns = new ArrayDeque<>();
 
     DefaultMQProducer producer(String nameServer) throws MQClientException {
-        DefaultMQProducer producer = new DefaultMQProducer("producers");
+        return start(new DefaultMQProducer("producers"), nameServer);
+    }
+
+    /** Leaves every transaction open, and answers checks with the checker's result. */
+    TransactionMQProducer undecidedProducer(String nameServer, Supplier<LocalTransactionState> checker) throws MQClientException {
+        TransactionMQProducer producer = new TransactionMQProducer("undecided");
+        producer.setTransactionListener(new TransactionListener() {
+            @Override
+            public LocalTransactionState executeLocalTransaction(Message message, Object argument) {
+                return LocalTransactionState.UNKNOW;
+            }
+
+            @Override
+            public LocalTransactionState checkLocalTransaction(MessageExt message) {
+                return checker.get();
+            }
+        });
+        return start(producer, nameServer);
+    }
+
+    private <T extends DefaultMQProducer> T start(T producer, String nameServer) throws MQClientException {
         producer.setNamesrvAddr(nameServer);
         producer.setInstanceName(nameServer);
         producer.setSendMsgTimeout(PATIENCE_MILLIS);

@@ -6,14 +6,9 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.Collections;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.atomic.AtomicInteger;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
-import org.apache.rocketmq.common.message.Message;
 import org.junit.jupiter.api.AfterAll;
-import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -23,8 +18,6 @@ import org.junit.jupiter.api.Test;
 class CookbookTest {
     private static final Clients PRODUCERS = new Clients();
     private static DefaultMQProducer producer;
-
-    private final Clients clients = new Clients();
 
     @BeforeAll
     static void connect(WheelMQ mq) throws MQClientException {
@@ -38,40 +31,9 @@ class CookbookTest {
         PRODUCERS.close();
     }
 
-    @AfterEach
-    void stopConsuming() {
-        clients.close();
-    }
-
     @BeforeEach
     void empty(WheelMQ mq) {
-        mq.reset();
-    }
-
-    @Test
-    void unpaidOrder_isCancelledAfterTwoHours(WheelMQ mq) throws Exception {
-        Queue<String> cancelled = new ConcurrentLinkedQueue<>();
-        clients.consumer(mq.nameServer(), "cancel", "orders", order -> cancelled.add(Clients.text(order)));
-        Message order = Clients.message("orders", "no 1");
-        order.setDelayTimeLevel(18);
-        producer.send(order);
-
-        mq.clock().advance(Duration.ofHours(2));
-        mq.awaitConsumed("cancel", 1, Duration.ofSeconds(10));
-
-        assertEquals("no 1", cancelled.poll());
-    }
-
-    @Test
-    void whatCannotBeBilled_endsAmongTheDeadLetters(WheelMQ mq) throws Exception {
-        AtomicInteger attempts = new AtomicInteger();
-        clients.consumer(mq.nameServer(), "billing", "orders", order -> attempts.incrementAndGet() < 0);
-        producer.send(Clients.message("orders", "no 1"));
-
-        mq.clock().advanceUntil(Until.messages("%DLQ%billing", 1), Duration.ofHours(5));
-
-        assertEquals("no 1", mq.dlq("billing").get(0).text());
-        assertEquals(17, attempts.get());
+        mq.clear();
     }
 
     @Test

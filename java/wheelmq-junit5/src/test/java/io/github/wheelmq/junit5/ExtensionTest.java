@@ -92,7 +92,7 @@ class ExtensionTest {
     }
 
     @Test
-    void differences_areLoggedAtTheEnd() {
+    void differences_areLoggedUnlessBenign() {
         List<String> logged = Collections.synchronizedList(new ArrayList<>());
         Handler handler = new Handler() {
             @Override
@@ -115,7 +115,8 @@ class ExtensionTest {
         } finally {
             log.removeHandler(handler);
         }
-        assertTrue(logged.stream().anyMatch(line -> line.startsWith("relied on retry-route-at-first-query")), logged.toString());
+        assertEquals(1, logged.size(), logged.toString());
+        assertTrue(logged.get(0).startsWith("relied on topic-on-lookup"), logged.toString());
     }
 
     @Test
@@ -201,7 +202,7 @@ class ExtensionTest {
         }
     }
 
-    @WheelMQTest(topics = "t:1")
+    @WheelMQTest(autoCreateTopicOnLookup = true)
     static class NewGroup {
         @Test
         void consumes(WheelMQ mq) throws Exception {
