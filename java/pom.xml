@@ -13,7 +13,6 @@
   <modules>
     <module>wheelmq-junit5</module>
     <module>wheelmq-testcontainers</module>
-    <module>examples/spring-boot</module>
   </modules>
   <url>https://github.com/wheelmq/wheelmq</url>
   <licenses>

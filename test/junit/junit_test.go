@@ -1,5 +1,5 @@
-// Package junit_test runs the tests of the JUnit 5 extension and of its Spring Boot example as
-// their users would, with Maven, against the binary under test. Each of them is a subtest.
+// Package junit_test runs the tests of the JUnit 5 extension with Maven, against the binary under test.
+// Each of them is a subtest.
 package junit_test
 
 import (
@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
@@ -18,39 +19,38 @@ import (
 // project is the folder of the Maven project.
 const project = "../../java"
 
-// modules are those that must have tests.
-var modules = []string{"wheelmq-junit5", "examples/spring-boot"}
+const module = "wheelmq-junit5"
+
+var reportDir = filepath.Join(project, module, "target", "surefire-reports")
 
 func TestMaven(t *testing.T) {
 	peer.RequireJava(t)
 	peer.OnlyOurs(t, "the extension starts WheelMQ only")
-	bin := require.Value(peer.Binary())(t)
-	for _, module := range suite.Sized(modules[:1], modules) {
-		require.NoError(t, os.RemoveAll(reportDir(module)))
-	}
-	log, err := run(t, bin)
-	for _, module := range suite.Sized(modules[:1], modules) {
-		t.Run(module, func(t *testing.T) { judge(t, module) })
-	}
-	require.NoError(t, err, "mvn: %v\n%s", err, log)
+	t.Run("Java 8", func(t *testing.T) {
+		// The excluded test compiles the server.
+		run(t, "-Djvm="+peer.Java8(t), "-pl", module, "-Dtest=*Test,!BinaryTest#checkout_isBuilt*", "test")
+	})
+	t.Run("default JDK", func(t *testing.T) {
+		suite.Nightly(t)
+		run(t, "verify")
+	})
 }
 
-// run plays all tests; those that fail do not end it, the reports tell them.
-func run(t *testing.T, bin string) (log []byte, err error) {
+// run runs Maven, and reports each Java test as a subtest.
+func run(t *testing.T, args ...string) {
 	t.Helper()
+	require.NoError(t, os.RemoveAll(reportDir))
 	cmd := peer.Maven(t.Context(), project, "-Dmaven.test.failure.ignore=true", "-Dstyle.color=never",
 		fmt.Sprint("-Dwheelmq.requestMillis=", await.Request.Milliseconds()))
-	cmd.Args = append(cmd.Args, suite.Sized([]string{"-pl", modules[0], "-Dtest=CookbookTest", "test"}, []string{"verify"})...)
-	cmd.Env = append(cmd.Env, "WHEELMQ_BIN="+bin)
-	return cmd.CombinedOutput()
+	cmd.Args = append(cmd.Args, args...)
+	cmd.Env = append(cmd.Env, "WHEELMQ_BIN="+require.Value(peer.Binary())(t))
+	log, err := cmd.CombinedOutput()
+	assert.NoError(t, err, "mvn:\n%s", log)
+	judge(t)
 }
 
-func reportDir(module string) string {
-	return filepath.Join(project, module, "target", "surefire-reports")
-}
-
-func judge(t *testing.T, module string) {
-	suites := readReports(t, reportDir(module))
+func judge(t *testing.T) {
+	suites := readReports(t, reportDir)
 	require.NotEqual(t, len(suites), 0, "Maven left no report")
 	for _, s := range suites {
 		t.Run(s.shortName(), func(t *testing.T) {

@@ -69,6 +69,7 @@ for tool; do
       if ! conda_tool etcd 3.4.16 etcd || ! conda_tool kube-apiserver 1.34.3 kubernetes-server; then
         echo "etcd and Kubernetes need micromamba and conda-forge" && exit 1
       fi ;;
+    java8) conda_tool java 8.0.472 openjdk || { echo "Java 8 needs micromamba and conda-forge" && exit 1; } ;;
     garage) conda_tool garage 2.2.0 garage || { echo "Garage needs micromamba and conda-forge" && exit 1; } ;;
     seaweedfs) conda_tool weed 4.18 seaweedfs || { echo "SeaweedFS needs micromamba and conda-forge" && exit 1; } ;;
     wheel) python_tool wheel flit_core==4.2.0 wheel==0.48.0 packaging==26.4 ;;
