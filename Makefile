@@ -134,10 +134,11 @@ PYTHON_LINTERS := bin/python-linters
 LINTED_PYTHON := test/lifecycle/testdata/python python examples/python
 
 lint: export GOFLAGS := $(GOFLAGS) -pgo=off
-lint: $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy
+lint: $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy, Checkstyle
 	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
 	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
 	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh
+	mvn -B -ntp -f tools/checkstyle/pom.xml checkstyle:check
 	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
 	@test -z "$$(gofmt -l . | tee -a /dev/stderr)"
