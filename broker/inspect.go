@@ -151,5 +151,8 @@ func (b *Broker) KnowsGroup(group string) bool {
 	return b.groups.Get(group) != nil || b.clients.Group([]byte(group)) != nil
 }
 
-// Remember records the clients' pull offsets in m.
-func (b *Broker) Remember(m *staleoffsets.Table) { b.offsets.EachPulled(m.Add) }
+// Remember records the clients' pull offsets and the consumer groups that are online in m.
+func (b *Broker) Remember(m *staleoffsets.Table) {
+	b.offsets.EachPulled(m.Add)
+	m.Expect(b.clients.GroupsAtStop(), b.opts.Rewound)
+}

@@ -81,7 +81,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		b.pull.Routes(),
 		(&processor.ConsumerOffset{
 			Topics: b.readable(), Groups: b.groups, Offsets: b.offsets, Clients: b.clients, Store: b.store, HotBytes: recentBytes(),
-			Polls: b.polls, Cold: b.cold, Lite: b.lite, Lanes: b.lanes, Differences: o.Differences,
+			Polls: b.polls, Cold: b.cold, Lite: b.lite, Lanes: b.lanes, Differences: o.Differences, Rewound: o.Rewound,
 		}).Routes(),
 		b.logged(b.resets.Routes()),
 		(&processor.QueueOffset{Store: b.store, Offsets: b.offsets, Broadcasts: b.broadcasts}).Routes(),
@@ -97,11 +97,12 @@ func (b *Broker) groupRoutes() []remoting.Route {
 			BrokerName: c.BrokerName, Clients: b.clients, Topics: b.readable(), Groups: b.groups, Store: b.store, Log: o.Log, Rights: o.Rights,
 		}).Routes(),
 		(&processor.Heartbeat{
-			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log,
+			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log, Rewound: o.Rewound,
 			RejectPullConsumer: b.flag(func(c *config.Config) bool { return c.RejectPullConsumerEnable }),
 		}).Routes(),
 		(&processor.ConsumerAdmin{
 			BrokerAddr: o.StoreHost.String(), Clients: b.clients, Offsets: b.offsets, Lite: b.lite, Pace: b.pace, Differences: o.Differences,
+			Rewound: o.Rewound,
 		}).Routes(),
 		(&processor.ConsumeStats{
 			BrokerName: c.BrokerName, BrokerAddr: o.StoreHost.String(), Clients: b.clients, Groups: b.groups, Offsets: b.offsets,

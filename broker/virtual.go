@@ -19,7 +19,7 @@ func (b *Broker) assembleInFlight() error {
 	b.inFlight = inflight.New(inflight.Options{
 		BrokerName: b.opts.Config.BrokerName, Clients: b.clients, Groups: b.groups, Topics: b.topics, Offsets: b.offsets,
 		Store: b.store, Polls: b.polls, InFlight: b.popInFlight, LiteWaiting: b.lite.Waiting, Withholds: b.pace.Withholds,
-		WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
+		Producers: b.halves.Awaited, Rewound: b.opts.Rewound, WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
 	})
 	b.add(service{name: "inflight", topics: b.inFlight, groups: b.inFlight})
 	if b.virtual == nil {
@@ -38,6 +38,12 @@ func (b *Broker) VirtualTime() *virtualtime.Engine { return b.time }
 
 // InFlight returns the tracker of unfinished messages. It is nil without Options.TrackInFlight or a virtual clock.
 func (b *Broker) InFlight() *inflight.Tracker { return b.inFlight }
+
+// CheckUndecided records that a gRPC producer has responded to the check of a half offset without an outcome.
+func (b *Broker) CheckUndecided(halfOffset int64) { b.halves.Responded(halfOffset, true) }
+
+// ChecksPending reports whether a connected producer has an open transaction.
+func (b *Broker) ChecksPending() bool { return b.halves.ChecksPending() }
 
 // Settle waits until all accepted messages are readable and all due messages are delivered. It returns the next due
 // or retry time in ms, or math.MaxInt64.

@@ -24,8 +24,14 @@ func (c *Control) Clock() (ClockState, error) {
 }
 
 // Advance turns the clock by d. When it returns, everything that became due is in its topic and
-// can be pulled, in due order.
+// can be pulled, in due order. Before each step and at the end it waits for the commits and check responses of producers, and
+// for push consumers to finish their messages. Moved.Warning names the clients that did not respond in time.
 func (c *Control) Advance(ctx context.Context, d time.Duration) (Moved, error) {
+	return c.turn(func(e *virtualtime.Engine) (virtualtime.Moved, error) { return e.AdvanceWithClients(ctx, d) })
+}
+
+// AdvanceWithoutWaiting is Advance as if all clients hung for that long.
+func (c *Control) AdvanceWithoutWaiting(ctx context.Context, d time.Duration) (Moved, error) {
 	return c.turn(func(e *virtualtime.Engine) (virtualtime.Moved, error) { return e.Advance(ctx, d) })
 }
 
@@ -33,6 +39,11 @@ func (c *Control) Advance(ctx context.Context, d time.Duration) (Moved, error) {
 // ErrNothingPending.
 func (c *Control) AdvanceToNext(ctx context.Context) (Moved, error) {
 	return c.turn(func(e *virtualtime.Engine) (virtualtime.Moved, error) { return e.AdvanceToNext(ctx) })
+}
+
+// AdvanceToNextWithin is AdvanceToNext, but fails with ErrLimit without moving if the next due time is more than limit away.
+func (c *Control) AdvanceToNextWithin(ctx context.Context, limit time.Duration) (Moved, error) {
+	return c.turn(func(e *virtualtime.Engine) (virtualtime.Moved, error) { return e.AdvanceToNextWithin(ctx, limit) })
 }
 
 // AdvanceUntil advances the clock from one due time to the next until cond holds, by at most limit. Before each step
@@ -54,7 +65,7 @@ func (c *Control) turn(step func(*virtualtime.Engine) (virtualtime.Moved, error)
 	if errors.Is(err, virtualtime.ErrClosed) {
 		err = fmt.Errorf("%w: it was stopped or restarted while its clock was turned", ErrDown)
 	}
-	return Moved{FromMs: m.From, NowMs: m.Now, Steps: m.Steps, Delivered: m.Delivered}, err
+	return Moved{FromMs: m.From, NowMs: m.Now, Steps: m.Steps, Delivered: m.Delivered, Warning: m.Warning}, err
 }
 
 // engine returns the running broker's virtual time engine.
@@ -88,8 +99,8 @@ func (c *Control) Began(b *broker.Broker) {
 	}
 }
 
-// Consumed returns how many messages a group has consumed successfully since the server's start. It asks the clients,
-// because they commit only every few seconds.
+// Consumed returns how many messages a group has consumed successfully since the server's start or Clear. It asks the
+// clients, because they commit only every few seconds.
 func (c *Control) Consumed(ctx context.Context, group string) (int64, error) {
 	return onBroker(c, func(b *broker.Broker) (int64, error) {
 		if !b.KnowsGroup(group) {
@@ -128,7 +139,7 @@ func (c *Control) Holds(until Until) (bool, error) {
 	return true, nil
 }
 
-// idle reports whether nothing is pending and clients have finished their messages.
+// idle reports whether no message or transaction check is pending and clients have finished their messages.
 func (c *Control) idle(ctx context.Context) (bool, error) {
 	return onBroker(c, func(b *broker.Broker) (bool, error) {
 		if _, pending := b.Due(); pending > 0 {
@@ -139,6 +150,12 @@ func (c *Control) idle(ctx context.Context) (bool, error) {
 			return true, nil
 		}
 		work, err := tracker.Busy(ctx)
-		return len(work) == 0, err
+		if err != nil || len(work) > 0 {
+			return false, err
+		}
+		// The last listener may have asked for a retry.
+		_, err = b.Settle(ctx)
+		_, pending := b.Due()
+		return err == nil && pending == 0 && !b.ChecksPending(), err
 	})
 }

@@ -60,7 +60,7 @@ func (c *Control) Differences() []Difference {
 	var list []Difference
 	for _, d := range difference.All() {
 		if n := used[d.Name]; n > 0 {
-			list = append(list, Difference{Name: d.Name, Count: n, Real: d.Real, Ours: d.Ours})
+			list = append(list, Difference{Name: d.Name, Count: n, Real: d.Real, Ours: d.Ours, Benign: d.Benign()})
 		}
 	}
 	return list

@@ -47,6 +47,8 @@ type Moved struct {
 	NowMs     int64 `json:"nowMs"`
 	Steps     int   `json:"steps"`     // due times visited
 	Delivered int64 `json:"delivered"` // messages that came due
+	// Warning names the clients that the clock stopped waiting for, if any.
+	Warning string `json:"warning,omitempty"`
 }
 
 // Until is a condition to turn the clock towards; all parts that are set must hold.
@@ -179,6 +181,8 @@ type Difference struct {
 	Count int64  `json:"count"`
 	Real  string `json:"real"` // what the real 5.5.0 does
 	Ours  string `json:"ours"`
+	// Benign means that a test can expect the same result on RocketMQ. Such differences are not logged.
+	Benign bool `json:"benign,omitempty"`
 }
 
 // Exchange is one request and its answer.

@@ -73,6 +73,9 @@ func (s *service) endTransaction(
 	case v2.TransactionResolution_ROLLBACK:
 		request.CommitOrRollback = message.SysFlagRollback
 	default:
+		if local, ok := t.broker.(*backend.Local); ok && local.CheckUndecided != nil {
+			local.CheckUndecided(t.queueOffset) // a virtual clock waits for this
+		}
 		return response, nil // the transaction stays open
 	}
 	if t.duplicate {

@@ -3,6 +3,7 @@ package wheelmqtest
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq"
@@ -79,12 +80,19 @@ func (mq *Broker) finish() {
 	if err := mq.instance.Close(ctx); err != nil {
 		mq.t.Logf("wheelmqtest: close: %v", err)
 	}
-	if len(differences) > 0 {
-		mq.t.Logf("wheelmqtest: the test relied on what RocketMQ 5.5.0 does not do:\n%s", differenceTable(differences))
-	}
+	mq.logDifferences(differences)
 	if mq.t.Failed() {
 		mq.t.Logf("wheelmqtest: the last exchanges:\n%s", exchanges)
 		mq.t.Logf("wheelmqtest: the server's log:\n%s", mq.logs.String())
+	}
+}
+
+// logDifferences logs the differences that could change a test's result on RocketMQ.
+func (mq *Broker) logDifferences(list []Difference) {
+	mq.t.Helper()
+	list = slices.DeleteFunc(list, func(d Difference) bool { return d.Benign })
+	if len(list) > 0 {
+		mq.t.Logf("wheelmqtest: the test relied on what RocketMQ 5.5.0 does not do:\n%s", differenceTable(list))
 	}
 }
 
@@ -135,7 +143,17 @@ func (mq *Broker) Kill() {
 	mq.within("kill", operationTimeout, mq.instance.Kill)
 }
 
-// Reset empties the server and recreates the topics and groups of the options. Clients reconnect.
+// Clear prepares a shared server for the next test. It lets listeners finish and then removes all messages, including pending ones,
+// retries, dead letters and open transactions, and all fault rules. Clients stay connected, topics, groups and the clock stay,
+// and offsets continue to rise.
+func (mq *Broker) Clear() {
+	mq.t.Helper()
+	mq.logDifferences(mq.Differences())
+	mq.within("clear", operationTimeout, mq.Control().Clear)
+}
+
+// Reset empties the server and recreates the topics and groups of the options. Offsets start at 0 again. Consumers take a few
+// seconds to reconnect, so prefer Clear.
 func (mq *Broker) Reset() {
 	mq.t.Helper()
 	mq.within("reset", operationTimeout, func(ctx context.Context) error {

@@ -21,20 +21,28 @@ func (mq *Broker) Now() time.Time {
 	return time.UnixMilli(state.NowMs)
 }
 
-// Advance moves the clock forward by d. When it returns, every message that became due is in its topic, in due order.
+// Advance moves the clock forward by d. When it returns, every message that became due is in its topic, in due order, and
+// push consumers have processed it. Retries and transaction checks on the way run as they would in real time. A client that does
+// not respond is left behind after at most 10 s, and logged.
 func (mq *Broker) Advance(d time.Duration) Moved {
 	mq.t.Helper()
 	return mq.advance("advance", func(ctx context.Context) (Moved, error) { return mq.Control().Advance(ctx, d) })
 }
 
-// AdvanceToNext waits until consumers are idle, moves the clock to the next due time and delivers the due messages.
+// AdvanceWithoutWaiting is Advance as if all clients hung for that long. Use it to let a transaction or an invisible time expire.
+func (mq *Broker) AdvanceWithoutWaiting(d time.Duration) Moved {
+	mq.t.Helper()
+	return mq.advance("advance", func(ctx context.Context) (Moved, error) { return mq.Control().AdvanceWithoutWaiting(ctx, d) })
+}
+
+// AdvanceToNext waits until clients are idle, moves the clock to the next due time and delivers the due messages.
 // It returns false if nothing is pending.
 func (mq *Broker) AdvanceToNext() bool {
 	mq.t.Helper()
 	moved := mq.advance("advance to the next message", func(ctx context.Context) (Moved, error) {
 		moved, err := mq.Control().AdvanceToNext(ctx)
 		if errors.Is(err, control.ErrNothingPending) {
-			return Moved{}, nil
+			return moved, nil
 		}
 		return moved, err
 	})
@@ -51,7 +59,7 @@ func (mq *Broker) AdvanceUntil(cond func() bool, limit time.Duration) Moved {
 	})
 }
 
-// AutoSkip moves the clock to the next due time whenever consumers are idle. It ends with stop, Reset or the test.
+// AutoSkip moves the clock to the next due time whenever consumers are idle. It ends with stop, Clear, Reset or the test.
 func (mq *Broker) AutoSkip() (stop func()) {
 	mq.t.Helper()
 	mq.must("auto-skip", mq.Control().SetAutoSkip(true))
@@ -67,10 +75,13 @@ func (mq *Broker) advance(what string, step func(context.Context) (Moved, error)
 		moved, err = step(ctx)
 		return err
 	})
+	if moved.Warning != "" {
+		mq.t.Logf("wheelmqtest: %s: %s", what, moved.Warning)
+	}
 	return moved
 }
 
-// WaitConsumed waits, in real time, until a group has successfully consumed n messages since the server started. It
+// WaitConsumed waits, in real time, until a group has successfully consumed n messages since the start or Clear. It
 // does not depend on the clients' periodic offset commits.
 func (mq *Broker) WaitConsumed(group string, n int, timeout time.Duration) {
 	mq.t.Helper()

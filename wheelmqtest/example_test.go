@@ -76,7 +76,7 @@ func ExampleBroker_Differences() {
 	mq.Produce(wheelmqtest.ToProduce{Topic: "orders", DelayLevel: 1, Body: []byte("x")})
 	mq.Advance(time.Second)
 	for _, d := range mq.Differences() {
-		fmt.Println(d.Name)
+		fmt.Println(d.Name, "benign:", d.Benign)
 	}
-	// Output: delay-to-the-millisecond
+	// Output: delay-to-the-millisecond benign: true
 }

@@ -28,6 +28,8 @@ type expected struct {
 	until  int64                      // deadline on the wire clock, or 0
 	// leaving holds the members at the beginning of a stop, and is nil until then.
 	leaving map[string]map[string]bool
+	// atStop holds the groups at that moment.
+	atStop []*ConsumerGroup
 }
 
 // membersFile is expectedFile: {"stopped":1700000000000,"groups":{"group":["clientId",…]}}.
@@ -43,6 +45,7 @@ func (r *Registry) Leave() {
 	defer r.mu.Unlock()
 	r.expected.leaving = make(map[string]map[string]bool)
 	for name, group := range r.consumers {
+		r.expected.atStop = append(r.expected.atStop, group.view)
 		if group.messageModel == Broadcasting {
 			continue
 		}
@@ -55,6 +58,13 @@ func (r *Registry) Leave() {
 	for name, ids := range r.expected.groups {
 		maps.Copy(collect.Inner(r.expected.leaving, name), ids)
 	}
+}
+
+// GroupsAtStop returns the consumer groups that were online when Leave was called.
+func (r *Registry) GroupsAtStop() []*ConsumerGroup {
+	r.mu.RLock()
+	defer r.mu.RUnlock()
+	return slices.Clone(r.expected.atStop)
 }
 
 // saveLeaving writes expectedFile.

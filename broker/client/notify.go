@@ -39,6 +39,11 @@ func (r *Registry) Rebalance(group []byte) {
 	r.announce([]change{{string(group), conns}})
 }
 
+// RebalanceOne asks the consumer on a connection to rebalance, even if it is not registered.
+func (r *Registry) RebalanceOne(conn remoting.Conn, group string) {
+	r.announce([]change{{group, []remoting.Conn{conn}}})
+}
+
 // change lists the connections to notify about a group.
 type change struct {
 	group string

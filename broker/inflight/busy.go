@@ -13,12 +13,16 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 )
 
-// Busy lists the unfinished work of all enabled, online push groups (CONSUME_PASSIVELY). A member of a broadcasting
-// group has finished when it caches no message or, for a Go client, when it has received everything.
+// Busy lists the unfinished work of producers and of all enabled, online push groups (CONSUME_PASSIVELY). A member of a
+// broadcasting group has finished when it caches no message or, for a Go client, when it has received everything.
 func (t *Tracker) Busy(ctx context.Context) ([]Work, error) {
 	for asked := false; ; {
 		grown := t.opts.Store.MaxCommitLogOffset()
-		work := t.unfinished()
+		if err := t.opts.Store.AwaitPublished(ctx, grown); err != nil {
+			return t.unfinished(), fmt.Errorf("inflight: %w", err)
+		}
+		// Producers come first, because a commit turns their work into that of a consumer.
+		work := append(t.ofProducers(), t.unfinished()...)
 		if len(work) == 0 {
 			// The queues are not read atomically, so the result holds only if no message arrived meanwhile.
 			if t.opts.Store.MaxCommitLogOffset() == grown {
@@ -39,11 +43,8 @@ func (t *Tracker) Busy(ctx context.Context) ([]Work, error) {
 
 // unfinished lists the known unfinished work without contacting clients.
 func (t *Tracker) unfinished() (work []Work) {
-	for _, name := range t.opts.Clients.Groups("") {
-		group := t.pushGroup(name)
-		if group == nil {
-			continue
-		}
+	for _, group := range t.pushGroups() {
+		name := group.Name
 		withheld, first := t.withholds(name, ""), len(work)
 		for _, s := range group.Subscriptions() {
 			config := t.opts.Topics.Get([]byte(s.Topic))
@@ -98,16 +99,19 @@ func (t *Tracker) appendLite(work []Work, name, parent string, group *client.Con
 	return work
 }
 
-// pushGroup returns an enabled, online push group, or nil.
-func (t *Tracker) pushGroup(name string) *client.ConsumerGroup {
-	group := t.opts.Clients.Group([]byte(name))
-	if group == nil || group.ConsumeType != client.ConsumePassively {
-		return nil
+// pushGroups returns the enabled push groups that are online, or are reconnecting after a test has replaced the store.
+func (t *Tracker) pushGroups() []*client.ConsumerGroup {
+	groups := t.opts.Rewound.Returning()
+	for _, name := range t.opts.Clients.Groups("") {
+		groups = append(groups, t.opts.Clients.Group([]byte(name)))
 	}
-	if config := t.opts.Groups.Get(name); config != nil && !config.ConsumeEnable {
-		return nil
-	}
-	return group
+	return slices.DeleteFunc(groups, func(g *client.ConsumerGroup) bool {
+		if g == nil || g.ConsumeType != client.ConsumePassively {
+			return true
+		}
+		config := t.opts.Groups.Get(g.Name)
+		return config != nil && !config.ConsumeEnable
+	})
 }
 
 // appendLag appends a group's unfinished work in one queue.
@@ -148,6 +152,7 @@ func (t *Tracker) startedAtEnd(at Place, done, end int64) bool {
 // describe adds the client that pulled last.
 func (t *Tracker) describe(w Work, group *client.ConsumerGroup) Work {
 	t.mu.Lock()
+	w.pops = t.pops[w.Group] != nil
 	p := t.places[w.Place]
 	if p != nil {
 		w.Given, w.conn = p.next, p.owner

@@ -32,6 +32,7 @@ func (t *Tracker) Popped(at Place, conn uint64, popTime int64, offsets []int64) 
 	if t == nil {
 		return
 	}
+	t.opts.Rewound.Reconnected(at.Group)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	p := t.pops[at.Group]

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
@@ -33,7 +34,10 @@ type Options struct {
 	// Withholds, if not nil, reports whether a limit or a pause keeps further messages from a group, or from its member
 	// unless clientID is "".
 	Withholds func(group, clientID string) bool
-	WireClock clock.Clock // paces nudges
+	// Producers, if not nil, is transaction.Service.Awaited.
+	Producers func() (waiting, timedOut []string)
+	Rewound   *staleoffsets.Table // nil unless a test has replaced the store
+	WireClock clock.Clock         // paces nudges
 	Log       logrus.FieldLogger
 }
 
@@ -53,6 +57,7 @@ type Tracker struct {
 	places   map[Place]*place
 	sentBack map[string]int64 // messages, by group
 	pops     map[string]*pops // by group
+	silent   []string         // see NoteSilent
 }
 
 // place is a group's progress in a queue.
@@ -93,6 +98,7 @@ func (t *Tracker) changed() {
 
 // Asked records a pull request.
 func (t *Tracker) Asked(at Place, conn uint64, offset int64) {
+	t.opts.Rewound.Reconnected(at.Group)
 	t.mu.Lock()
 	p, c := t.find(at, conn)
 	p.asks++
@@ -144,6 +150,24 @@ func (t *Tracker) ConnClosed(conn uint64) {
 	}
 }
 
+// Clear restarts the counts of consumed messages, after all queues have been emptied.
+func (t *Tracker) Clear() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, p := range t.places {
+		p.given, p.left = 0, 0
+		for _, c := range p.chans {
+			c.given = 0
+		}
+	}
+	clear(t.sentBack)
+	for _, p := range t.pops {
+		p.acked = 0
+		clear(p.flights)
+	}
+	t.silent = nil
+}
+
 // DeleteTopic forgets a topic. Like DeleteGroup, it accepts a nil Tracker.
 func (t *Tracker) DeleteTopic(topic string) {
 	t.forget(func(at Place) bool { return at.Topic == topic })
@@ -193,13 +217,10 @@ func (t *Tracker) end(at Place, reached int64, f *filter.Filter) (end int64) {
 		return 0
 	}
 	end = q.Max()
-	if f == nil || f.IsAll() {
-		return end
-	}
 	for ; end > max(reached, q.Min()); end-- {
-		if u, ok := q.Unit(end - 1); !ok || f.MatchStored(t.opts.Store, u) {
-			break
+		if u, ok := q.Unit(end - 1); !ok || f == nil || f.IsAll() || f.MatchStored(t.opts.Store, u) {
+			return end
 		}
 	}
-	return end
+	return min(end, reached) // messages that have left the queue are no work
 }

@@ -87,6 +87,7 @@ type Table struct {
 
 	guard   atomic.Pointer[guard] // nil unless JustRestored
 	rewound tasks.Signal          // wakes expireGuard
+	origins sync.Map              // offsets by clearedQueue
 
 	standby    atomic.Bool
 	anyLocal   atomic.Bool  // a progress may be local

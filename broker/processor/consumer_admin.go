@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lite"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/pace"
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -23,8 +24,9 @@ type ConsumerAdmin struct {
 	Clients     *client.Registry
 	Offsets     *offset.Table
 	Differences *difference.Set
-	Lite        *lite.Service // may be nil
-	Pace        *pace.Service // may be nil
+	Rewound     *staleoffsets.Table // nil unless a test has replaced the store
+	Lite        *lite.Service       // may be nil
+	Pace        *pace.Service       // may be nil
 }
 
 // Routes returns the request codes and their handlers.
@@ -51,6 +53,11 @@ func (c *ConsumerAdmin) Routes() []remoting.Route {
 // members returns the client ids for rebalancing. On code 1 the Java client asks again; the Go client releases all
 // its queues.
 func (c *ConsumerAdmin) members(ex *remoting.Exchange, req *remoting.GetConsumerListByGroupRequest) error {
+	if c.Rewound != nil && c.Rewound.Excludes(ex.Conn.ID(), req.ConsumerGroup) {
+		c.Clients.RebalanceOne(ex.Conn, req.ConsumerGroup)
+		// The Java client keeps its queues if the list is empty.
+		return encodeBody(ex, &remoting.ConsumerListBody{ConsumerIDList: []string{"wheelmq@reset"}})
+	}
 	// A Go consumer that is moved back sleeps for 10 s and then forgets its queue. If it has released and retaken the queue
 	// in between, it reads it twice from then on. So it gets no list that lacks it only because its heartbeat is still to come.
 	if ex.IgnoresErrors() && c.Offsets.ClientsReturning() && c.Clients.Process(req.ConsumerGroup, ex.Conn.ID()) == 0 {

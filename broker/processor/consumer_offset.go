@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/consume/start"
 	"github.com/wheelmq/wheelmq/broker/longpoll"
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
@@ -41,7 +42,8 @@ type ConsumerOffset struct {
 	Lite        *lite.Service  // may be nil
 	Lanes       *lanes.Service // may be nil
 	Differences *difference.Set
-	HotBytes    int64 // as PullLimits.HotBytes
+	Rewound     *staleoffsets.Table // nil unless a test has replaced the store
+	HotBytes    int64               // as PullLimits.HotBytes
 }
 
 // Routes returns the request codes and their handlers.
@@ -62,6 +64,9 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 		return err
 	}
 	ex.Reply.Ext.Open()
+	if c.Rewound != nil {
+		c.Rewound.Queried(ex.Conn.ID(), string(req.ConsumerGroup), string(req.Topic), req.QueueID)
+	}
 	stored := c.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
 	switch queue := c.Store.Queue(req.Topic, req.QueueID); {
 	case stored != offset.None:
@@ -116,6 +121,10 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	}
 	if c.Topics.Get(req.Topic) == nil {
 		return remoting.Errorf(remoting.TopicNotExist, "Topic %s not exist!", req.Topic)
+	}
+	if c.Rewound != nil && c.Rewound.Outdated(ex.Conn.ID(), string(req.ConsumerGroup), string(req.Topic), req.QueueID) {
+		ex.Reply.Remark = offsetWasReset
+		return nil
 	}
 	var rejection error
 	if c.Offsets.JustRestored() {

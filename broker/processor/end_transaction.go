@@ -64,6 +64,7 @@ func (p *EndTransaction) end(ex *remoting.Exchange) error {
 	switch st.req.CommitOrRollback {
 	case message.SysFlagCommit, message.SysFlagRollback:
 	default:
+		p.transactions.Responded(st.req.TranStateTableOffset, st.req.FromTransactionCheck)
 		p.states.Put(st)
 		ex.Defer()
 		return nil
@@ -96,6 +97,7 @@ func (p *EndTransaction) done(st *endState, err error) {
 	if err != nil {
 		st.pending.Reply.Fail(err)
 	}
+	p.transactions.Responded(st.req.TranStateTableOffset, st.req.FromTransactionCheck)
 	st.pending.Send()
 	st.pending = nil
 	p.states.Put(st)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
@@ -35,6 +36,7 @@ type Heartbeat struct {
 	// PropertyFilter reports whether SQL92 filters are served (enablePropertyFilter); nil is never.
 	PropertyFilter func() bool
 	Log            logrus.FieldLogger
+	Rewound        *staleoffsets.Table // nil unless a test has replaced the store
 }
 
 // Routes returns the request codes and their handlers.
@@ -66,6 +68,9 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatDat
 		}
 	}
 	subChanged := h.Clients.Heartbeat(ex.Conn, beat)
+	for i := range beat.Consumers {
+		h.Rewound.Registered(beat.Consumers[i].Group)
+	}
 	ex.Reply.Ext.String("IS_SUPPORT_HEART_BEAT_V2", "true")
 	ex.Reply.Ext.String("IS_SUB_CHANGE", strconv.FormatBool(subChanged))
 	return nil
@@ -143,6 +148,7 @@ func tagHashes(set []any) []int32 {
 func (h *Heartbeat) unregister(ex *remoting.Exchange, req *remoting.UnregisterClientRequest) error {
 	ex.Reply.Ext.Open()
 	h.Clients.Unregister(ex.Conn, req.ClientID, req.ProducerGroup, req.ConsumerGroup)
+	h.Rewound.Registered(req.ConsumerGroup)
 	return nil
 }
 

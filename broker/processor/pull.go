@@ -194,6 +194,9 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	req.Topic = topicOrLite(&ex.Req.Ext, req.Topic)
 	ex.Reply.Ext.Open()
+	if p.opts.Rewound != nil && !p.admitAfterRewind(ex.Conn, &req) {
+		return errRejoining
+	}
 	r := p.newPoll(ex, &req)
 	if err := p.check(ex, &req, r); err != nil {
 		return err
@@ -235,6 +238,24 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		r.attempt()
 	}
 	return nil
+}
+
+var errRejoining = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "a test has replaced the store; the consumer must rebalance"}
+
+// admitAfterRewind makes a consumer that has offsets of a replaced store rejoin its group.
+func (p *Pull) admitAfterRewind(conn remoting.Conn, req *remoting.PullMessageRequest) bool {
+	group := string(req.ConsumerGroup)
+	if online := p.opts.Clients.Group(req.ConsumerGroup); online == nil || online.ClientID(conn.ID()) == "" {
+		if beat := p.opts.Rewound.Heartbeat(group); beat != nil {
+			p.opts.Clients.Heartbeat(conn, beat)
+			p.opts.Rewound.Registered(group)
+		}
+	}
+	admitted, rebalance := p.opts.Rewound.AdmitPull(conn, group, string(req.Topic), req.QueueID)
+	if rebalance {
+		p.opts.Clients.RebalanceOne(conn, group)
+	}
+	return admitted
 }
 
 func (p *Pull) newPoll(ex *remoting.Exchange, req *remoting.PullMessageRequest) *pullPoll {

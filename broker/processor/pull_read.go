@@ -127,6 +127,9 @@ func (r *pullPoll) checkOffset() {
 			got.set(remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at)
 		}
 	}
+	if r.offset < got.min && got.min > 0 && opts.Offsets.IsOrigin(r.topic.TopicName, r.queueID, got.min) {
+		got.set(remoting.PullRetryImmediately, "OFFSET_CLEARED", got.min) // PullOffsetMoved would stall the client for 10 s
+	}
 	if got.code == remoting.PullOffsetMoved && r.p.onSlave() && !r.masterHid() {
 		got.keepOffset(r.offset)
 	}

@@ -3,14 +3,32 @@
 //
 // A test replays the messages that were unconsumed in its snapshot, so an offset within the restored queue is stale too.
 // After a restore from a bucket that offset is real progress, so package offset has another rule.
+//
+// # Rejoining
+//
+// A push consumer's offsets only rise while it owns a queue, so its commits would say nothing about its progress in the new store.
+// The protocol's ways to lower them stall most clients for 10 s. Instead, the consumer's first pull makes it rejoin: it is asked to
+// rebalance and gets member lists that lack it, so it releases its queues and sends a heartbeat. At the next rebalance it takes
+// them again and reads their offsets. Until then its pulls are rejected and its commits ignored.
+//
+// Other consumers, and those that do not rejoin in time, only have their pulls redirected.
 package staleoffsets
 
-import "sync"
+import (
+	"sync"
+
+	"github.com/wheelmq/wheelmq/clock"
+)
 
 // Table holds the next pull offsets from before the store was replaced. It is safe for concurrent use.
 type Table struct {
-	mu   sync.Mutex // guards next
-	next map[key]int64
+	clock clock.Clock // real time
+
+	mu       sync.Mutex // guards the fields below
+	next     map[key]int64
+	groups   map[string]*formerGroup
+	members  map[memberKey]*member
+	stopping bool
 }
 
 type key struct {
@@ -19,7 +37,11 @@ type key struct {
 }
 
 // New returns an empty Table.
-func New() *Table { return &Table{next: make(map[key]int64)} }
+func New() *Table {
+	return &Table{
+		clock: clock.Real{}, next: make(map[key]int64), groups: make(map[string]*formerGroup), members: make(map[memberKey]*member),
+	}
+}
 
 // Add records a group's next pull offset.
 func (t *Table) Add(group, topic string, queueID int32, next int64) {

@@ -114,7 +114,7 @@ func (s *Service) recordCheck(offset int64, times int) {
 // still be running, and another member that does not find it would roll the message back.
 func (w *worker) sendCheck(h *half, times int) (sent, later bool) {
 	opts, group := &w.s.opts, string(h.group)
-	members := opts.Producers.Producers(group)
+	members := w.s.producersOf(h)
 	if len(members) == 0 {
 		opts.Log.WithFields(logrus.Fields{"group": group, "key": string(h.uniqKey)}).
 			Debug("transaction check skipped: the group has no producer")
@@ -131,6 +131,16 @@ func (w *worker) sendCheck(h *half, times int) (sent, later bool) {
 	return w.sendToOne(members, h, times)
 }
 
+// producersOf returns the clients that can be asked about a half message.
+func (s *Service) producersOf(h *half) []client.Member {
+	members := s.opts.Producers.Producers(string(h.group))
+	if len(members) == 0 && s.opts.Virtual {
+		// In real time, the sender's first heartbeat would arrive long before the transaction expires.
+		return s.opts.Producers.Senders(string(h.group), h.v.BornHost)
+	}
+	return members
+}
+
 // sendToOne sends a check to the next of members that takes it. later reports that none did and one is congested.
 func (w *worker) sendToOne(members []client.Member, h *half, times int) (sent, later bool) {
 	for i := range members {
@@ -142,10 +152,12 @@ func (w *worker) sendToOne(members []client.Member, h *half, times int) (sent, l
 			later = true
 			continue
 		}
+		w.s.awaitCheck(*m, h)
 		err := w.send(m, h, times)
 		if err == nil {
 			return true, false
 		}
+		w.s.Responded(h.v.QueueOffset, true) // no response will come
 		w.s.opts.Log.WithError(err).WithField("group", string(h.group)).Debug("cannot send a transaction check")
 	}
 	return false, later

@@ -1,7 +1,10 @@
 package transaction
 
 import (
+	"context"
 	"errors"
+	"fmt"
+	"math"
 	"strconv"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -157,6 +160,22 @@ func (s *Service) rollback(e *Ending, fromCheck bool) error {
 	e.counts.rollbacks.Add(1)
 	e.counts.open.Add(-1)
 	return nil
+}
+
+// RollBackAll rolls back the open transactions, except those that are being ended. A later commit stores nothing.
+func (s *Service) RollBackAll(ctx context.Context) error {
+	for _, open := range s.List(0, math.MaxInt) {
+		err := s.withHalf(s.opts.Store.Queue(topicHalf, 0), open.QueueOffset, func(h *half) error {
+			s.mu.Lock()
+			delete(s.joined, open.QueueOffset) // a retried send must not keep it open
+			s.mu.Unlock()
+			return s.rollback(&Ending{offset: open.QueueOffset, counts: s.counts.of(h.realTopic)}, true)
+		})
+		if err != nil && !errors.Is(err, errEnding) {
+			return fmt.Errorf("transaction: roll back half message %d: %w", open.QueueOffset, err)
+		}
+	}
+	return ctx.Err()
 }
 
 func (s *Service) commit(h *half, e *Ending) (waits bool, err error) {

@@ -85,6 +85,7 @@ type Service struct {
 
 	worker  worker
 	counts  counts
+	awaited awaited
 	writing sync.Mutex // serializes writeOps
 
 	mu       sync.Mutex // guards the fields below
@@ -102,6 +103,7 @@ func New(opts Options) (*Service, error) {
 	s := &Service{opts: opts, ending: make(map[int64]int64), joined: make(map[int64]int64)}
 	s.rules.Store(&rules{opts.Times, opts.CheckMax})
 	s.counts.init()
+	s.awaited.requests = make(map[int64]*endRequest)
 	s.loop = due.NewLoop(due.LoopOptions{Name: "transaction", Clock: opts.Clock, WireClock: opts.WireClock})
 	s.worker.s = s
 	s.worker.writeAt = never

@@ -49,12 +49,16 @@ func (e *Engine) skipOnce(ctx context.Context) (pending bool, err error) {
 		return false, err
 	}
 	defer end()
-	if work, err := e.opts.InFlight.Busy(ctx); err != nil || len(work) > 0 {
-		return true, err
-	}
 	next, err := e.settle(ctx)
 	if err != nil || next == math.MaxInt64 {
 		return false, err
+	}
+	if work, err := e.opts.InFlight.Busy(ctx); err != nil || len(work) > 0 {
+		return true, err
+	}
+	// The test runs concurrently, so the jump needs a due time that held both before and after the clients were idle.
+	if again, err := e.settle(ctx); err != nil || again != next || !e.autoSkip.Load() {
+		return err == nil, err
 	}
 	var m Moved
 	next, err = e.goTo(ctx, next, &m)

@@ -11,11 +11,11 @@
 // then waits for delay levels, timers, transaction checks and pop redelivery, in that order; each returns its next
 // due or retry time. Delay levels deliver by due time, then level, then arrival.
 //
-// # Waiting for consumers
+// # Waiting for clients
 //
-// [Engine.Advance] does not wait for consumers. [Engine.AdvanceToNext], [Engine.AdvanceUntil] and auto-skip do,
+// [Engine.Advance] does not wait for clients. Every other way of advancing does,
 // because a failed message comes back with a new delay: sixteen retries are sixteen steps. Package inflight decides
-// who is busy.
+// who is busy. That includes producers whose one-way commit or check response is outstanding.
 //
 // A clustering group is idle when it has committed the end of each queue. Clients commit only every five seconds, but each
 // pull carries their progress, so the tracker ends their long polls, 1 to 20 ms apart, and reads the next pulls.
@@ -25,5 +25,6 @@
 //
 // The engine does not wait for CONSUME_ACTIVELY, disabled or offline groups, nor for work that a handler passes to
 // other threads. After 45 s of real time without progress, or when the context ends, the error names the group,
-// topic, queue and client.
+// topic, queue and client. [Engine.AdvanceWithClients] goes on with a warning instead, because a test may block a
+// listener on purpose while time passes.
 package virtualtime

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -53,9 +54,10 @@ type Options struct {
 
 // Moved describes one advance of the clock.
 type Moved struct {
-	From, Now int64 // ms since the Unix epoch
-	Steps     int   // due times visited
-	Delivered int64 // messages that came due
+	From, Now int64  // ms since the Unix epoch
+	Steps     int    // due times visited
+	Delivered int64  // messages that came due
+	Warning   string // names the clients that the clock stopped waiting for
 }
 
 // Engine advances a virtual clock. Concurrent calls run one after another.
@@ -107,8 +109,27 @@ func (e *Engine) begin(ctx context.Context) (_ context.Context, end func(), err 
 }
 
 // Advance moves the clock by d, in whole milliseconds. On return every message that became due is in its topic, in
-// due order. It does not wait for consumers.
+// due order. It does not wait for clients.
 func (e *Engine) Advance(ctx context.Context, d time.Duration) (m Moved, err error) {
+	return e.advance(ctx, d, func(_ context.Context, next int64) (int64, error) { return next, nil })
+}
+
+// AdvanceWithClients is Advance, but lets clients finish their work before each step and at the end. It leaves a consumer group
+// behind that makes no progress, and names it in Moved.Warning.
+func (e *Engine) AdvanceWithClients(ctx context.Context, d time.Duration) (Moved, error) {
+	stalled := make(map[string]bool)
+	return e.advance(ctx, d, func(ctx context.Context, _ int64) (int64, error) {
+		if err := e.awaitResponsive(ctx, stalled); err != nil {
+			return 0, err
+		}
+		return e.settle(ctx)
+	})
+}
+
+// advance calls pause whenever the due messages are delivered. pause may change the next due time.
+func (e *Engine) advance(
+	ctx context.Context, d time.Duration, pause func(ctx context.Context, next int64) (int64, error),
+) (m Moved, err error) {
 	if d < 0 {
 		return m, fmt.Errorf("%w: %v", ErrNegative, d)
 	}
@@ -120,16 +141,19 @@ func (e *Engine) Advance(ctx context.Context, d time.Duration) (m Moved, err err
 	defer e.track(&m, &err)()
 	target := e.after(d)
 	next, err := e.settle(ctx)
-	for err == nil && next <= target {
-		next, err = e.goTo(ctx, next, &m)
-	}
-	if err != nil {
-		return m, err
-	}
-	if e.opts.Clock.NowMillis() < target {
-		e.opts.Clock.Set(target)
-		// A message sent meanwhile with a short delay may be due too.
-		_, err = e.settle(ctx)
+	for err == nil {
+		next, err = pause(ctx, next)
+		switch {
+		case err != nil:
+		case next <= target:
+			next, err = e.goTo(ctx, next, &m)
+		case e.Now() < target:
+			e.opts.Clock.Set(target)
+			// A message sent meanwhile with a short delay may be due too.
+			next, err = e.settle(ctx)
+		default:
+			return m, nil
+		}
 	}
 	return m, err
 }
@@ -137,6 +161,14 @@ func (e *Engine) Advance(ctx context.Context, d time.Duration) (m Moved, err err
 // AdvanceToNext waits for idle consumers, whose retries may be due first, and jumps to the next due time. It returns
 // ErrNothingPending if there is none.
 func (e *Engine) AdvanceToNext(ctx context.Context) (m Moved, err error) {
+	return e.AdvanceToNextWithin(ctx, math.MaxInt64)
+}
+
+// AdvanceToNextWithin is AdvanceToNext, but fails with ErrLimit without moving if the next due time is more than limit away.
+func (e *Engine) AdvanceToNextWithin(ctx context.Context, limit time.Duration) (m Moved, err error) {
+	if limit < 0 {
+		return m, fmt.Errorf("%w: %v", ErrNegative, limit)
+	}
 	ctx, end, err := e.begin(ctx)
 	if err != nil {
 		return m, err
@@ -155,6 +187,8 @@ func (e *Engine) AdvanceToNext(ctx context.Context) (m Moved, err error) {
 		return m, err
 	case next == math.MaxInt64:
 		return m, ErrNothingPending
+	case next > e.after(limit):
+		return m, beyondLimit(next)
 	}
 	_, err = e.goTo(ctx, next, &m)
 	return m, err
@@ -187,17 +221,24 @@ func (e *Engine) AdvanceUntil(ctx context.Context, cond Condition, limit time.Du
 			if holds, next, err = e.awaitPending(ctx, cond); holds {
 				return m, nil
 			}
+			if err == nil {
+				continue // the client that has acted may not have finished
+			}
 		}
 		if err != nil {
 			return m, err
 		}
 		if next > last {
-			return m, fmt.Errorf("%w: the next message is due at %s", ErrLimit, formatMillis(next))
+			return m, beyondLimit(next)
 		}
 		if _, err := e.goTo(ctx, next, &m); err != nil {
 			return m, err
 		}
 	}
+}
+
+func beyondLimit(next int64) error {
+	return fmt.Errorf("%w: the next message is due at %s", ErrLimit, formatMillis(next))
 }
 
 // after returns now+d in ms without overflow.
@@ -212,6 +253,12 @@ func (e *Engine) track(m *Moved, err *error) func() {
 	before := e.opts.Delivered()
 	return func() {
 		m.Now, m.Delivered = e.opts.Clock.NowMillis(), e.opts.Delivered()-before
+		if silent := e.opts.InFlight.TakeSilent(); len(silent) > 0 {
+			m.Warning = "the clock stopped waiting for clients: " + strings.Join(silent, "; ")
+			if *err != nil {
+				*err = fmt.Errorf("%w; %s", *err, m.Warning)
+			}
+		}
 		if m.Now == m.From {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
@@ -55,7 +56,7 @@ func (p *poller) next(ctx context.Context) error {
 	return nil
 }
 
-// awaitIdle waits until consumers are idle or cond holds.
+// awaitIdle waits until clients are idle or cond holds.
 func (e *Engine) awaitIdle(ctx context.Context, cond Condition) (holds bool, err error) {
 	p := e.newPoller()
 	defer p.timer.Disarm()
@@ -74,12 +75,54 @@ func (e *Engine) awaitIdle(ctx context.Context, cond Condition) (holds bool, err
 			p.progress()
 		}
 		if err != nil || p.timedOut() {
-			return false, e.waitError(ctx, errors.Join(errors.New("consumers are busy: "+seen), err))
+			return false, e.waitError(ctx, errors.Join(busy(work), err))
 		}
 		if err := p.next(ctx); err != nil {
-			return false, e.waitError(ctx, errors.New("consumers are busy: "+seen))
+			return false, e.waitError(ctx, busy(work))
 		}
 	}
+}
+
+// stallMs is how long awaitResponsive waits for consumers that make no progress.
+const stallMs = 10_000
+
+// awaitResponsive waits until clients are idle, except for the stalled consumer groups. It adds the groups that make no progress
+// for stallMs. It returns after waitTimeout at the latest, because a steady stream of messages would never end.
+func (e *Engine) awaitResponsive(ctx context.Context, stalled map[string]bool) error {
+	p := e.newPoller()
+	defer p.timer.Disarm()
+	for seen, deadline := "", p.since+waitTimeout.Milliseconds(); ; {
+		work, err := e.opts.InFlight.Busy(ctx)
+		work = slices.DeleteFunc(work, func(w inflight.Work) bool { return stalled[w.Group] })
+		if err != nil {
+			return e.waitError(ctx, errors.Join(busy(work), err))
+		}
+		if len(work) == 0 {
+			return nil
+		}
+		if state := describe(work); state != seen {
+			seen = state
+			p.progress()
+		}
+		if e.opts.WireClock.NowMillis() >= min(p.since+stallMs, deadline) {
+			e.opts.InFlight.NoteSilent(seen)
+			for _, w := range work {
+				stalled[w.Group] = !w.OfProducer()
+			}
+			return nil
+		}
+		if p.next(ctx) != nil {
+			return e.waitError(ctx, busy(work))
+		}
+	}
+}
+
+// busy returns the cause of a wait that has ended early.
+func busy(work []inflight.Work) error {
+	if slices.ContainsFunc(work, inflight.Work.OfProducer) {
+		return errors.New("clients are busy: " + describe(work))
+	}
+	return errors.New("consumers are busy: " + describe(work))
 }
 
 // awaitPending waits until cond holds or a message is pending.
@@ -102,10 +145,12 @@ func (e *Engine) awaitPending(ctx context.Context, cond Condition) (holds bool, 
 	}
 }
 
-// describe lists the first few busy consumers.
+// describe lists the first few busy clients, in a stable order.
 func describe(work []inflight.Work) string {
 	const named = 3
-	texts := collect.Map(work[:min(len(work), named)], inflight.Work.String)
+	texts := collect.Map(work, inflight.Work.String)
+	slices.Sort(texts)
+	texts = texts[:min(len(texts), named)]
 	if len(work) > named {
 		texts = append(texts, fmt.Sprintf("and %d more", len(work)-named))
 	}

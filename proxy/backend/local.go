@@ -25,6 +25,8 @@ type Local struct {
 	FindGroup  func(name []byte) *remoting.SubscriptionGroupConfig
 	// InFlight returns the pop time of a message that the group has not acknowledged.
 	InFlight func(group, topic string, queueID int32, offset int64) (popTime int64, ok bool)
+	// CheckUndecided, if not nil, is told the half offset of a check whose response has no outcome.
+	CheckUndecided func(halfOffset int64)
 	// Master, if not nil, reports whether the broker is a slave, and its master's address if it has one. Requests then
 	// go there through DialMaster.
 	Master     func() (addr string, slave bool)

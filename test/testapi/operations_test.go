@@ -46,6 +46,10 @@ func TestOperations_FitTheContract(t *testing.T) {
 	s.fails(t, "POST", "/test/clock/advance-to-next", nil, 409, "nothing-pending", "nothing is pending")
 	s.timer(t, "orders", "x", hour)
 	s.fails(t, "POST", "/test/clock/advance-until?idle=true&limit=5s", nil, 409, "limit", "limit")
+	s.fails(t, "POST", "/test/clock/advance-to-next?limit=0", nil, 409, "limit", "limit")
+	s.post(t, "/test/clock/advance", m{"duration": "1s", "wait": false})
+	s.post(t, "/test/clear", nil)
+	s.fails(t, "POST", "/test/clock/advance-to-next", nil, 409, "nothing-pending", "nothing is pending")
 }
 
 const hour = int64(time.Hour / time.Millisecond)

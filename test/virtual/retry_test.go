@@ -103,3 +103,25 @@ func TestExpiry(t *testing.T) {
 		t.Errorf("the handler saw %v, and there are %d dead letters", got, len(l.DLQ(group)))
 	}
 }
+
+func TestAdvance_WaitsForConsumers(t *testing.T) {
+	t.Parallel()
+	t.Run("through all retries", func(t *testing.T) {
+		l := newLab(t)
+		finished := l.slowConsumer(consumer.ConsumeRetryLater)
+		l.produce(1)
+		l.Advance(5 * time.Hour)
+		assert.Equal(t, finished.Load(), 17, "attempts")
+		assert.Equal(t, len(l.DLQ(group)), 1, "dead letters")
+	})
+	t.Run("and leaves a blocked one behind", func(t *testing.T) {
+		l := newLab(t)
+		l.push(func(*primitive.MessageExt) consumer.ConsumeResult {
+			<-t.Context().Done()
+			return consumer.ConsumeSuccess
+		})
+		l.produce(1)
+		assert.Contains(t, l.Advance(time.Hour).Warning, "group billing, topic orders")
+		assert.Equal(t, l.now().Sub(l.start), time.Hour)
+	})
+}

@@ -2,14 +2,17 @@ package httpapi
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"net/http"
 	"runtime/debug"
 	"slices"
+	"time"
 
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -23,6 +26,20 @@ const OperationsPrefix = "/admin/"
 
 // Control is what package testapi demands of a server.
 type Control interface{ operations.Control }
+
+// extendedControl has the methods that a program's own Control may lack.
+type extendedControl interface {
+	Clear(context.Context) error
+	AdvanceToNextWithin(context.Context, time.Duration) (control.Moved, error)
+	AdvanceWithoutWaiting(context.Context, time.Duration) (control.Moved, error)
+}
+
+func (a *API) extended() (extendedControl, error) {
+	if c, ok := a.control.(extendedControl); ok {
+		return c, nil
+	}
+	return nil, fmt.Errorf("%w: this server's Control does not support the request", control.ErrRefused)
+}
 
 // Options configures an API.
 type Options struct {

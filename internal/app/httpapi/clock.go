@@ -14,7 +14,7 @@ const limitDefault = 24 * time.Hour
 var clockRoutes = []route{
 	handle(showClock, row{Route: "GET clock", About: "show the clock"}),
 	handle(advance, row{
-		Route: "POST clock/advance", About: "advance the clock; returns when every due message is delivered", Example: "?duration=2h", OrBody: true,
+		Route: "POST clock/advance", About: "advance the clock; returns when clients have handled what is due", Example: "?duration=2h", OrBody: true,
 	}),
 	handle(advanceToNext, row{Route: "POST clock/advance-to-next", About: "advance to the next due time"}),
 	handle(advanceUntil, row{
@@ -36,6 +36,7 @@ type patience struct {
 type advanceInput struct {
 	Duration *operations.Duration `param:"duration" json:"duration"`
 	Ms       *int64               `param:"ms" json:"ms"`
+	Wait     *bool                `param:"wait" json:"wait"`
 	patience
 }
 
@@ -51,13 +52,32 @@ func advance(r *routed, in advanceInput) (any, error) {
 	}
 	ctx, cancel := r.within(in.Timeout)
 	defer cancel()
+	if in.Wait != nil && !*in.Wait {
+		c, err := r.extended()
+		if err != nil {
+			return nil, err
+		}
+		return c.AdvanceWithoutWaiting(ctx, time.Duration(*in.Duration))
+	}
 	return r.control.Advance(ctx, time.Duration(*in.Duration))
 }
 
-func advanceToNext(r *routed, in patience) (any, error) {
+type nextInput struct {
+	Limit *operations.Duration `param:"limit"`
+	patience
+}
+
+func advanceToNext(r *routed, in nextInput) (any, error) {
 	ctx, cancel := r.within(in.Timeout)
 	defer cancel()
-	return r.control.AdvanceToNext(ctx)
+	if in.Limit == nil {
+		return r.control.AdvanceToNext(ctx)
+	}
+	c, err := r.extended()
+	if err != nil {
+		return nil, err
+	}
+	return c.AdvanceToNextWithin(ctx, time.Duration(*in.Limit))
 }
 
 type untilInput struct {

@@ -86,10 +86,12 @@ paths:
       summary: Advance the clock by a duration
       description: >
         Stops at every due time on the way. When it is answered, everything that became due is in its real topic and
-        can be pulled. The duration is in the query or in the body, not in both.
+        can be pulled. Before each step and at the end, it waits for push consumers and for the commits and check responses
+        of producers; `warning` names those that did not respond in time. The duration is in the query or in the body, not in both.
       parameters:
         - {name: duration, in: query, schema: {type: string}, example: 2h}
         - {name: ms, in: query, schema: {type: integer, format: int64, minimum: 0}}
+        - {name: wait, in: query, schema: {type: boolean}, description: "false advances without waiting for clients"}
         - {$ref: "#/components/parameters/Patience"}
       requestBody:
         content:
@@ -106,8 +108,9 @@ paths:
       tags: [clock]
       operationId: advanceToNext
       summary: Advance the clock to the next due time
-      description: 409 (nothing-pending) when nothing waits.
+      description: 409 (nothing-pending) when nothing waits. 409 (limit), without moving, when the next due time is beyond `limit`.
       parameters:
+        - {name: limit, in: query, schema: {type: string}, description: A duration of virtual time, example: 5h}
         - {$ref: "#/components/parameters/Patience"}
       responses:
         "200": {$ref: "#/components/responses/Moved"}
@@ -1153,6 +1156,18 @@ paths:
       responses:
         "204": {description: Up again}
         default: {$ref: "#/components/responses/Error"}
+  /test/clear:
+    post:
+      tags: [life]
+      operationId: clear
+      summary: Remove all messages and fault rules while clients stay connected
+      description: >
+        Turns auto-skip off and gives listeners up to 10 s to finish. Then removes stored, pending and parked messages, retries,
+        dead letters, open transactions and deduplication keys. Consumed counts, differences and exchanges start again.
+        Topics, groups and the clock stay, and offsets continue to rise.
+      responses:
+        "204": {description: Empty}
+        default: {$ref: "#/components/responses/Error"}
   /test/reset:
     post:
       tags: [life]
@@ -1511,10 +1526,10 @@ components:
     Advance:
       type: object
       additionalProperties: false
-      description: One of the two
-      minProperties: 1
-      maxProperties: 1
+      description: Either duration or ms
+      oneOf: [{required: [duration]}, {required: [ms]}]
       properties:
+        wait: {type: boolean, description: "false advances without waiting for clients"}
         duration: {$ref: "#/components/schemas/Duration"}
         ms: {type: integer, format: int64, minimum: 0}
     AdvanceUntil:
@@ -1549,6 +1564,7 @@ components:
         nowMs: {type: integer, format: int64}
         steps: {type: integer, description: Due instants that were stopped at}
         delivered: {type: integer, format: int64, description: Messages that came due}
+        warning: {type: string, description: Names the clients that the clock stopped waiting for}
     Until:
       type: object
       additionalProperties: false
@@ -2027,6 +2043,7 @@ components:
         name: {type: string, description: As in docs/reference/differences.md}
         count: {type: integer, format: int64}
         real: {type: string, description: What the real 5.5.0 does}
+        benign: {type: boolean, description: A test can expect the same result on RocketMQ}
         ours: {type: string}
     Exchange:
       type: object

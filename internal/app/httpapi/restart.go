@@ -11,6 +11,7 @@ import (
 var restartRoutes = []route{
 	handle(uncancelled(Control.Restart), row{Route: "POST restart", About: "stop cleanly and start again, on the same store and ports"}),
 	handle(uncancelled(Control.Kill), row{Route: "POST kill", About: "simulate a power cut and start again"}),
+	handle(clearServer, row{Route: "POST clear", About: "remove all messages and fault rules; clients stay connected"}),
 	handle(uncancelled(Control.Reset), row{Route: "POST reset", About: "forget everything, as if just started"}),
 	listing("snapshots", "the snapshots", Control.Snapshots),
 	handle(takeSnapshot, row{Route: "PUT snapshots/{name}", About: "save a snapshot", Example: "ready"}),
@@ -21,6 +22,14 @@ var restartRoutes = []route{
 // uncancelled runs an operation to its end even if the client disconnects.
 func uncancelled(do func(Control, context.Context) error) func(*routed, none) (any, error) {
 	return func(r *routed, _ none) (any, error) { return none{}, do(r.control, context.WithoutCancel(r.Context())) }
+}
+
+func clearServer(r *routed, _ none) (any, error) {
+	c, err := r.extended()
+	if err != nil {
+		return nil, err
+	}
+	return none{}, c.Clear(r.Context())
 }
 
 type snapshotName struct {

@@ -219,6 +219,9 @@ func (i *Instance) logDifferences() {
 		return
 	}
 	for _, d := range i.control.Differences() {
+		if d.Benign {
+			continue
+		}
 		i.log.WithFields(logrus.Fields{"difference": d.Name, "count": d.Count, "rocketmq": d.Real, "wheelmq": d.Ours}).
 			Info("clients relied on what RocketMQ 5.5.0 does not do")
 	}

@@ -104,6 +104,9 @@ func (n *node) localBackend() *backend.Local {
 		ConnClosed: slot.connClosed, Master: n.member.Master, DialMaster: n.dialer().Dial, HandingOver: n.member.HandingOver,
 		Restarted: func() bool { return slot.last().Topics().Loaded() },
 		FindTopic: func(name string) *remoting.TopicConfig { return slot.last().Topics().GetString(name) },
+		CheckUndecided: func(halfOffset int64) {
+			slot.use(func(run *brokerRun) { run.broker.CheckUndecided(halfOffset) })
+		},
 		FindGroup: func(name []byte) (group *remoting.SubscriptionGroupConfig) {
 			slot.use(func(run *brokerRun) { group = run.broker.PreviewGroup(name) })
 			return group

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -67,11 +69,16 @@ func (i *Instance) startNode(ctx context.Context) error {
 func (i *Instance) replace(ctx context.Context, why string, end func(*node) error) error {
 	i.restartMu.Lock()
 	defer i.restartMu.Unlock()
+	for !i.rewound.Load().Stop() && ctx.Err() == nil {
+		tasks.Pause(ctx, time.Millisecond)
+	}
 	n := i.detach(errors.New(why))
 	if n == nil {
 		n = new(node)
 	}
-	return errors.Join(end(n), i.startNode(ctx))
+	err := end(n)
+	i.rewound.Load().Resume()
+	return errors.Join(err, i.startNode(ctx))
 }
 
 // closeNode closes n. A store that an injected fault broke is not an error.

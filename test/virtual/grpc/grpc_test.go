@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -203,4 +204,37 @@ func TestRecurring_ReplacesAndSurvivesRetries(t *testing.T) {
 	if m := <-l.got; string(m.GetBody()) != "new" || m.GetProperties()["WMQ_TIMER_NAME"] != "report" {
 		t.Errorf("got %q with %v", m.GetBody(), m.GetProperties())
 	}
+}
+
+func TestAdvance_WaitsForCheckResponsesAndAcknowledgements(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, rocketmq.SUCCESS)
+	var checks atomic.Int32
+	checker := &rocketmq.TransactionChecker{Check: func(*rocketmq.MessageView) rocketmq.TransactionResolution {
+		time.Sleep(30 * time.Millisecond) // slower than a clock that does not wait
+		if checks.Add(1) < 3 {
+			return rocketmq.UNKNOWN
+		}
+		return rocketmq.COMMIT
+	}}
+	config := &rocketmq.Config{Endpoint: l.GRPCAddr(), Credentials: &credentials.SessionCredentials{}}
+	p, err := rocketmq.NewProducer(config, rocketmq.WithTopics(topic), rocketmq.WithTransactionChecker(checker))
+	l.start(p, err)
+	require.Value(p.SendWithTransaction(t.Context(), &rocketmq.Message{Topic: topic, Body: []byte("paid")}, p.BeginTransaction()))(t)
+	assert.Equal(t, l.Advance(31*time.Minute).Warning, "")
+	assert.Equal(t, checks.Load(), 3, "checks")
+	assert.Equal(t, len(l.got), 1, "deliveries")
+}
+
+func TestClear_RemovesRetries(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, rocketmq.FAILURE)
+	require.NoError(t, l.send(0))
+	l.Advance(2 * time.Second)
+	require.Equal(t, len(l.got), 2, "attempts before the clear")
+	l.Clear()
+	require.NoError(t, l.send(0))
+	l.Advance(5 * time.Hour)
+	assert.Equal(t, len(l.got), 2+17, "attempts")
+	assert.Equal(t, len(l.DLQ(group)), 1, "dead letters")
 }

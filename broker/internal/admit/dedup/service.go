@@ -72,6 +72,8 @@ type Service struct {
 	passedMs         atomic.Int64 // a recent time of the message clock, so that a merge need not read the clock for each key
 	// savedFrom is the log offset from which a start would read.
 	savedFrom atomic.Int64
+	// forgotten is the log offset of ForgetBefore.
+	forgotten atomic.Int64
 	// knownFromMs is the time before which keys may be missing from the table, or 0.
 	knownFromMs atomic.Int64
 	unsaved     tasks.Failure

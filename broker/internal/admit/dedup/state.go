@@ -27,7 +27,7 @@ func (r *Request) stateOf(d *digest, e *entry, get func(key []byte, e *entry) er
 		return free, nil
 	case e.kind == kindForeign && e.view == r.view():
 		return taken, nil
-	case !e.logged(), s.opts.Topics.DeletedSince([]byte(r.topic.name), e.CommitLogOffset):
+	case !e.logged(), e.CommitLogOffset < s.forgotten.Load(), s.opts.Topics.DeletedSince([]byte(r.topic.name), e.CommitLogOffset):
 		return free, nil
 	case e.kind == kindMessage:
 		return taken, nil
@@ -41,6 +41,9 @@ func (r *Request) stateOf(d *digest, e *entry, get func(key []byte, e *entry) er
 	// The rollback must precede the key's next message in the log, or a failover would open the transaction again.
 	return free, s.opts.Halves().WriteEnds()
 }
+
+// ForgetBefore frees the keys of the messages before a log offset, until the next restart. Only test servers use it.
+func (s *Service) ForgetBefore(logOffset int64) { s.forgotten.Store(logOffset) }
 
 // readFailed records an error of the table, and returns the refusal for the client.
 func (s *Service) readFailed(err error) error {

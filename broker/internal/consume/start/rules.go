@@ -66,7 +66,10 @@ func (r Rules) ofNewGroup(q *store.ConsumeQueue, byDefault Default) int64 {
 	}
 }
 
-// recent reports whether message 0 of a queue still exists and is recent.
+// recent reports whether the first message of a queue still exists and is recent.
 func (r Rules) recent(q *store.ConsumeQueue) bool {
-	return q.Min() == 0 && !r.Cold.Before(q, 0, r.RecentFrom)
+	if first := q.Min(); first > 0 {
+		return r.Offsets.IsOrigin(q.Topic(), q.QueueID(), first)
+	}
+	return !r.Cold.Before(q, 0, r.RecentFrom)
 }
