@@ -116,7 +116,9 @@ func (l *lab) createGroup(members string) {
 	require.Value(l.admin(remoting.UpdateAndCreateSubscriptionGroup, nil, `{"groupName":"G",`+members+`}`))(l)
 }
 
-func (l *lab) advance(d time.Duration) { require.Value(l.broker.Control().Advance(l.Context(), d))(l) }
+func (l *lab) advance(d time.Duration) {
+	require.Value(l.broker.Control().AdvanceWithoutWaiting(l.Context(), d))(l)
+}
 
 func (l *lab) metrics() string {
 	response := require.Value(http.Get("http://" + l.proxy.HTTPAddr() + "/metrics"))(l)

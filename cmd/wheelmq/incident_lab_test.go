@@ -101,7 +101,7 @@ func (l *incidentLab) run(lines ...string) {
 // pass lets minutes go by on broker-b.
 func (l *incidentLab) pass(minutes int) {
 	for range minutes {
-		require.Value(l.b.Control().Advance(l.Context(), time.Minute))(l)
+		require.Value(l.b.Control().AdvanceWithoutWaiting(l.Context(), time.Minute))(l)
 		l.b.Control().Broker().SampleHistory(60_000)
 	}
 }

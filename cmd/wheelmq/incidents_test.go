@@ -75,7 +75,7 @@ func filling(percent int64) step {
 // receiving turns the clock until a pull gets messages. A limit earns no turns before the broker has learnt its share.
 func receiving(l *incidentLab) {
 	await.Until(l, "billing gets its turn", func() bool {
-		require.Value(l.b.Control().Advance(l.Context(), time.Second))(l)
+		require.Value(l.b.Control().AdvanceWithoutWaiting(l.Context(), time.Second))(l)
 		return l.pull("billing") == remoting.Success
 	})
 }

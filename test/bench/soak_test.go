@@ -314,7 +314,7 @@ const patience = 20 * time.Minute
 // stands, ms. GET /test/clock would count all that pends, one by one.
 func (s *soak) advance(d time.Duration) int64 {
 	turn := func(d time.Duration) (int, string) {
-		return peer.HTTP(s.t, http.MethodPost, fmt.Sprint(s.target.HTTPAddr, "/test/clock/advance?ms=", d.Milliseconds()), "")
+		return peer.HTTP(s.t, http.MethodPost, fmt.Sprint(s.target.HTTPAddr, "/test/clock/advance?wait=false&ms=", d.Milliseconds()), "")
 	}
 	status, text := turn(d)
 	// A server that is not finished answers 408, and its clock has moved.

@@ -79,7 +79,7 @@ func (s *shop) send(topic string, p control.Produce, properties ...string) contr
 func after(d time.Duration) string { return fmt.Sprint("TIMER_DELAY_MS=", d.Milliseconds()) }
 
 func (s *shop) advance(d time.Duration) {
-	require.Value(s.control.Advance(s.t.Context(), d))(s.t)
+	require.Value(s.control.AdvanceWithoutWaiting(s.t.Context(), d))(s.t)
 }
 
 // call sends "name=value" fields to the broker.

@@ -34,6 +34,6 @@ func (t *Target) Advance(tb testing.TB, d time.Duration) {
 		time.Sleep(d)
 		return
 	}
-	status, text := HTTP(tb, http.MethodPost, fmt.Sprint(t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds()), "")
+	status, text := HTTP(tb, http.MethodPost, fmt.Sprint(t.HTTPAddr, "/test/clock/advance?wait=false&duration=", d.Milliseconds()), "")
 	require.Equal(tb, status, http.StatusOK, "peer: advance the clock: %s", text)
 }

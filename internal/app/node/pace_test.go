@@ -372,7 +372,7 @@ func (g guarded) fill(n int) {
 
 func (g guarded) advance(d time.Duration) {
 	g.t.Helper()
-	require.Value(g.Control().Advance(g.t.Context(), d))(g.t)
+	require.Value(g.Control().AdvanceWithoutWaiting(g.t.Context(), d))(g.t)
 }
 
 // groupMetric returns wheelmq_group_NAME of G, or 0.

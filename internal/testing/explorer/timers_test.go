@@ -40,7 +40,7 @@ func (w *world) turnClocks() {
 		w.eventually("the clock advances", func() error {
 			state, err := s.Control().Clock()
 			if err == nil {
-				_, err = s.Control().Advance(w.ctx, time.Duration(w.now-state.NowMs)*time.Millisecond)
+				_, err = s.Control().AdvanceWithoutWaiting(w.ctx, time.Duration(w.now-state.NowMs)*time.Millisecond)
 			}
 			return err
 		})

@@ -54,7 +54,7 @@ func replayLiteBroker(t *testing.T, observed *differences) {
 	start := mq.Now()
 	for _, frame := range frames {
 		if ahead := start.Add(time.Duration(frame.Ms) * time.Millisecond).Sub(mq.Now()); ahead > 0 {
-			mq.Advance(ahead)
+			mq.AdvanceWithoutWaiting(ahead)
 		}
 		switch {
 		case frame.From == "proxy" && responses[frame.Opaque] != nil:

@@ -50,7 +50,7 @@ func (f *fixture) replay(t *testing.T, observed *differences) {
 	start := mq.Now()
 	for _, e := range events {
 		if ahead := start.Add(time.Duration(e.Ms) * time.Millisecond).Sub(mq.Now()); ahead > 0 {
-			mq.Advance(ahead)
+			mq.AdvanceWithoutWaiting(ahead)
 		}
 		switch c := calls[e.Call]; {
 		case c.RPC == "Telemetry":

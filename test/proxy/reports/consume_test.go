@@ -46,14 +46,14 @@ func TestAckWithOlderHandle(t *testing.T) {
 	mq, c := start(t, wheelmqtest.VirtualClock())
 	c.MustSend(bare.Message(topic, "m"))
 	m := receive(t, c, poll(), 1)[0]
-	mq.Advance(time.Second)
+	mq.AdvanceWithoutWaiting(time.Second)
 	c.Want(v2.Code_OK, bare.Call(c, c.ChangeInvisibleDuration, &v2.ChangeInvisibleDurationRequest{
 		Group: bare.Name(group), Topic: m.Topic, MessageId: m.SystemProperties.MessageId,
 		ReceiptHandle: m.SystemProperties.GetReceiptHandle(), InvisibleDuration: durationpb.New(10 * time.Minute),
 	}).Status)
-	mq.Advance(5 * time.Minute)
+	mq.AdvanceWithoutWaiting(5 * time.Minute)
 	c.Ack(group, m)
-	mq.Advance(time.Hour)
+	mq.AdvanceWithoutWaiting(time.Hour)
 	receive(t, c, poll(), 0)
 }
 
@@ -70,13 +70,13 @@ func TestAckThroughAnotherProxy(t *testing.T) {
 	req := poll()
 	req.AutoRenew = true
 	m := receive(t, c, req, 1)[0]
-	mq.Advance(800 * time.Millisecond)
+	mq.AdvanceWithoutWaiting(800 * time.Millisecond)
 	// The rule only counts renewals. The first may have been executed before the advance.
 	mq.Fault(wheelmqtest.Rule{Code: wheelmqtest.ChangeInvisibleTime, Delay: time.Millisecond}).Wait(2, patience)
 	proxy.Kill()
-	mq.Advance(800 * time.Millisecond)
+	mq.AdvanceWithoutWaiting(800 * time.Millisecond)
 	survivor.Ack(group, m)
-	mq.Advance(time.Hour)
+	mq.AdvanceWithoutWaiting(time.Hour)
 	receive(t, survivor, poll(), 0)
 }
 
@@ -147,6 +147,6 @@ func TestCutStream(t *testing.T) {
 	cut()
 	receive(t, c, bare.Poll(group, topic, time.Second), 0)
 	c.Ack(group, m)
-	mq.Advance(time.Hour)
+	mq.AdvanceWithoutWaiting(time.Hour)
 	receive(t, c, req, 0)
 }
