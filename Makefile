@@ -6,7 +6,7 @@ SHELL := /bin/bash
 
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 MODULE := github.com/wheelmq/wheelmq
-MODULES := . test test/lifecycle/testdata/golang wheelmqcontainer tools/release/image
+MODULES := . test test/lifecycle/testdata/golang wheelmqcontainer tools/release/image examples/go
 BIN := "$(CURDIR)/bin/wheelmq"
 # The tests upgrade from this release, and roll back to it.
 LAST_RELEASE := 99f2919a
