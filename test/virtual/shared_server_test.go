@@ -60,6 +60,17 @@ func TestReset_WithRunningConsumer(t *testing.T) {
 			assert.Equal(t, l.Messages(topic)[0].QueueOffset, 0, "first offset")
 		})
 	}
+	t.Run("ordered", func(t *testing.T) {
+		t.Parallel()
+		l := newLab(t)
+		finished := l.slowConsumer(consumer.ConsumeSuccess, consumer.WithConsumerOrder(true))
+		l.produce(8)
+		l.WaitConsumed(group, 8, limit)
+		l.Reset()
+		l.produce(4)
+		consumed(l)
+		assert.Equal(t, finished.Load(), 12, "finished messages")
+	})
 	t.Run("broadcasting", func(t *testing.T) {
 		t.Parallel()
 		l := newLab(t)

@@ -63,7 +63,7 @@ var parse = sync.OnceValues(func() (list []file, err error) {
 			return err
 		}
 		if d.IsDir() {
-			if rel == "test" || rel == "bin" || strings.HasPrefix(rel, ".") && rel != "." {
+			if rel == "test" || rel == "examples" || rel == "bin" || strings.HasPrefix(rel, ".") && rel != "." {
 				return filepath.SkipDir
 			}
 			return nil
