@@ -370,6 +370,12 @@ func (l *commitLog) cut(end, written int64) error {
 func (l *commitLog) removeFrom(offset int64) error {
 	files := *l.files.Load()
 	keep := slices.DeleteFunc(slices.Clone(files), func(f *file) bool { return f.start >= offset })
+	if len(keep) == 0 && len(files) > 0 {
+		// A file that retention failed to remove would be left in front of a new log.
+		if err := removeBelow(l.fs, CommitLogDir, files[0].start); err != nil {
+			return err
+		}
+	}
 	gone := slices.Clone(files[len(keep):])
 	if spare := l.spare.Swap(nil); spare != nil {
 		gone = append(gone, spare)

@@ -184,3 +184,24 @@ func (f *file) slice(find func() ([]byte, error)) (_ Slice, err error) {
 	pagefault.Touch(b)
 	return Slice{Bytes: b, release: f.release}, nil
 }
+
+// removeBelow removes the files of a log or a queue that start below an offset. It lists the directory to find those whose
+// removal failed earlier, and syncs each removal, because a gap would invalidate all later files.
+func removeBelow(fs region.FS, dir string, offset int64) error {
+	entries, err := fs.List(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if start, ok := queueFileStart(e); !ok || start >= offset || e.Name != fmt.Sprintf("%020d", start) {
+			continue
+		}
+		if err := fs.Remove(dir + "/" + e.Name); err != nil {
+			return err
+		}
+		if err := fs.SyncDir(dir); err != nil {
+			return err
+		}
+	}
+	return nil
+}

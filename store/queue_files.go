@@ -247,15 +247,11 @@ func (q *ConsumeQueue) deleteHead(below int64) error {
 		q.files.Store(&rest)
 	}
 	q.mu.Unlock()
+	if n == 0 {
+		return nil
+	}
 	for _, f := range files[:n] {
 		f.discard()
-		if err := q.table.fs.Remove(f.name); err != nil {
-			return err
-		}
-		// Sync each removal: a gap after a power cut would invalidate all later files.
-		if err := q.table.fs.SyncDir(q.dir); err != nil {
-			return err
-		}
 	}
-	return nil
+	return removeBelow(q.table.fs, q.dir, files[n].start)
 }

@@ -127,7 +127,15 @@ func (s *Store) deleteExpired() {
 	}
 	s.tidyCarried(manual || s.crowded())
 	deleted := 0
-	for deleted < deleteFileBatchMax && s.deleteNext(manual) {
+	if s.removalFailed {
+		// Dropping further files would free no space while another program keeps the oldest one.
+		if err := s.removeDropped(s.commitLog.min()); err != nil {
+			s.opts.Log.WithError(err).Error("a log file cannot be deleted")
+			return
+		}
+		deleted++
+	}
+	for deleted < deleteFileBatchMax && !s.removalFailed && s.deleteNext(manual) {
 		deleted++
 	}
 	if deleted > 0 {
@@ -331,11 +339,14 @@ func (s *Store) deleteHead(head *file, newMin int64) error {
 	s.commitLog.files.Store(&rest)
 	s.mu.Unlock()
 	head.discard()
-	if err := s.fs.Remove(head.name); err != nil {
-		return err
-	}
-	// Sync each removal, so that a power cut cannot leave a gap.
-	if err := s.fs.SyncDir(CommitLogDir); err != nil {
+	return s.removeDropped(newMin)
+}
+
+// removeDropped removes the log files that the store no longer uses, and then the files that point only to them.
+func (s *Store) removeDropped(newMin int64) error {
+	err := removeBelow(s.fs, CommitLogDir, newMin)
+	s.removalFailed = err != nil
+	if err != nil {
 		return err
 	}
 	if err := s.deleteQueueHeads(); err != nil {

@@ -83,9 +83,11 @@ type Store struct {
 	pinned    atomic.Pointer[Pin]    // the pin that blocks retention, or nil
 	manual    atomic.Bool            // DeleteExpired was called
 	doubted   bool                   // pinned stands for Options.InDoubt; only cleanLoop uses it
-	reserve   *reserve
-	spaceMu   sync.Mutex   // serializes checkSpace
-	clean     tasks.Signal // wakes cleanLoop
+	// removalFailed means that a file before the start of the log is still on the disk. Only cleanLoop uses it.
+	removalFailed bool
+	reserve       *reserve
+	spaceMu       sync.Mutex   // serializes checkSpace
+	clean         tasks.Signal // wakes cleanLoop
 
 	tuning  atomic.Pointer[Tuning]
 	maxBody atomic.Int64 // the largest body that clients may send, bytes
