@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/wheelmq/wheelmq/internal/base/descriptors"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // Replace calls Stage and Commit. It creates a missing directory.
@@ -37,7 +38,7 @@ func Stage(path string, content []byte) error {
 
 // Commit renames the staged file to path and syncs the directory.
 func Commit(path string) error {
-	if err := os.Rename(staged(path), path); err != nil {
+	if err := osfile.Rename(staged(path), path); err != nil {
 		return fmt.Errorf("atomicfile: %w", Unstage(path, err))
 	}
 	return SyncDir(filepath.Dir(path))
@@ -45,11 +46,11 @@ func Commit(path string) error {
 
 // SyncDir makes the names in a directory durable.
 func SyncDir(path string) error {
-	d, err := descriptors.Retry(func() (*os.File, error) { return os.Open(path) })
+	d, err := descriptors.Retry(func() (*os.File, error) { return osfile.Open(path, os.O_RDONLY) })
 	if err != nil {
 		return fmt.Errorf("atomicfile: %w", err)
 	}
-	if err := errors.Join(d.Sync(), d.Close()); err != nil {
+	if err := errors.Join(osfile.SyncDir(d), d.Close()); err != nil {
 		return fmt.Errorf("atomicfile: sync directory: %w", err)
 	}
 	return nil

@@ -12,6 +12,8 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 )
 
@@ -37,7 +39,7 @@ func copyStore(ctx context.Context, from, to string, done func(bytes, of int64))
 		return fmt.Errorf("broker: copy %s: %w", from, err)
 	}
 	for _, name := range slices.Sorted(maps.Keys(sizes)) {
-		if err := c.copy(filepath.Join(from, name), filepath.Join(to, name), sizes[name]); err != nil {
+		if err := c.copy(filename.Join(from, name), filename.Join(to, name), sizes[name]); err != nil {
 			return fmt.Errorf("broker: copy %s: %w", from, err)
 		}
 	}
@@ -87,6 +89,7 @@ func (c *copier) copy(from, to string, size int64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, out.Close()) }()
+	osfile.AllowHoles(out)
 	for at := int64(0); ; {
 		if err := c.ctx.Err(); err != nil {
 			return err

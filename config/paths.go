@@ -55,6 +55,10 @@ func (c *Config) CheckStorePaths() error {
 	if isForeignPath(c.StorePathRootDir) {
 		return fmt.Errorf("config: storePathRootDir=%q is a Windows path: change it or pass --store", c.StorePathRootDir)
 	}
+	if driveLetter.MatchString(c.StorePathRootDir) && !filepath.IsAbs(c.StorePathRootDir) {
+		return fmt.Errorf("config: storePathRootDir=%q has no slash after the drive: a configuration file drops single backslashes, "+
+			"so write the path as C:/data/store", c.StorePathRootDir)
+	}
 	if c.StorePathCommitLog == "" {
 		return nil
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/client"
@@ -96,7 +97,7 @@ func (c *Controller) Start() (err error) {
 // directory returns the place of this controller's state. It warns if a first start finds other state beside it.
 func (c *Controller) directory() string {
 	parent := cmp.Or(c.opts.Config.ControllerStorePath, filepath.Join(c.opts.Config.StorePathRootDir, "controller"))
-	dir := filepath.Join(parent, "raft-"+c.peers.Self.ID)
+	dir := filename.Join(parent, "raft-"+c.peers.Self.ID)
 	others, _ := os.ReadDir(parent) // opening dir reports the error
 	if _, err := os.Stat(dir); err != nil && len(others) > 0 {
 		c.opts.Log.WithFields(logrus.Fields{"dir": dir, "beside": others[0].Name()}).Warn("this controller starts empty: " +

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/descriptors"
-	"github.com/wheelmq/wheelmq/transport"
 )
 
 // The pauses after a failure to accept.
@@ -70,16 +69,12 @@ func (s *Server) run(l net.Listener) {
 	}
 }
 
-// accept returns when an event loop has taken the next connection, or refused it.
+// accept returns when the server has taken the next connection, or refused it.
 func (s *Server) accept(l net.Listener) error {
 	c, err := l.Accept()
 	if err != nil {
 		return err
 	}
-	allowRests := s.keepLoopsAwake()
-	defer allowRests()
-	if _, err := s.loopGroup.Enroll(c); err != nil {
-		s.opts.Acceptor.LogRefusal(transport.AddrPort(c.RemoteAddr()), err)
-	}
+	s.enroll(c)
 	return nil
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/panjf2000/gnet/v2"
-	"golang.org/x/sys/unix"
 )
 
 // drainLimit bounds how long a client that does not read or close can delay a stop.
@@ -79,7 +78,7 @@ func (c *conn) endIdleOutput() {
 	c.flush(c.loop)
 	if c.output.open && c.buffered.Load() == 0 {
 		c.closeOutput()
-		_ = unix.Shutdown(c.output.fd, unix.SHUT_WR) // it fails only if the client has gone
+		_ = closeWrite(c.output.fd) // it fails only if the client has gone
 	}
 }
 

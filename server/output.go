@@ -4,9 +4,8 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // maxVector is the number of slices the kernel takes in one writev.
@@ -70,7 +69,7 @@ func (c *conn) WriteNow(frame [][]byte) bool {
 	if !o.open || c.dead.Load() || c.unwritten.Load() > 0 || len(o.backlog) > 0 {
 		return false
 	}
-	n, err := unix.Writev(o.fd, frame)
+	n, err := writev(o.fd, frame)
 	if err != nil {
 		return false // the loop's write waits for room or reports the error
 	}
@@ -140,11 +139,11 @@ func after(vector [][]byte, n int) [][]byte {
 func (c *conn) writeSocket(vector [][]byte) (n int) {
 	var err error
 	if len(vector) == 1 {
-		n, err = unix.Write(c.output.fd, vector[0])
+		n, err = write(c.output.fd, vector[0])
 	} else {
-		n, err = unix.Writev(c.output.fd, vector)
+		n, err = writev(c.output.fd, vector)
 	}
-	if err != nil && !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
+	if err != nil && !errors.Is(err, syscall.EAGAIN) && !errors.Is(err, syscall.EINTR) {
 		c.dropBacklog()
 		c.close(causePeer, "write: "+err.Error())
 	}

@@ -4,8 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
@@ -34,8 +32,8 @@ func (o *output) inMemory(vector [][]byte, postponed time.Time) [][]byte {
 	if postponed.IsZero() || time.Since(postponed) < staleAfter {
 		return vector
 	}
-	if n, err := unix.Poll([]unix.PollFd{{Fd: int32(o.fd), Events: unix.POLLOUT}}, 0); n == 0 && err == nil {
-		return nil // the socket is still full
+	if isFull(o.fd) {
+		return nil
 	}
 	n := 0
 	for size := 0; n < len(vector) && size < maxChecked; n++ {

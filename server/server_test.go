@@ -8,9 +8,7 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/sirupsen/logrus"
 	"github.com/sirupsen/logrus/hooks/test"
-	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -156,31 +154,6 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 		got[f.GetName()] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
 	}
 	require.True(t, got["wheelmq_connections"] == 1 && got["wheelmq_frames_total"] == 2, got)
-}
-
-// The test is not parallel, because it takes all descriptors from the process for a moment.
-func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
-	log, lines := test.NewNullLogger()
-	s := start(t, Options{Log: log}, testRoutes(nil, nil))
-	old := dial(t, s)
-	old.mustEcho(nil)
-
-	var limit unix.Rlimit
-	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
-	restore := func() { require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &limit)) }
-	defer restore()
-	fd := require.Value(unix.Socket(unix.AF_INET, unix.SOCK_STREAM, 0))(t)
-	defer unix.Close(fd)
-	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
-	_ = unix.Connect(fd, &unix.SockaddrInet4{Addr: s.Addr().Addr().As4(), Port: int(s.Addr().Port())}) // a signal may interrupt it
-	await.Until(t, "the failed accept", func() bool {
-		last := lines.LastEntry()
-		return last != nil && last.Level == logrus.ErrorLevel && strings.Contains(last.Message, "cannot accept")
-	})
-	old.mustEcho(nil)
-	assert.True(t, s.Listening(), "the port counts as closed")
-	restore()
-	dial(t, s).mustEcho(nil)
 }
 
 func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {

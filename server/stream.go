@@ -22,8 +22,8 @@ import (
 // streamBuffer is the size of a stream's reads and writes. It holds two TLS records.
 const streamBuffer = 32 << 10
 
-// stream is the socket of a TLS or an adopted connection. gnet has no TLS, so two goroutines serve it: the reader
-// takes the place of the event loop, and the writer sends the frames that other goroutines queue.
+// stream is the socket of a TLS or an adopted connection, or of any connection on Windows. Two goroutines serve it: the
+// reader takes the place of the event loop, and the writer sends the frames that other goroutines queue.
 type stream struct {
 	socket net.Conn
 	wakeup chan struct{}
@@ -92,14 +92,19 @@ func (s *Server) upgrade(c *conn, preface transport.Preface, first []byte) {
 func (s *Server) Adopt(socket, negotiated net.Conn) {
 	remote, local := transport.AddrPort(negotiated.RemoteAddr()), transport.AddrPort(socket.LocalAddr())
 	c := s.newStream(connectionID.Add(1), socket, remote, local)
+	s.startStream(c, func() { s.serveStream(c, negotiated) }) // the other port has checked the descriptor
+}
+
+// startStream runs serve in a goroutine if the server admits the connection, and otherwise closes it.
+func (s *Server) startStream(c *conn, serve func()) {
 	// closeStreams takes the lock before it waits for the streams.
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.admit(c, nil) { // the other port has checked the descriptor
-		_ = socket.Close()
+	if !s.admit(c, nil) {
+		_ = c.stream.socket.Close()
 		return
 	}
-	s.streams.Go(func() { s.serveStream(c, negotiated) })
+	s.streams.Go(serve)
 }
 
 // serveStream serves a connection until it ends, and releases it.

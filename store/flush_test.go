@@ -3,9 +3,6 @@ package store_test
 import (
 	"errors"
 	"testing"
-	"time"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -77,22 +74,6 @@ func TestFlush_OfAFileThatRetentionDeletes(t *testing.T) {
 	s.DiscardOldest()
 	require.NoError(t, s.FlushLogStep(), "flush")
 	require.NoError(t, s.Writable())
-}
-
-// The test is not parallel, because it takes all descriptors from the process for a moment.
-func TestFlush_OutlastsALackOfDescriptors(t *testing.T) {
-	s := keepOpen(t, options(t.TempDir()))
-	fill(t, s, 0, 10)
-	var limit unix.Rlimit
-	require.NoError(t, unix.Getrlimit(unix.RLIMIT_NOFILE, &limit))
-	require.NoError(t, unix.Setrlimit(unix.RLIMIT_NOFILE, &unix.Rlimit{Max: limit.Max}))
-	restored := make(chan error)
-	time.AfterFunc(200*time.Millisecond, func() { restored <- unix.Setrlimit(unix.RLIMIT_NOFILE, &limit) })
-	flushed := s.Flush()
-	require.NoError(t, <-restored)
-	require.NoError(t, flushed)
-	fill(t, s, 10, 10)
-	verify(t, s, 20)
 }
 
 func TestFailedSync_OfAQueueIsFinal(t *testing.T) {

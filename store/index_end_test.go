@@ -3,12 +3,14 @@ package store_test
 import (
 	"bytes"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
@@ -83,12 +85,22 @@ func TestIndex_SurvivesEveryKindOfEnd(t *testing.T) {
 	}
 }
 
+// emptyLock hides the content of a store's lock file, which Windows does not let others read while it is locked.
+type emptyLock struct{ fs.FS }
+
+func (e emptyLock) Open(name string) (fs.File, error) {
+	if name == "lock" {
+		return fstest.MapFS{name: {}}.Open(name)
+	}
+	return e.FS.Open(name)
+}
+
 // endOf closes the store and returns its directory, or a copy made while it ran.
 func endOf(t *testing.T, s *store.Store, dir string, clean bool) string {
 	t.Helper()
 	if !clean {
 		copied := filepath.Join(fixture.MemoryDir(t), "copy")
-		require.NoError(t, os.CopyFS(copied, os.DirFS(dir)))
+		require.NoError(t, os.CopyFS(copied, emptyLock{os.DirFS(dir)}))
 		dir = copied
 	}
 	mustClose(t, s)

@@ -9,10 +9,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -169,9 +169,8 @@ func TestIndex_OfTheRealBrokersDefaultSize(t *testing.T) {
 	require.Equal(t, len(files), 1)
 	info := require.Value(os.Stat(files[0]))(t)
 	assert.Equal(t, info.Size(), 420_000_040, "bytes")
-	if st, ok := info.Sys().(*syscall.Stat_t); ok && st.Blocks*512 > 64<<20 {
-		t.Errorf("%d bytes of the disk", st.Blocks*512)
-	}
+	allocated := require.Value(osfile.Stat(files[0]))(t).Allocated
+	assert.True(t, allocated <= 64<<20, "%d bytes of the disk", allocated)
 }
 
 // On a full disk the index pauses and reports it, puts continue, and no key is missing afterwards.

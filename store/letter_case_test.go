@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -139,4 +140,18 @@ func TestLetterCase_MergedDirectoriesAreSeparated(t *testing.T) {
 
 		wantThree(t, keepOpen(t, caselessOptions(dir, false)), "Orders", "orders")
 	}
+}
+
+func TestTopics_MayHaveNamesThatWindowsForbids(t *testing.T) {
+	t.Parallel()
+	topics := []string{"a|b", "CON", "con", "aux", "NUL", "COM1", "%RETRY%a|b"}
+	opts := options(t.TempDir())
+	s := mustOpen(t, opts)
+	for _, topic := range topics {
+		putThree(t, s, topic, 0)
+	}
+	s = reopen(t, s, opts)
+	wantThree(t, s, topics...)
+	require.NoError(t, errors.Join(s.DeleteTopic("a|b"), s.DeleteTopic("CON")))
+	wantThree(t, reopen(t, s, opts), topics[2:]...)
 }

@@ -7,13 +7,13 @@ import (
 	"path/filepath"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // ErrLocked is wrapped when WheelMQ or RocketMQ already uses the directory.
 var ErrLocked = errors.New("the store is in use")
 
-// dirLock is a POSIX record lock on the first byte of the file "lock", as RocketMQ takes it. Such locks do not
+// dirLock is a record lock on the first byte of the file "lock", as RocketMQ takes it. POSIX locks do not
 // exclude the same process, so held tracks them too.
 type dirLock struct {
 	f    *os.File
@@ -47,7 +47,7 @@ func lockDir(dir string) (*dirLock, error) {
 	}
 	held.Lock()
 	defer held.Unlock()
-	f, err := openLocked(dir, path, os.O_RDWR|os.O_CREATE, unix.F_WRLCK)
+	f, err := openLocked(dir, path, os.O_RDWR|os.O_CREATE, osfile.Exclusive)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func lockDir(dir string) (*dirLock, error) {
 }
 
 // openLocked opens a directory's lock file and takes a record lock of that kind. The caller has locked held.
-func openLocked(dir, path string, flag int, kind int16) (*os.File, error) {
+func openLocked(dir, path string, flag int, kind osfile.LockMode) (*os.File, error) {
 	if held.paths[path] {
 		return nil, fmt.Errorf("store: %s: %w by this process", dir, ErrLocked)
 	}
@@ -67,8 +67,7 @@ func openLocked(dir, path string, flag int, kind int16) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("store: %w", err)
 	}
-	flock := unix.Flock_t{Type: kind, Start: 0, Len: 1}
-	if err := unix.FcntlFlock(f.Fd(), unix.F_SETLK, &flock); err != nil {
+	if err := osfile.LockFirstByte(f, kind); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: %s: %w by another process (lock file %s)", dir, ErrLocked, path), f.Close())
 	}
 	return f, nil
@@ -83,7 +82,7 @@ func LockShared(dir string) (unlock func(), err error) {
 	}
 	held.Lock()
 	defer held.Unlock()
-	f, err := openLocked(dir, path, os.O_RDONLY, unix.F_RDLCK)
+	f, err := openLocked(dir, path, os.O_RDONLY, osfile.Shared)
 	if errors.Is(err, os.ErrNotExist) {
 		return func() {}, nil
 	}

@@ -154,21 +154,6 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	assert.True(t, q.Max() == 3000 && q.Min() != 0, "the queue is [%d, %d)", q.Min(), q.Max())
 }
 
-// TestStore_CutFile_StopsTheStoreNotTheProcess cuts the log file below a mapping, as an operator
-// may by mistake: writing there is a bus error.
-func TestStore_CutFile_StopsTheStoreNotTheProcess(t *testing.T) {
-	t.Parallel()
-	opts := quietOptions(t.TempDir())
-	s := started(t, opts)
-	require.Equal(t, putTo(s, 0, false).Status, PutOK)
-	require.NoError(t, os.Truncate(filepath.Join(opts.Dir, "commitlog", fmt.Sprintf("%020d", 0)), 0))
-	res := putTo(s, 0, false)
-	assert.Equal(t, res.Status, ServiceNotAvailable, res)
-	assert.Contains(t, res.Reason, errFault.Error())
-	assert.Error(t, s.Writable(), "the store still takes records")
-	assert.Error(t, s.Close(), "Close does not tell")
-}
-
 // fullForFiles is a disk without space for small files while full is set.
 type fullForFiles struct {
 	region.FS

@@ -31,19 +31,3 @@ func TestStore_IgnoresAndKeepsStrayFiles(t *testing.T) {
 		assert.NoError(t, err)
 	}
 }
-
-func TestStore_MeasuresTheVolumeOfTheLog(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	volume, err := os.MkdirTemp("/dev/shm", "wheelmq-log")
-	if err != nil {
-		t.Skip("no second file system:", err)
-	}
-	defer os.RemoveAll(volume)
-	require.NoError(t, os.Symlink(volume, filepath.Join(dir, "commitlog")))
-	want := require.Value(region.OS{Root: volume}.Space())(t)
-	s := keepOpen(t, options(dir))
-	// A tmpfs has a fixed size, whatever other tests write.
-	got, err := s.LogSpace()
-	assert.True(t, err == nil && got.Used+got.Free == want.Used+want.Free, "the log's disk is %+v, %v; want %+v", got, err, want)
-}

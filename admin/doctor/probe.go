@@ -7,6 +7,7 @@ import (
 	"net"
 	"syscall"
 
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -66,13 +67,13 @@ const closesConnections = "closes connections without an answer: either the serv
 
 // isClosed reports whether the peer ended a connection without a word.
 func isClosed(err error) bool {
-	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE)
+	return errors.Is(err, io.EOF) || oserror.Is(err, syscall.ECONNRESET) || oserror.Is(err, syscall.EPIPE)
 }
 
 // dialFailure classifies a dial error.
 func dialFailure(err error) kind {
 	switch {
-	case errors.Is(err, syscall.ECONNREFUSED):
+	case oserror.Is(err, syscall.ECONNREFUSED):
 		return connectionRefused
 	case isClosed(err): // in the TLS handshake
 		return hangsUp

@@ -10,6 +10,7 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/auth"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -129,7 +130,7 @@ func (c *call) change(name string, edit func(*User) error) error {
 		}
 		return err
 	})
-	if errors.Is(err, region.ErrNoSpace) || errors.Is(err, syscall.ENOSPC) {
+	if errors.Is(err, region.ErrNoSpace) || oserror.Is(err, syscall.ENOSPC) {
 		return &remoting.Error{Code: remoting.SystemError, Remark: "the user and its ACL are not changed: the disk is full", Cause: err}
 	}
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"reflect"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
@@ -44,7 +45,7 @@ func keep(path string) error {
 	}
 	// File systems disagree about the error that means "no hard links".
 	if link(path, next) == nil {
-		return os.Rename(next, path+".bak")
+		return osfile.Rename(next, path+".bak")
 	}
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -66,7 +67,7 @@ func Load(path string, v any) error {
 
 // load implements Load. instead is the reason for reading the backup, or nil.
 func load(path string, v any) (instead, err error) {
-	return loadOr(v, os.ReadFile, path, func() error { return os.Rename(path, path+".damaged") })
+	return loadOr(v, os.ReadFile, path, func() error { return osfile.Rename(path, path+".damaged") })
 }
 
 // loadOr reads path and falls back to its backup. It renames a damaged file.

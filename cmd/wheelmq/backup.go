@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"io"
 	"net/url"
-	"path/filepath"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/internal/app/httpapi"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -137,7 +137,7 @@ func (t *adminClient) backUpGroups(cmd *cobra.Command, path string) error {
 	}
 	results := []backupResult{}
 	for _, m := range view.Members() {
-		result, err := receive(m, filepath.Join(path, directoryName(m.Name)))
+		result, err := receive(m, filename.Join(path, directoryName(m.Name)))
 		if err != nil {
 			t.leftOut.add(m.Name, err)
 			continue

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 )
 
 func (f *askFlags) forgetGroup() *cobra.Command {
@@ -38,7 +39,7 @@ func explainMissed(notes io.Writer, err error) error {
 	}
 	silent := &admin.PartlyForgottenError{Group: partly.Group}
 	for _, missed := range partly.Missed {
-		if errors.Is(missed, syscall.ECONNREFUSED) {
+		if oserror.Is(missed, syscall.ECONNREFUSED) {
 			fmt.Fprintf(notes, "no name server is listening at %s; one that starts there will not report %s as missing\n", missed.Addr, partly.Group)
 		} else {
 			silent.Missed = append(silent.Missed, missed)

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 const contextsFileEnv = "WHEELMQ_CONTEXTS_FILE"
@@ -110,7 +111,7 @@ func (f *contextFile) save() error {
 	}
 	_, err = staged.Write(append(text, '\n'))
 	if err = errors.Join(err, staged.Sync(), staged.Close()); err == nil {
-		err = os.Rename(staged.Name(), f.path)
+		err = osfile.Rename(staged.Name(), f.path)
 	}
 	if removed := os.Remove(staged.Name()); !errors.Is(removed, fs.ErrNotExist) {
 		err = errors.Join(err, removed)

@@ -3,7 +3,6 @@ package main
 import (
 	"path/filepath"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -46,7 +45,7 @@ func TestSeveralGroups_CommandsWorkBesideAFrozenMaster(t *testing.T) {
 	l, _, b := newOrdersLab(t)
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "send orders hello --count 2")
-	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, b.cmd.Process.Signal(sigStop))
 	defer b.cmd.Process.Kill()
 	for line, want := range map[string]string{
 		"topics": "orders", "topics orders": "broker-a", "groups": "billing", "lag": "billing", "tail orders": "hello",

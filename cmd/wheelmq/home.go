@@ -16,7 +16,10 @@ func runsAsScript() bool {
 	return script != ""
 }
 
-func userHome(cfg *config.Config) string { return cmp.Or(cfg.UserHome, os.Getenv("HOME")) }
+func userHome(cfg *config.Config) string {
+	home, _ := os.UserHomeDir() // a user may have none
+	return cmp.Or(cfg.UserHome, home)
+}
 
 // isIgnoredHome reports whether a setting is a user.home that RocketMQ's scripts would not see: they do not read
 // JAVA_OPTS. Earlier releases did, so it still leads to a store that exists.

@@ -146,8 +146,8 @@ func TestLite_ALiteTopicKeepsTheQueueThatAProxyGivesIt(t *testing.T) {
 func TestLite_ASendDoesNotEvadeASilentMaster(t *testing.T) {
 	t.Parallel()
 	l := newLiteLab(t, "broker-a", "broker-b")
-	require.NoError(t, l.brokers[1].cmd.Process.Signal(syscall.SIGSTOP))
-	defer func() { _ = l.brokers[1].cmd.Process.Signal(syscall.SIGCONT) }()
+	require.NoError(t, l.brokers[1].cmd.Process.Signal(sigStop))
+	defer func() { _ = l.brokers[1].cmd.Process.Signal(sigCont) }()
 	lite := onBrokerB(strings.Fields("a b c d e f g h"))
 	await.Until(t, "the send names the master", func() bool {
 		code, out := execute("send", "chats", "x", "--lite", lite, "-n", l.nameServer.ready.NameServer, "--timeout", "500ms")

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
@@ -128,7 +127,7 @@ func TestLeftOut_SendAndDoctorBesideAGroupThatIsDown(t *testing.T) {
 	defer c.Close()
 	sender := require.Value(c.Sender(t.Context(), "orders"))(t)
 
-	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, b.cmd.Process.Signal(sigStop))
 	await.Until(t, "the sends leave out the frozen master", func() bool {
 		code, output := execute(strings.Fields("send orders x --count 6" + l.at + " --timeout 300ms")...)
 		return code == 0 && strings.Contains(output, "broker-b is left out") && !strings.Contains(output, "may have stored")

@@ -60,7 +60,7 @@ func translateArgs(argv []string) []string {
 	script, args := cutScript(slices.Clone(argv))
 	if script != "" {
 		args = slices.Insert(scriptWords(args), 0, scripts[script])
-	} else if filepath.Base(argv[0]) == "mqadmin" {
+	} else if strings.TrimSuffix(filepath.Base(argv[0]), ".exe") == "mqadmin" {
 		args = slices.Insert(args, 0, "mqadmin")
 	} else if impliesBroker(args) {
 		args = slices.Insert(args, 0, "broker")

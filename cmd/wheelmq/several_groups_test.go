@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
@@ -293,7 +292,7 @@ func TestSeveralGroups_EveryServerShowsAllAndNamesWhatItLacks(t *testing.T) {
 	assert.True(t, len(stores) == 3 && stores[2].Passes != 0, "want a pass on each of three brokers: %+v", stores)
 
 	onB := printed[control.PendingPage](l, "timers list --broker broker-b").Pending[0]
-	require.NoError(t, b.cmd.Process.Signal(syscall.SIGSTOP))
+	require.NoError(t, b.cmd.Process.Signal(sigStop))
 	await.Until(t, "the commands name the frozen master", func() bool {
 		impatient := func(line string) (int, string) { return execute(strings.Fields(line + l.at + " --timeout 300ms")...) }
 		counted, count := impatient("timers count")

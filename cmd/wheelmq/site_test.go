@@ -12,7 +12,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -338,10 +337,10 @@ func (s *site) wantFencedAfterSilence(standbys *site, generation int64) {
 	}
 	standbys.awaitStandbys(generation)
 	s.until(0, " master ", "cluster")
-	signal(syscall.SIGSTOP)
+	signal(sigStop)
 	standbys.expect(exitRefused, "promote with --force", "promote --site")
 	standbys.expect(0, fmt.Sprint("master, id 0, generation ", generation+1), "promote --site --force")
-	signal(syscall.SIGCONT)
+	signal(sigCont)
 	s.awaitStandbys(generation + 1)
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // superviseFlags are for a program that starts this one.
@@ -66,7 +67,7 @@ func (s *superviseFlags) announce(n readyNotice) error {
 	if err := os.WriteFile(staged, append(content, '\n'), 0o644); err != nil {
 		return fmt.Errorf("--ready-file: %w", err)
 	}
-	if err := os.Rename(staged, s.readyFile); err != nil {
+	if err := osfile.Rename(staged, s.readyFile); err != nil {
 		return fmt.Errorf("--ready-file: %w", err)
 	}
 	return nil

@@ -17,8 +17,9 @@ import (
 
 const keyPasswordEnv = "WHEELMQ_TLS_KEY_PASSWORD"
 
-// hungUp matches how a port that enforces TLS answers plaintext. The error of an action is only text.
-var hungUp = regexp.MustCompile(`remoting client: (EOF|.*connection reset)`)
+// hungUp matches how a port that enforces TLS answers plaintext. The error of an action is only text, in which
+// Windows names a failed read wsarecv.
+var hungUp = regexp.MustCompile(`remoting client: (EOF|.*connection reset|.*wsarecv:)`)
 
 // tlsFlags make a command call a server over TLS. Each flag implies --tls.
 type tlsFlags struct {

@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -17,6 +16,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/atomicfile"
 	"github.com/wheelmq/wheelmq/internal/bucket/location"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 )
 
@@ -34,7 +35,7 @@ func openDirectory(at location.Location, _ Settings) (Driver, error) {
 	return &directory{root: at.Path}, nil
 }
 
-func (d *directory) path(name string) string { return filepath.Join(d.root, filepath.FromSlash(name)) }
+func (d *directory) path(name string) string { return filename.Join(d.root, name) }
 
 // checkRoot never returns fs.ErrNotExist, which would pass for a missing object.
 func (d *directory) checkRoot() error {
@@ -107,14 +108,14 @@ func (d *directory) sweep() error {
 
 // place gives a written file its name, durably.
 func (d *directory) place(written, name string) error {
-	err := os.Rename(written, d.path(name))
+	err := osfile.Rename(written, d.path(name))
 	// A Delete may remove an empty folder again before the file is in it.
 	for try := 0; errors.Is(err, fs.ErrNotExist) && try < 100; try++ {
 		if err := d.checkRoot(); err != nil {
 			return err
 		}
 		if err = os.MkdirAll(d.path(path.Dir(name)), 0o700); err == nil || errors.Is(err, fs.ErrExist) {
-			err = os.Rename(written, d.path(name))
+			err = osfile.Rename(written, d.path(name))
 		}
 	}
 	// Every folder is synced, because another Put may have made it just now.
@@ -126,7 +127,7 @@ func (d *directory) place(written, name string) error {
 }
 
 func (d *directory) Get(_ context.Context, name string, read func(io.Reader, int64) error) error {
-	f, err := os.Open(d.path(name))
+	f, err := osfile.Open(d.path(name), os.O_RDONLY)
 	away := d.checkRoot() // also for an object that is there, so that a mere reader learns that the root is marked
 	if err != nil {
 		return cmp.Or(away, plain(err))
@@ -150,7 +151,7 @@ func (d *directory) List(ctx context.Context, dir, after string, deep bool, foun
 func (d *directory) walk(ctx context.Context, dir, after string, deep bool, found func(Object)) error {
 	entries, err := stray.ReadDir(d.path(dir))
 	for i := 0; i < len(entries) && err == nil; i++ {
-		switch e, name := entries[i], dir+entries[i].Name(); {
+		switch e, name := entries[i], dir+filename.Of(entries[i]); {
 		case e.IsDir() && !deep:
 			found(Object{Name: name + "/"})
 		case e.IsDir() && (name+"/" > after || strings.HasPrefix(after, name+"/")):

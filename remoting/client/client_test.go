@@ -13,6 +13,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -144,6 +145,6 @@ func TestClose_ResetsOnlyAfterATimeout(t *testing.T) {
 		}
 		_ = c.Close()
 		_, err := io.ReadAll(server)
-		assert.Equal(t, errors.Is(err, syscall.ECONNRESET), timedOut, "timed out %v: the server reads until %v", timedOut, err)
+		assert.Equal(t, oserror.Is(err, syscall.ECONNRESET), timedOut, "timed out %v: the server reads until %v", timedOut, err)
 	}
 }

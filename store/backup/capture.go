@@ -10,11 +10,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 
 	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/disk/keytable"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -171,15 +172,15 @@ func isForeign(at string) bool {
 // list returns the files to back up below dir, without the named ones.
 func list(root, dir string, without ...string) (files []*liveFile, err error) {
 	skip := func(name string) bool {
-		return slices.Contains(without, name) || declared.Has(name, declared.NoBackup) || isForeign(filepath.Join(root, name))
+		return slices.Contains(without, name) || declared.Has(name, declared.NoBackup) || isForeign(filename.Join(root, name))
 	}
 	// Closing the store's lock file, under any name, would release the server's lock. A staged store has none.
 	lock, _ := os.Stat(filepath.Join(root, "lock"))
 	err = stray.Files(root, dir, skip, func(name string, info fs.FileInfo) {
 		if path.Ext(name) != ".tmp" && !os.SameFile(info, lock) {
 			described := file{Name: name, Size: info.Size(), Length: unmeasured}
-			inode := info.Sys().(*syscall.Stat_t).Ino
-			files = append(files, &liveFile{file: described, path: filepath.Join(root, name), modified: info.ModTime(), inode: inode})
+			at := filename.Join(root, name)
+			files = append(files, &liveFile{file: described, path: at, modified: info.ModTime(), inode: osfile.Inode(at, info)})
 		}
 	})
 	return files, err

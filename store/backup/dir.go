@@ -15,9 +15,9 @@ import (
 	"path/filepath"
 	"slices"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -53,7 +53,7 @@ func Create(path string) (*Dir, error) {
 			return nil, err
 		}
 	}
-	return open(path, os.O_RDWR|os.O_CREATE, unix.LOCK_EX)
+	return open(path, os.O_RDWR|os.O_CREATE, osfile.Exclusive)
 }
 
 // Finished reports whether a directory holds a finished backup.
@@ -67,16 +67,17 @@ func Open(path string) (*Dir, error) {
 	if _, err := os.Stat(filepath.Join(path, manifestFile)); err != nil {
 		return nil, fmt.Errorf("%s holds no finished backup: %w", path, err)
 	}
-	return open(path, os.O_RDONLY|os.O_CREATE, unix.LOCK_SH)
+	return open(path, os.O_RDONLY|os.O_CREATE, osfile.Shared)
 }
 
-func open(path string, flag, how int) (*Dir, error) {
+func open(path string, flag int, mode osfile.LockMode) (*Dir, error) {
 	lock, err := os.OpenFile(filepath.Join(path, lockFile), flag, sparse.FileMode)
 	if err != nil {
 		return nil, err
 	}
 	d := &Dir{path: path, lock: lock}
-	if err = unix.Flock(int(lock.Fd()), how|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
+	err = osfile.Lock(lock, mode)
+	if errors.Is(err, osfile.ErrLocked) {
 		err = ErrBusy
 	} else if err == nil {
 		err = d.load()
@@ -116,7 +117,7 @@ func (m *manifest) check() error {
 	return nil
 }
 
-func (f *file) valid() bool { return filepath.IsLocal(f.Name) && f.Length >= 0 && f.Length <= f.Size }
+func (f *file) valid() bool { return filename.IsLocal(f.Name) && f.Length >= 0 && f.Length <= f.Size }
 
 // Close unlocks the directory.
 func (d *Dir) Close() error { return d.lock.Close() }
@@ -224,7 +225,7 @@ func (d *Dir) receiveContent(r io.Reader, length int64) (sum string, err error) 
 	if d.verify(file{SHA256: sum}) == nil {
 		return sum, nil
 	}
-	return sum, os.Rename(incoming, d.content(sum))
+	return sum, osfile.Rename(incoming, d.content(sum))
 }
 
 func readLine(r *bufio.Reader, v any) error {

@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -40,7 +42,7 @@ func (d *Dir) Restore(to string) (err error) {
 	staging := filepath.Join(to, stagingDir)
 	defer func() { err = errors.Join(err, os.RemoveAll(staging)) }()
 	err = d.each(func(f file) error {
-		path := filepath.Join(staging, f.Name)
+		path := filename.Join(staging, f.Name)
 		return d.read(f, func(r io.Reader) (string, error) { return writeSparse(path, r, f.Length, f.Size) })
 	})
 	if err == nil {
@@ -62,11 +64,11 @@ func (d *Dir) Restore(to string) (err error) {
 func install(staging, root, name string) error {
 	to := filepath.Join(root, name)
 	if _, err := os.Stat(to); err != nil {
-		return os.Rename(filepath.Join(staging, name), to)
+		return osfile.Rename(filepath.Join(staging, name), to)
 	}
 	files, err := list(staging, name)
 	for _, f := range files {
-		err = errors.Join(err, move(f, filepath.Join(root, f.Name), os.Rename))
+		err = errors.Join(err, move(f, filename.Join(root, f.Name), osfile.Rename))
 	}
 	return errors.Join(err, region.OS{Root: to}.SyncAll())
 }

@@ -16,6 +16,9 @@ import (
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/atomicfile"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
@@ -88,7 +91,7 @@ func stage(root string, selection Selection, r *bufio.Reader, progress func(done
 		if !e.valid() || e.Known || path.Clean(e.Name) != e.Name || !selection.has(e.Name) {
 			return errors.New("it does not belong to the seed")
 		}
-		_, err := writeSparse(filepath.Join(root, seedFiles, e.Name), r, e.Length, e.Size)
+		_, err := writeSparse(filename.Join(root, path.Join(seedFiles, e.Name)), r, e.Length, e.Size)
 		return err
 	})
 	if err != nil {
@@ -116,7 +119,7 @@ func DiscardSeed(root string) error {
 
 // InstallSeed replaces the selected files of a closed store with the staged ones, if there are any. After a crash the
 // next call continues.
-func InstallSeed(root string) (installed bool, err error) { return installSeed(root, os.Rename) }
+func InstallSeed(root string) (installed bool, err error) { return installSeed(root, osfile.Rename) }
 
 func installSeed(root string, rename func(from, to string) error) (installed bool, err error) {
 	if _, err := os.Stat(filepath.Join(root, seedDir)); err != nil {
@@ -138,7 +141,7 @@ func installSeed(root string, rename func(from, to string) error) (installed boo
 		return false, err
 	}
 	for _, f := range files {
-		if err := move(f, filepath.Join(root, f.Name), rename); err != nil {
+		if err := move(f, filename.Join(root, f.Name), rename); err != nil {
 			return false, fmt.Errorf("install %s: %w", f.Name, err)
 		}
 	}
@@ -188,7 +191,7 @@ func move(f *liveFile, to string, rename func(from, to string) error) error {
 	if err := sparse.MakeDir(filepath.Dir(to)); err != nil {
 		return err
 	}
-	if err := rename(f.path, to); !errors.Is(err, syscall.EXDEV) {
+	if err := rename(f.path, to); !oserror.Is(err, syscall.EXDEV) {
 		return err
 	}
 	defer release(f)

@@ -175,7 +175,7 @@ type liveFile struct {
 
 func (f *liveFile) inLog() bool { return strings.HasPrefix(f.Name, store.CommitLogDir+"/") }
 
-func (f *liveFile) retain() { f.opening.Do(func() { f.handle, f.err = os.Open(f.path) }) }
+func (f *liveFile) retain() { f.opening.Do(func() { f.handle, f.err = f.open() }) }
 
 func release(files ...*liveFile) {
 	for _, f := range files {

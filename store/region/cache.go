@@ -4,9 +4,7 @@ import (
 	"io"
 	"os"
 
-	"golang.org/x/sys/unix"
-
-	"github.com/wheelmq/wheelmq/internal/base/kernel"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/pages"
 )
 
@@ -35,17 +33,6 @@ func CacheOf(r Region) Cache {
 	return nil
 }
 
-// ReadAhead sets whether a page fault in r reads more than its own page. At first a fault does.
-func ReadAhead(r Region, on bool) {
-	advice := unix.MADV_RANDOM
-	if on {
-		advice = unix.MADV_NORMAL
-	}
-	if file, ok := CacheOf(r).(*osRegion); ok {
-		kernel.Madvise.Note(unix.Madvise(file.b, advice))
-	}
-}
-
 // Write copies b to a reserved range. For a long range that is written once, it is cheaper than a copy to Bytes.
 func Write(r Region, at int, b []byte) error {
 	if file, ok := r.(*osRegion); ok {
@@ -69,7 +56,7 @@ func (r *osRegion) Await(from, to int) {
 	if b := r.pages(from, to); len(b) == 0 || populateForReading(b) {
 		return
 	}
-	f, err := os.Open(r.path)
+	f, err := osfile.Open(r.path, os.O_RDONLY)
 	if err != nil {
 		return
 	}

@@ -4,8 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"strings"
-
-	"golang.org/x/sys/unix"
+	"syscall"
 )
 
 // FailSyncs makes the syncs of the existing regions below a directory fail as on Linux, or ends that. The pages of a
@@ -38,7 +37,7 @@ func (f *memoryFile) syncAfterFailure(from, to int) error {
 		}
 	}
 	if f.failing {
-		return fmt.Errorf("region: sync: %w", unix.EIO)
+		return fmt.Errorf("region: sync: %w", syscall.EIO)
 	}
 	return nil
 }

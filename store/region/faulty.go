@@ -5,7 +5,7 @@ import (
 	"path"
 	"sync"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // Faults decides when a Faulty fails. Its methods run on every such call and must be fast.
@@ -173,8 +173,8 @@ func (f *memoryFile) hasSpace(from, to int) bool {
 
 // hasSpace uses the file's block count, since space is reserved from the start.
 func (r *osRegion) hasSpace(_, to int) bool {
-	var st unix.Stat_t
-	return unix.Stat(r.path, &st) == nil && st.Blocks*512 >= int64(to)
+	file, err := osfile.Stat(r.path)
+	return err == nil && file.Allocated >= int64(to)
 }
 
 func (r faultyRegion) Sync(from, to int) error {

@@ -31,7 +31,11 @@ func fillUp(t *testing.T, under region.FS) {
 	t.Helper()
 	why := &faults{}
 	tree := region.NewFaulty(under, why)
-	piece := func(name string) region.Region { return mapped(t, tree, name, 8192) }
+	piece := func(name string) region.Region {
+		r := mapped(t, tree, name, 8192)
+		t.Cleanup(func() { assert.NoError(t, r.Close()) })
+		return r
+	}
 	require.NoError(t, piece("d/kept").Reserve(0, 8192))
 	why.space = errPlanned
 	_, err := tree.Space()

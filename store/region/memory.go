@@ -10,6 +10,8 @@ import (
 	"sort"
 	"strings"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/base/offheap"
 )
 
 // Memory is an in-memory FS for tests and memory-backed brokers. It also tracks the synced state, for PowerCut.
@@ -50,8 +52,8 @@ const mappedFrom = 64 << 10
 // zeros returns memory for a file.
 func (m *Memory) zeros(f *memoryFile, size int) []byte {
 	if m.mapped && size >= mappedFrom {
-		if b := mapPages(size); b != nil {
-			runtime.AddCleanup(f, unmapPages, b)
+		if b := offheap.Map(size); b != nil {
+			runtime.AddCleanup(f, offheap.Unmap, b)
 			return b
 		}
 	}

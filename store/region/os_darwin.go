@@ -18,15 +18,4 @@ func syncFileSystem(dir *os.File) error { return errors.Join(unix.Sync(), dir.Sy
 
 func allocateRange(*os.File, int, int) error { return errors.ErrUnsupported }
 
-func zeroRange(*os.File, int, int) error { return errors.ErrUnsupported }
-
-func populate([]byte) {}
-
-func dropPageEntries([]byte) {}
-
 func onTmpfs(*os.File) bool { return false }
-
-func populateForReading([]byte) bool { return false }
-
-// dropCached leaves the choice to macOS, which takes no advice about a file's pages.
-func dropCached(string, int, int) {}

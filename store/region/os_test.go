@@ -1,12 +1,12 @@
 package region_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
 
-	"golang.org/x/sys/unix"
-
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -20,7 +20,9 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 	path := filepath.Join(dir, "file")
 	require.NoError(t, os.WriteFile(path, []byte("kept"), 0o600))
 	const size = 1 << 20
-	require.NoError(t, os.Truncate(path, size))
+	f := require.Value(osfile.Open(path, os.O_RDWR))(t)
+	osfile.AllowHoles(f)
+	require.NoError(t, errors.Join(f.Truncate(size), f.Close()))
 	r := mapped(t, region.OS{Root: dir}, "file", size)
 	defer r.Close()
 	n := blocks(t, path)
@@ -34,18 +36,7 @@ func TestOS_SparseFile_TakesSpaceOnlyWhenReserved(t *testing.T) {
 
 func blocks(t *testing.T, path string) int64 {
 	t.Helper()
-	var st unix.Stat_t
-	require.NoError(t, unix.Stat(path, &st))
-	return st.Blocks * 512
-}
-
-// TestOS_NoSpace_IsAnErrorOfReserve asks for more than any disk has.
-func TestOS_NoSpace_IsAnErrorOfReserve(t *testing.T) {
-	t.Parallel()
-	const size = 1 << 43
-	r := mapped(t, region.OS{Root: t.TempDir()}, "huge", size)
-	defer r.Close()
-	assert.ErrorIs(t, r.Reserve(0, size), region.ErrNoSpace, "reserving more than the disk")
+	return require.Value(osfile.Stat(path))(t).Allocated
 }
 
 func TestOS_ReadOnly_ChangesNothing(t *testing.T) {

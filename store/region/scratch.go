@@ -10,8 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-
-	"golang.org/x/sys/unix"
 )
 
 // Scratch is a copy-on-write view of a directory. Changes stay in memory and never reach the disk.
@@ -78,7 +76,7 @@ func (s *Scratch) private(name string, whole, size int) (Region, error) {
 		return nil, fmt.Errorf("region: %w", err)
 	}
 	defer f.Close()
-	b, err := mapRead(f, whole, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_NORESERVE)
+	b, err := mapPrivate(f, whole)
 	if err != nil {
 		return nil, fmt.Errorf("region: map %s: %w", name, err)
 	}

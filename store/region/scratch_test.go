@@ -22,6 +22,7 @@ func TestScratch_ChangesNothing(t *testing.T) {
 		require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o600)))
 	}
 	s := region.NewScratch(dir)
+	defer func() { assert.NoError(t, s.Unmap()) }()
 	open := func(name string, size int) region.Region { return mapped(t, s, name, size) }
 	copy(open("a/mapped", 8).Bytes(), "AB")
 	copy(open("a/short", 6).Bytes()[4:], "zz")

@@ -3,7 +3,7 @@ package region
 import (
 	"fmt"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // Sealed is an owner's word about one of its files: the first Length bytes are all that a recovery needs, and a copy of
@@ -18,7 +18,7 @@ type Sealed struct {
 // MarkModified sets the modification time of r's file, which a write to the mapping need not do.
 func MarkModified(r Region) error {
 	if file, ok := CacheOf(r).(*osRegion); ok {
-		if err := unix.Utimes(file.path, nil); err != nil {
+		if err := osfile.Touch(file.path); err != nil {
 			return fmt.Errorf("region: set the time of %s: %w", file.path, err)
 		}
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
 	"github.com/wheelmq/wheelmq/remoting/exchangelog"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -152,7 +153,7 @@ func (i *Instance) listen() error {
 	// RocketMQ's users start a name server and brokers on one machine and know nothing of this port.
 	alone := i.cfg.WithoutBroker || i.cfg.WithoutNameServer
 	unset := i.cfg.Source("httpPort") == config.SourceDefault && i.cfg.HTTPPort == config.Default().HTTPPort
-	if !alone || !unset || !errors.Is(err, syscall.EADDRINUSE) {
+	if !alone || !unset || !oserror.Is(err, syscall.EADDRINUSE) {
 		return err
 	}
 	if err := i.listenAt(0); err != nil {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 )
 
 // A server holds two kinds of port only until another server on its host claims them. One is the idle HA port, which may be
@@ -52,7 +53,7 @@ func offerPort(port int, release func()) (withdraw func(), err error) {
 // listenOrClaim calls listen. If the port is in use, it claims the port and tries once more.
 func listenOrClaim(port int, listen func() error) error {
 	err := listen()
-	if errors.Is(err, syscall.EADDRINUSE) && claimPort(port) {
+	if oserror.Is(err, syscall.EADDRINUSE) && claimPort(port) {
 		return listen()
 	}
 	return err

@@ -1,23 +1,16 @@
 package node_test
 
 import (
-	"net"
-	"net/netip"
 	"os"
 	"path/filepath"
-	"runtime"
 	"testing"
-
-	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
-	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
-	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -197,44 +190,4 @@ func TestElected_JobDoesNotHoldUpAMasterWithoutSlaves(t *testing.T) {
 	master.await("records that wait for the slave", func(s replica.Status) bool { return s.MaxOffset > s.ConfirmOffset })
 	master.stop()
 	assert.Equal(t, master.logged("not synced within"), 0, "the stop has waited for the slave")
-}
-
-// breakPort makes the broker's listener fail, and takes its address until release.
-func (m *member) breakPort() (release func()) {
-	port := int(netip.MustParseAddrPort(m.BrokerAddr()).Port())
-	var taken net.Listener
-	await.Until(m.t, "the port is taken", func() bool {
-		for fd := range 1 << 14 {
-			listens, _ := unix.GetsockoptInt(fd, unix.SOL_SOCKET, unix.SO_ACCEPTCONN)
-			addr, _ := unix.Getsockname(fd)
-			v4, _ := addr.(*unix.SockaddrInet4)
-			v6, _ := addr.(*unix.SockaddrInet6)
-			if listens == 1 && ((v4 != nil && v4.Port == port) || (v6 != nil && v6.Port == port)) {
-				require.NoError(m.t, unix.Shutdown(fd, unix.SHUT_RD))
-				break
-			}
-		}
-		var err error
-		taken, err = net.Listen("tcp", m.BrokerAddr())
-		return err == nil
-	})
-	return func() { require.NoError(m.t, taken.Close()) }
-}
-
-func TestElected_MasterWithoutItsPortIsReplacedAndReturns(t *testing.T) {
-	if runtime.GOOS != "linux" {
-		t.Skip("only Linux can shut a listening socket down")
-	}
-	t.Parallel()
-	_, master, slave := startElectedPair(t, shortLease)
-	release := master.breakPort()
-	slave.awaitWritable()
-	release()
-	master.awaitFollowing(slave)
-	// The port outlives a change of role and returns by its own retries, possibly after the broker follows.
-	await.Until(t, "the port accepts connections", func() bool {
-		conn, err := net.Dial("tcp", master.BrokerAddr())
-		return err == nil && conn.Close() == nil
-	})
-	master.want(0, "", remoting.GetReplicaStatus, "", "")
 }

@@ -12,9 +12,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -76,13 +77,13 @@ func (j *job) isReplaced(name string, isDir bool) bool {
 
 // eachFile visits the files below a directory that are copied. It follows links, as the broker does.
 func (j *job) eachFile(dir string, visit func(name string, info fs.FileInfo) error) error {
-	entries, err := stray.ReadDir(filepath.Join(j.From, dir))
+	entries, err := stray.ReadDir(filename.Join(j.From, dir))
 	if err != nil {
 		return err
 	}
 	for _, e := range entries {
-		name := path.Join(dir, e.Name())
-		info, err := os.Stat(filepath.Join(j.From, name))
+		name := path.Join(dir, filename.Of(e))
+		info, err := os.Stat(filename.Join(j.From, name))
 		switch {
 		case err != nil:
 		case j.isReplaced(name, info.IsDir()):
@@ -108,11 +109,11 @@ func (j *job) checkSpace() error {
 		const serviceFiles = 8 << 20
 		need += 2*j.logFileSize + j.logFileSize/8 + serviceFiles
 	}
-	count := func(_ string, info fs.FileInfo) error {
-		const blockSize = 512
-		need += min(info.Size(), info.Sys().(*syscall.Stat_t).Blocks*blockSize)
+	count := func(name string, info fs.FileInfo) error {
+		file, err := osfile.Stat(filename.Join(j.From, name))
+		need += min(info.Size(), file.Allocated)
 		j.total += info.Size()
-		return nil
+		return err
 	}
 	err := j.eachFile("", count)
 	if err == nil && j.dledger != nil {
@@ -140,7 +141,7 @@ func (j *job) advance(bytes int64) error {
 func (j *job) copyFiles() error {
 	buffer := make([]byte, copyStep)
 	return j.eachFile("", func(name string, info fs.FileInfo) error {
-		in, err := os.Open(filepath.Join(j.From, name))
+		in, err := os.Open(filename.Join(j.From, name))
 		if err != nil {
 			return err
 		}
@@ -170,25 +171,25 @@ func (j *job) copyFiles() error {
 
 // makeDirLike creates a directory with the permissions of the original's: config/users holds passwords.
 func (j *job) makeDirLike(dir string) error {
-	info, err := os.Stat(filepath.Join(j.From, dir))
+	info, err := os.Stat(filename.Join(j.From, dir))
 	if err != nil {
 		return err
 	}
-	return os.MkdirAll(filepath.Join(j.to.Root, dir), info.Mode().Perm()|0o700)
+	return os.MkdirAll(filename.Join(j.to.Root, dir), info.Mode().Perm()|0o700)
 }
 
 // keepAge gives a file the time of its original, by which a RocketMQ store's files expire.
 func (j *job) keepAge(name, original string) error {
-	info, err := os.Stat(filepath.Join(j.From, original))
+	info, err := os.Stat(filename.Join(j.From, original))
 	if err != nil {
 		return err
 	}
-	return os.Chtimes(filepath.Join(j.to.Root, name), time.Time{}, info.ModTime())
+	return os.Chtimes(filename.Join(j.to.Root, name), time.Time{}, info.ModTime())
 }
 
 // create writes a new file of the new store.
 func (j *job) create(name string, mode fs.FileMode, write func(*os.File) error) error {
-	name = filepath.Join(j.to.Root, name)
+	name = filename.Join(j.to.Root, name)
 	if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
 		return err
 	}
@@ -196,6 +197,7 @@ func (j *job) create(name string, mode fs.FileMode, write func(*os.File) error) 
 	if err != nil {
 		return err
 	}
+	osfile.AllowHoles(out)
 	return errors.Join(write(out), out.Close())
 }
 

@@ -5,9 +5,9 @@ import (
 	"encoding/binary"
 	"errors"
 	"os"
-	"path/filepath"
 
 	"github.com/wheelmq/wheelmq/broker/schedule"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -71,7 +71,7 @@ func (j *job) dispatch(v *message.View) error {
 
 func (j *job) writeUnit(q queue, v *message.View) error {
 	at := v.QueueOffset % j.unitsPerFile() * store.UnitSize
-	name := filepath.Join(j.to.Root, q.dir(), numberedName(v.QueueOffset*store.UnitSize-at))
+	name := filename.Join(j.to.Root, q.dir()+"/"+numberedName(v.QueueOffset*store.UnitSize-at))
 	f, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE, 0o644)
 	if err != nil {
 		return err

@@ -7,11 +7,11 @@ import (
 	"maps"
 	"os"
 	"path"
-	"path/filepath"
 	"sort"
 	"strconv"
 	"strings"
 
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -25,7 +25,7 @@ type queue struct {
 
 // isValid reports whether a queue can have a directory.
 func (q queue) isValid() bool {
-	return filepath.IsLocal(q.topic) && q.topic != "." && !strings.Contains(q.topic, "/") && q.id >= 0
+	return filename.IsLocal(q.topic) && q.topic != "." && !strings.Contains(q.topic, "/") && q.id >= 0
 }
 
 func (q queue) dir() string {
@@ -72,12 +72,19 @@ func (c *queueCopies) readBound(key, value []byte) error {
 
 // surveyQueueFiles describes the queues that have files.
 func surveyQueueFiles(tree region.OS) (*queueCopies, error) {
-	dirs, err := filepath.Glob(filepath.Join(globEscaper.Replace(tree.Root), store.ConsumeQueueDir, "*", "*"))
+	topics, err := tree.List(store.ConsumeQueueDir)
 	c := newQueueCopies()
-	for _, dir := range dirs {
-		q, ok := queueAt(path.Join(store.ConsumeQueueDir, filepath.Base(filepath.Dir(dir)), filepath.Base(dir)))
-		if ok && err == nil {
-			err = c.readFiles(tree, q)
+	for _, topic := range topics {
+		if !topic.Dir || err != nil {
+			continue
+		}
+		dir := path.Join(store.ConsumeQueueDir, topic.Name)
+		var ids []region.Entry
+		ids, err = tree.List(dir)
+		for _, id := range ids {
+			if q, ok := queueAt(path.Join(dir, id.Name)); ok && err == nil {
+				err = c.readFiles(tree, q)
+			}
 		}
 	}
 	return c, err
@@ -120,8 +127,6 @@ func (c *queueCopies) readFiles(tree region.OS, q queue) error {
 	c.dispatched, c.fileSize = max(c.dispatched, logEnd), max(c.fileSize, files[0].size)
 	return nil
 }
-
-var globEscaper = strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`)
 
 // countUnits counts the fillers at the start of a queue's file, and all units with them.
 func countUnits(units []byte) (fillers, written int64) {

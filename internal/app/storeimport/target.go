@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
@@ -126,7 +127,7 @@ func (t target) finish() error {
 		return err
 	}
 	for _, e := range entries {
-		if err := os.Rename(filepath.Join(t.unfinished(), e.Name()), filepath.Join(t.dir, e.Name())); err != nil {
+		if err := osfile.Rename(filepath.Join(t.unfinished(), e.Name()), filepath.Join(t.dir, e.Name())); err != nil {
 			return err
 		}
 	}

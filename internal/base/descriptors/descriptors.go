@@ -6,35 +6,12 @@ package descriptors
 
 import (
 	"errors"
-	"fmt"
-	"math"
 	"net"
 	"syscall"
 	"time"
 
-	"golang.org/x/sys/unix"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 )
-
-// reserve is the number of descriptors that clients cannot take, but at most a quarter of all.
-const reserve = 512
-
-// Admit returns an error if an accepted connection must be closed because its descriptor belongs to the reserve. An
-// urgent one, such as a probe's, may use half of the reserve.
-func Admit(fd int, urgent bool) error {
-	var limit unix.Rlimit
-	if err := unix.Getrlimit(unix.RLIMIT_NOFILE, &limit); err != nil {
-		return fmt.Errorf("read the limit of open files: %w", err)
-	}
-	all := int(min(limit.Cur, math.MaxInt32))
-	kept := min(reserve, all/4)
-	if urgent {
-		kept /= 2
-	}
-	if fd >= all-kept {
-		return fmt.Errorf("too many connections: the process may open %d files and keeps %d for its store; raise ulimit -n", all, kept)
-	}
-	return nil
-}
 
 // AdmitConn is Admit for a connection of package net.
 func AdmitConn(c net.Conn, urgent bool) (err error) {
@@ -51,7 +28,9 @@ func AdmitConn(c net.Conn, urgent bool) (err error) {
 }
 
 // Exhausted reports whether an error says that the process or the machine has no descriptor left.
-func Exhausted(err error) bool { return errors.Is(err, unix.EMFILE) || errors.Is(err, unix.ENFILE) }
+func Exhausted(err error) bool {
+	return oserror.Is(err, syscall.EMFILE) || oserror.Is(err, syscall.ENFILE)
+}
 
 const (
 	retryPause = 20 * time.Millisecond

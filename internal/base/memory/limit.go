@@ -2,12 +2,6 @@
 // of it.
 package memory
 
-import (
-	"math"
-
-	"golang.org/x/sys/unix"
-)
-
 // Limit is an amount of memory and what sets it.
 type Limit struct {
 	Bytes  int64
@@ -28,20 +22,5 @@ func Resident() Limit {
 	return Limit{machineBytes(), "machine"}.lower(Limit{cgroupBytes(), "cgroup"})
 }
 
-// Detect returns the limit of what the process allocates: Resident, or a lower resource limit.
-func Detect() Limit {
-	data := Limit{resourceLimit(unix.RLIMIT_DATA), "RLIMIT_DATA"}
-	addresses := Limit{resourceLimit(unix.RLIMIT_AS), "RLIMIT_AS"}
-	return Resident().lower(data).lower(addresses)
-}
-
 // Choose returns what Detect finds, or the value of the key memoryLimit if that is lower.
 func Choose(configured int64) Limit { return Detect().lower(Limit{configured, "memoryLimit"}) }
-
-func resourceLimit(resource int) int64 {
-	var limit unix.Rlimit
-	if err := unix.Getrlimit(resource, &limit); err != nil || limit.Cur >= math.MaxInt64 {
-		return 0
-	}
-	return int64(limit.Cur)
-}

@@ -4,8 +4,6 @@ package offheap
 import (
 	"runtime"
 	"unsafe"
-
-	"golang.org/x/sys/unix"
 )
 
 // large is the size from which an array is worth a mapping of its own, bytes.
@@ -18,9 +16,9 @@ type Array[T any] struct{ Items []T }
 func New[T any](n int) *Array[T] {
 	var item T
 	if size := n * int(unsafe.Sizeof(item)); size >= large {
-		if b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE); err == nil {
+		if b := Map(size); b != nil {
 			a := &Array[T]{Items: unsafe.Slice((*T)(unsafe.Pointer(&b[0])), n)}
-			runtime.AddCleanup(a, func(b []byte) { _ = unix.Munmap(b) }, b) // a failure only leaks memory
+			runtime.AddCleanup(a, Unmap, b)
 			return a
 		}
 	}

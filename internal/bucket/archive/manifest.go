@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/bucket"
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 	"github.com/wheelmq/wheelmq/internal/disk/sparse"
 	"github.com/wheelmq/wheelmq/store/backup"
 )
@@ -52,7 +52,7 @@ func (a *Archive) getManifest(ctx context.Context, s snapshot) (*manifest, error
 				return nil, fmt.Errorf("%w: %s puts %q outside its pieces", ErrDamaged, s.name, f.Name)
 			}
 		}
-		if !filepath.IsLocal(f.Name) || length != f.Length || f.Length > f.Size {
+		if !filename.IsLocal(f.Name) || length != f.Length || f.Length > f.Size {
 			return nil, fmt.Errorf("%w: the entry %q of %s is invalid", ErrDamaged, f.Name, s.name)
 		}
 	}
@@ -100,7 +100,7 @@ func (m *manifest) placements() map[string][]placed {
 // create makes the files of a snapshot, filled with zeros.
 func (m *manifest) create(root string) error {
 	for _, f := range m.Files {
-		if err := sparse.Make(filepath.Join(root, f.Name), f.Size); err != nil {
+		if err := sparse.Make(filename.Join(root, f.Name), f.Size); err != nil {
 			return err
 		}
 	}
@@ -117,7 +117,7 @@ func fill(root string, extents []placed, content io.Reader) error {
 		if _, err := io.CopyN(io.Discard, content, e.At-at); err != nil {
 			return err
 		}
-		if err := sparse.Fill(filepath.Join(root, e.file), content, e.offset, e.Length); err != nil {
+		if err := sparse.Fill(filename.Join(root, e.file), content, e.offset, e.Length); err != nil {
 			return err
 		}
 		at = e.At + e.Length

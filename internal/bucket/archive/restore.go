@@ -6,14 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 
 	"github.com/sirupsen/logrus"
-	"golang.org/x/sys/unix"
 
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/internal/disk/stray"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/backup"
@@ -73,16 +72,13 @@ func (r *Restore) Run(ctx context.Context) (Restored, error) {
 }
 
 func (r *Restore) run(ctx context.Context) (done Restored, err error) {
-	dir, err := os.Open(r.Dir)
-	if err != nil {
-		return done, err
-	}
-	defer dir.Close()
-	if err := unix.Flock(int(dir.Fd()), unix.LOCK_EX|unix.LOCK_NB); errors.Is(err, unix.EWOULDBLOCK) {
+	lock, err := osfile.LockDir(r.Dir)
+	if errors.Is(err, osfile.ErrLocked) {
 		return done, fmt.Errorf("another restore is writing %s", r.Dir)
 	} else if err != nil {
 		return done, fmt.Errorf("lock %s: %w", r.Dir, err)
 	}
+	defer lock.Close()
 	r.tree = region.OS{Root: r.Dir}
 	r.AtMs = cmp.Or(r.AtMs, latest)
 	r.progress = progress{}

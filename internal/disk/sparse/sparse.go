@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
 // FileMode and dirMode admit only the owner, because a store contains passwords.
@@ -32,7 +34,12 @@ func Make(path string, size int64) error {
 	if err := MakeDir(filepath.Dir(path)); err != nil {
 		return err
 	}
-	return errors.Join(os.WriteFile(path, nil, FileMode), os.Truncate(path, size))
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, FileMode)
+	if err != nil {
+		return err
+	}
+	osfile.AllowHoles(f)
+	return errors.Join(f.Truncate(size), f.Close())
 }
 
 // Fill writes length bytes of r into a file of Make, from an offset on. Zeros stay holes.

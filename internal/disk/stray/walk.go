@@ -5,8 +5,9 @@ import (
 	"io/fs"
 	"os"
 	"path"
-	"path/filepath"
 	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/disk/filename"
 )
 
 // Files calls visit for each regular file below root/dir, in order, with the name from root. It leaves out stray entries and
@@ -31,7 +32,7 @@ type walk struct {
 }
 
 func (w walk) enter(name string, above []fs.FileInfo) error {
-	at := filepath.Join(w.root, name)
+	at := filename.Join(w.root, name)
 	info, err := os.Stat(at)
 	if err != nil {
 		return unlessDeleted(at, err)
@@ -47,7 +48,7 @@ func (w walk) enter(name string, above []fs.FileInfo) error {
 		return unlessDeleted(at, err)
 	}
 	for _, entry := range entries {
-		below := path.Join(name, entry.Name())
+		below := path.Join(name, filename.Of(entry))
 		if w.skip(below) {
 			continue
 		}

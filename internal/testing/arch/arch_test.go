@@ -127,7 +127,7 @@ func TestImportsPointDown(t *testing.T) {
 // wire are the packages that may ask the machine for the time: sockets know no other, and tests that wait.
 var wire = []string{"clock", "server", "ha", "transport", "remoting/client", "proxy", "proxy/backend", "proxy/internal/liteset", "proxy/lease", "proxy/session", "internal/testing/await",
 	"controller", "controller/client", "controller/consensus", "namesrv/relay", "broker/replica", "internal/base/memory", "internal/base/scrape", "internal/base/descriptors",
-	"internal/base/tasks", "internal/base/conns", "internal/bucket", "internal/testing/s3lab"}
+	"internal/base/tasks", "internal/base/conns", "internal/bucket", "internal/disk/osfile", "internal/testing/s3lab"}
 
 // TestTimeComesFromTheClock bans the machine's time, timers and sleeping everywhere but in the
 // clock and on the wire.

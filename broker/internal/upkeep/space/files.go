@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"syscall"
 
 	"github.com/wheelmq/wheelmq/internal/disk/declared"
+	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -19,8 +19,7 @@ func (s *Service) fileSizes(used int64) (map[string]int64, error) {
 	if s.opts.Dir == "" {
 		return map[string]int64{"the store in memory": used}, nil
 	}
-	var log syscall.Stat_t
-	err := syscall.Stat(filepath.Join(s.opts.Dir, store.CommitLogDir), &log)
+	log, err := osfile.Stat(filepath.Join(s.opts.Dir, store.CommitLogDir))
 	sizes := make(map[string]int64)
 	for _, f := range declared.Files {
 		name, _, _ := strings.Cut(f.Name, "/")
@@ -29,12 +28,13 @@ func (s *Service) fileSizes(used int64) (map[string]int64, error) {
 		}
 		sizes[name] = 0
 		err = fs.WalkDir(os.DirFS(s.opts.Dir), name, func(path string, _ fs.DirEntry, err error) error {
-			var file syscall.Stat_t
-			if err = cmp.Or(err, syscall.Stat(filepath.Join(s.opts.Dir, path), &file)); errors.Is(err, fs.ErrNotExist) {
+			file, statErr := osfile.Stat(filepath.Join(s.opts.Dir, path))
+			err = cmp.Or(err, statErr)
+			if errors.Is(err, fs.ErrNotExist) {
 				return nil // not in use, or just deleted
 			}
-			if file.Dev == log.Dev {
-				sizes[name] += file.Blocks * 512 // many files are sparse
+			if file.Device == log.Device {
+				sizes[name] += file.Allocated // many files are sparse
 			}
 			return err
 		})

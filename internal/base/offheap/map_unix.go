@@ -1,11 +1,11 @@
 //go:build unix
 
-package region
+package offheap
 
 import "golang.org/x/sys/unix"
 
-// mapPages returns lazily allocated zero pages outside the Go heap, or nil on failure.
-func mapPages(size int) []byte {
+// Map returns lazily allocated zero pages outside the Go heap, or nil on failure.
+func Map(size int) []byte {
 	b, err := unix.Mmap(-1, 0, size, unix.PROT_READ|unix.PROT_WRITE, unix.MAP_ANON|unix.MAP_PRIVATE)
 	if err != nil {
 		return nil
@@ -13,7 +13,8 @@ func mapPages(size int) []byte {
 	return b
 }
 
-func unmapPages(b []byte) {
+// Unmap frees the result of Map.
+func Unmap(b []byte) {
 	// A failure only leaks memory.
 	_ = unix.Munmap(b)
 }

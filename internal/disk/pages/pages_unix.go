@@ -1,4 +1,5 @@
-// Package pages asks the operating system about the memory behind a slice of a mapped file.
+//go:build unix
+
 package pages
 
 import (
