@@ -9,7 +9,7 @@ checksum:
 
 builds:
   - main: ./cmd/wheelmq
-    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64]
+    targets: [linux_amd64, linux_arm64, darwin_amd64, darwin_arm64, windows_amd64]
     env: [CGO_ENABLED=0]
     flags: [-trimpath, -buildvcs=false]
     tags: [grpcnotrace]
@@ -21,6 +21,7 @@ builds:
 
 archives:
   - name_template: &name "wheelmq_{{ .Version }}_{{ .Os }}_{{ .Arch }}"
+    format_overrides: [{goos: windows, formats: [zip]}]
     builds_info: {owner: root, group: root, mode: 0755, mtime: "{{ .Env.COMMIT_DATE }}"}
     files:
       - src: dist/work/share/*

@@ -57,10 +57,10 @@ test: units clients ## unit and client tests; needs only Go, and uses a JDK if i
 test-short: CLIENT_SUITES := ./wire ./cases ./cli ./golden/...
 test-short: units clients ## make test without the clients that need Java or much time
 
-ci: deps build test lint other-suites serial-suites counts explorer race skips ## what every change must pass; installs the tools that it needs
+ci: deps build test lint lint-platforms wine other-suites serial-suites counts explorer race skips ## what every change must pass; installs the tools that it needs
 
 # The nightly workflow runs each of these as a job of its own.
-NIGHTLY := nightly-units nightly-clients nightly-suites nightly-serial nightly-explorer nightly-race nightly-fuzz
+NIGHTLY := nightly-units nightly-clients nightly-suites nightly-serial nightly-explorer nightly-race nightly-fuzz nightly-wine
 
 test-all: ## the nightly run: every test at full length, fuzzing, and the race detector in every package and in the binary
 	status=0; for job in $(NIGHTLY); do $(MAKE) $$job || status=1; done; exit $$status
@@ -77,6 +77,8 @@ nightly-race: RACED := ./...
 nightly-race: deps race race-binary skips
 nightly-fuzz: FUZZTIME := 30s
 nightly-fuzz: fuzz
+nightly-wine: WINE_TESTS := all
+nightly-wine: deps wine
 
 $(NIGHTLY): SHORT :=
 # Without WHEELMQ_BIN, the suites link a binary from the packages that the unit tests have compiled.
@@ -113,6 +115,9 @@ race-binary: reports
 	go build -pgo=off -race -o bin/wheelmq-race ./cmd/wheelmq
 	$(SUITE) -p 2 ./cases ./golden/...
 
+wine: ## the Windows build under Wine; WINE_TESTS=all adds the store, wheelmqtest and the Go example
+	tools/wine.sh tools/test-windows.sh $(WINE_TESTS)
+
 skips: # fail on a skipped test that test/skips.txt does not list, and print the slowest tests
 	cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
 	cat $(REPORTS)/* | bin/gotestsum tool slowest --num 10
@@ -134,16 +139,32 @@ PYTHON_LINTERS := bin/python-linters
 LINTED_PYTHON := test/lifecycle/testdata/python python examples/python
 
 lint: export GOFLAGS := $(GOFLAGS) -pgo=off
-lint: $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy, Checkstyle
+lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy, Checkstyle
 	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
 	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
-	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh
+	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh tools/wine.sh tools/test-windows.sh
 	mvn -B -ntp -f tools/checkstyle/pom.xml checkstyle:check
 	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
-	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/test.yml
+	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/*.yml deploy/github-actions.yml
 	@test -z "$$(gofmt -l . | tee -a /dev/stderr)"
-	go build -modfile=tools/lint.mod -o bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 	for module in $(MODULES); do (cd $$module && go vet ./... && "$(CURDIR)/bin/staticcheck" ./...) || exit; done
+
+# The packages whose files match the patterns.
+PACKAGES_WITH = $(sort $(dir $(addprefix ./,$(shell git ls-files $(1) ':!test'))))
+# Nothing runs the macOS build, so it is compiled without optimization.
+FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="-pgo=off '-gcflags=all=-N -l -dwarf=false'"
+
+# Compilers and linters are faster with fewer garbage collections.
+lint-platforms: export GOGC := 400
+lint-platforms: staticcheck ## go vet and staticcheck for Windows and macOS
+	tools/wine.sh go vet ./...
+	tools/wine.sh go vet -C test ./windows
+	tools/wine.sh bin/staticcheck $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
+	$(FOR_MACOS) go vet ./...
+	$(FOR_MACOS) bin/staticcheck $(call PACKAGES_WITH,'*_darwin.go')
+
+staticcheck:
+	go build -modfile=tools/lint.mod -o bin/staticcheck honnef.co/go/tools/cmd/staticcheck
 
 $(PYTHON_LINTERS)/ready: tools/lint-requirements.txt
 	python3 -m venv --clear $(@D)
@@ -248,5 +269,6 @@ clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
 .PHONY: help run build deps lint reports test units clients ci other-suites serial-suites counts explorer race race-binary skips
+.PHONY: lint-platforms staticcheck wine
 .PHONY: test-all $(NIGHTLY) test-short test-lifecycle test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64
 .PHONY: crash chaos abuse pace simulate bench budgets profile bench-more soak-timer fuzz docs clean release image bench-image test-release

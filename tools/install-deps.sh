@@ -22,6 +22,10 @@ command -v gcc >/dev/null || missing+=(gcc libc6-dev)
 command -v "${WHEELMQ_CHROMIUM:-chromium}" >/dev/null || missing+=(chromium) # for the console's tests
 command -v shellcheck >/dev/null || missing+=(shellcheck)
 command -v valgrind >/dev/null || [ "$(uname)" != Linux ] || missing+=(valgrind) # counts instructions
+if [ "$(uname -sm)" = "Linux x86_64" ]; then # for tools/wine.sh
+  command -v wine >/dev/null || missing+=(wine wine64)
+  command -v x86_64-w64-mingw32-ld >/dev/null || missing+=(binutils-mingw-w64-x86-64)
+fi
 command -v promtool >/dev/null || missing+=(promtool)
 [ ${#missing[@]} -eq 0 ] && exit 0
 

@@ -13,6 +13,8 @@ concurrency:
 
 jobs:
   test:
+    # A branch of this repository is already tested when it is pushed.
+    if: github.event_name != 'pull_request' || github.event.pull_request.head.repo.full_name != github.repository
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     strategy:
@@ -21,7 +23,7 @@ jobs:
         # At night, the parts of make test-all.
         job: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["units", "clients", "suites", "serial", "explorer", "race", "fuzz"]' || '["ci"]') }}
+          && '["units", "clients", "suites", "serial", "explorer", "race", "fuzz", "wine"]' || '["ci"]') }}
     # The tests install Debian's packages, and make network namespaces and mounts.
     container:
       image: golang:1.26-bookworm
@@ -36,3 +38,15 @@ jobs:
         if: github.event_name != 'schedule'
       - run: make nightly-${{ matrix.job }}
         if: github.event_name == 'schedule'
+
+  windows:
+    if: github.event_name != 'pull_request' || github.event.pull_request.head.repo.full_name != github.repository
+    runs-on: windows-2025
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v4
+        with: {persist-credentials: false}
+      - uses: actions/setup-go@v5
+        with: {go-version: 1.26.x, check-latest: true}
+      - run: tools/test-windows.sh all
+        shell: bash

@@ -28,7 +28,9 @@ work=$dist/work
 licenses() {
   cat LICENSE
   printf '\nThe modules below are linked unmodified. `go mod download MODULE@VERSION` fetches the source of each.\n'
-  GOOS=linux go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/wheelmq | sort -u |
+  for os in linux windows; do
+    GOOS=$os go list -deps -f '{{with .Module}}{{if not .Main}}{{.Path}}@{{.Version}} {{.Dir}}{{end}}{{end}}' ./cmd/wheelmq
+  done | sort -u |
     while read -r module dir; do
       for file in "$dir"/{LICENSE,NOTICE}*; do printf '\n==== %s\n\n' "$module" && cat "$file"; done
     done
@@ -70,11 +72,12 @@ cp broker.conf "$work/share"
 
 sed "${TARGETS:+s/targets: .*/targets: [$TARGETS]/}" .goreleaser.yaml >"$work/goreleaser.yaml"
 goreleaser release --snapshot --config "$work/goreleaser.yaml"
-mv "$work"/goreleaser/*.{tar.gz,deb,rpm} "$dist"
+mv "$work"/goreleaser/*.{tar.gz,zip,deb,rpm} "$dist"
 for dir in "$work"/goreleaser/wheelmq_*; do
   IFS=_ read -r _ os arch _ <<<"${dir##*/}"
-  sbom "$dir/wheelmq" >"$dist/wheelmq_${RELEASE}_${os}_$arch.cdx.json"
-  mv "$dir/wheelmq" "$work/bin/$os-$arch"
+  binary=$dir/wheelmq$(GOOS=$os go env GOEXE)
+  sbom "$binary" >"$dist/wheelmq_${RELEASE}_${os}_$arch.cdx.json"
+  mv "$binary" "$work/bin/$os-$arch"
 done
 
 linux=("$work"/bin/linux-*)

@@ -14,6 +14,7 @@ profile() {
     linux-arm64) os='<name>linux</name><arch>aarch64</arch>' ;;
     darwin-amd64) os='<family>mac</family><arch>x86_64</arch>' ;;
     darwin-arm64) os='<family>mac</family><arch>aarch64</arch>' ;;
+    windows-amd64) os='<family>windows</family><arch>amd64</arch>' ;;
   esac
   cat <<XML
     <profile>
@@ -35,7 +36,7 @@ XML
 # stage ARTIFACT DIR copies a POM, with the release's version, into the build tree and the repository.
 stage() {
   mkdir -p "$work/$2" "$group/$1/$RELEASE"
-  sed "s,>[0-9.]*-SNAPSHOT<,>$RELEASE<,; /<module>examples/d" "$2/pom.xml" | tee "$work/$2/pom.xml" >"$group/$1/$RELEASE/$1-$RELEASE.pom"
+  sed "s,>[0-9.]*-SNAPSHOT<,>$RELEASE<," "$2/pom.xml" | tee "$work/$2/pom.xml" >"$group/$1/$RELEASE/$1-$RELEASE.pom"
 }
 
 rm -rf "$work/java" "$group"
