@@ -37,7 +37,7 @@ func standsFor(m *admin.Message) string {
 	if id, ok := strings.CutPrefix(m.Properties[author.Property], author.Message); ok {
 		return id
 	}
-	if id, ok := strings.CutSuffix(m.MsgID, author.CancelSuffix); ok && roleOf(m).Cancels {
+	if id, ok := strings.CutSuffix(m.MsgID, author.CancelSuffix); ok && roleOf(m).Cancels && !strings.HasSuffix(id, author.CommitSuffix) {
 		return id
 	}
 	return ""
@@ -61,7 +61,11 @@ func byWhom(m *admin.Message) string {
 	case m.MsgID == m.Properties[message.PropertyTimerDelUniqKey]:
 		return "by a recall from " + producer
 	}
-	return fmt.Sprintf("by message %s from %s", m.MsgID, producer)
+	id, copied := strings.CutSuffix(strings.TrimSuffix(m.MsgID, author.CancelSuffix), author.CommitSuffix)
+	if !copied {
+		id = m.MsgID
+	}
+	return fmt.Sprintf("by message %s from %s", id, producer)
 }
 
 // endedBy says what the record m has done to the message that m removes.

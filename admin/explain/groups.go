@@ -181,7 +181,11 @@ func (x *explainer) group(ctx context.Context, name string) (Group, error) {
 		g.Says = "got it from a closed lane and " + g.Says
 		return g, err
 	}
-	return x.groupState(ctx, name, &details, x.h.visible)
+	m, err := x.asReadBy(ctx, name, &details)
+	if err != nil {
+		return Group{}, err
+	}
+	return x.groupState(ctx, name, &details, m)
 }
 
 // detailsOf returns nothing for a group that has only offsets left.

@@ -146,3 +146,12 @@ func TestHistory_TakesAMoveForNoCancel(t *testing.T) {
 	h := historyOf([]admin.Message{sent, arrived, left})
 	assert.True(t, h.recall == nil && h.waiting.Broker == "a", "got %+v", h)
 }
+
+func TestEndedBy_NamesTheTransactionThatAnotherGroupHasCommitted(t *testing.T) {
+	t.Parallel()
+	for _, id := range []string{"A", "A-commit", "A-commit-cancel"} {
+		m := record(message.TopicTimer, 0)
+		m.MsgID = id
+		assert.ContainsAll(t, endedBy(&m), "was cancelled", "by message A from")
+	}
+}

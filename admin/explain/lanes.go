@@ -3,11 +3,11 @@ package explain
 import (
 	"context"
 	"fmt"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -36,7 +36,7 @@ func (h *history) parkedByLane(group string) *admin.Message {
 		return nil
 	}
 	source, ok := lane.ParseSource([]byte(h.parked.Properties[lane.PropertyLeft]))
-	base := strings.TrimPrefix(h.parked.Properties[park.PropertyTopic], message.PrefixRetry)
+	base, _ := topicname.CutRetry(h.parked.Properties[park.PropertyTopic])
 	if !ok || string(source.Group) != group || h.retries[base] != nil {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
@@ -14,7 +15,11 @@ import (
 
 // inLite returns a delivered message as its lite topic has it, or nil if it is in none.
 func inLite(m *admin.Message) *admin.Message {
-	name := lightname.OfLite(m.Topic, m.LiteTopic)
+	return inLightQueue(m, lightname.OfLite(m.Topic, m.LiteTopic))
+}
+
+// inLightQueue returns a delivered message as a light queue has it, or nil if it is not in that queue.
+func inLightQueue(m *admin.Message, name string) *admin.Message {
 	offset, entered := m.LightOffset(name)
 	if !entered {
 		return nil
@@ -23,6 +28,29 @@ func inLite(m *admin.Message) *admin.Message {
 	light.Topic = name
 	light.QueueID, light.QueueOffset = 0, offset
 	return &light
+}
+
+// asReadBy returns the delivered message in the light queue from which a group consumes it, or else in its topic. A light queue
+// has its own offsets, so those of the topic say nothing about such a group.
+func (x *explainer) asReadBy(ctx context.Context, group string, details *admin.Group) (*admin.Message, error) {
+	v := x.h.visible
+	if subscriptionTo(details, v.Topic) != nil {
+		return v, nil
+	}
+	for name := range strings.SplitSeq(v.Properties[lightname.PropertyNames], ",") {
+		m := inLightQueue(v, name)
+		if m == nil {
+			continue
+		}
+		if subscriptionTo(details, name) != nil {
+			return m, nil
+		}
+		// The subscriptions of an offline group may be unknown, but its offsets are stored.
+		if passed, err := x.c.Passed(ctx, x.brokers[m.Broker], group, m); passed || err != nil {
+			return m, err
+		}
+	}
+	return v, nil
 }
 
 // liteGroups returns the groups that are bound to the parent of the message's lite topic.

@@ -253,3 +253,12 @@ func TestWhy_CountsTheTimeUntilAnUndoAsLate(t *testing.T) {
 		l.says("why "+key, "s overdue until its cancel was undone")
 	}
 }
+
+func TestWhy_UsesTheOffsetsOfALightQueue(t *testing.T) {
+	t.Parallel()
+	l := newIncidentLab(t, false)
+	l.accepted(l.send("UNIQ_KEY:A1,INNER_MULTI_DISPATCH:%LMQ%news", "x").Code)
+	assert.Equal(t, printed[explain.Explanation](&l.groupsLab, "why A1").State, explain.Stored)
+	l.accepted(l.call(remoting.UpdateConsumerOffset, "consumerGroup=billing topic=%LMQ%news queueId=0 commitOffset=1", ""))
+	assert.Equal(t, printed[explain.Explanation](&l.groupsLab, "why A1").State, explain.Consumed)
+}

@@ -21,6 +21,9 @@ const (
 // CancelSuffix follows the ID of a message without a delay, in the ID of the cancel that goes to the home of its timer key.
 const CancelSuffix = "-cancel"
 
+// CommitSuffix follows the ID of a transactional cancel, in the ID of the copy that its commit sends to other broker groups.
+const CommitSuffix = "-commit"
+
 // maxName bounds a name, in bytes.
 const maxName = 256
 

@@ -89,13 +89,13 @@ func (w *world) compareEntry(e *entry, got explain.Explanation) error {
 		err = errors.Join(err, errorUnless(named || !known, "want %s in %s", b.state, b.group.name))
 	}
 	for _, g := range got.Groups {
+		// A group that has several copies gets one answer.
+		own := lists.Where(debts, func(b *debt) bool { return b.group.name == g.Group })
 		if g.State == explain.Dead && w.resentCopyIsGone(e, g.Group) {
 			continue // the dead letter is still stored, and only that copy showed that it was resent
 		}
-		// A group that has several copies gets one answer.
-		own := lists.Where(debts, func(b *debt) bool { return b.group.name == g.Group })
-		if e.resent && (g.State == explain.OtherLane || (g.State == explain.Dead && e.gone)) {
-			// A lane may have the resent copy, and only that copy shows that the dead letter was resent.
+		if e.resent && g.State == explain.OtherLane {
+			// A lane may have the resent copy.
 			own = lists.Where(own, func(b *debt) bool { return b.state != done })
 		}
 		if len(own) > 0 && !slices.ContainsFunc(own, func(b *debt) bool { return w.agrees(b, g) }) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/wheelmq/wheelmq/internal/model/author"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -64,11 +65,16 @@ func (s *Service) endHere(ctx context.Context, r *request) (*remoting.Command, e
 	if commit == nil {
 		return s.opts.Begin(&r.command, r.From)(ctx)
 	}
-	send, err := r.asSend(commit)
+	key, _ := s.opts.KeyOf(commit.Properties)
+	// The ID records which transaction has ended a timer. cancelAtHome adds its own suffix to that of a replacing message.
+	id := message.PropertyText(commit.Properties, message.PropertyUniqKey)
+	if id != "" && (key == "" || message.CancelsByKey(commit.Properties)) {
+		id += author.CommitSuffix
+	}
+	send, err := r.asSend(commit, id)
 	if err != nil {
 		return nil, err
 	}
-	key, _ := s.opts.KeyOf(commit.Properties)
 	if key == "" {
 		if err = s.cancelAtOthers(ctx, send, commit.Topic); err != nil {
 			s.opts.Begin(&send.command, send.From) // a message that waits here may be due before the check
@@ -84,10 +90,13 @@ func (s *Service) endHere(ctx context.Context, r *request) (*remoting.Command, e
 	return s.opts.Begin(&r.command, r.From)(ctx)
 }
 
-// asSend returns a send without a transaction, an ID and keys, which has the other properties of the commit r.
-func (r *request) asSend(commit *message.Record) (*request, error) {
+// asSend returns a send without a transaction and keys, which has the other properties of the commit r. id may be empty.
+func (r *request) asSend(commit *message.Record, id string) (*request, error) {
 	h := remoting.SendMessageRequest{Topic: []byte(commit.Topic), BornTimestamp: commit.BornTimestamp}
 	h.Properties = message.PropertyRemove(nil, commit.Properties, message.PropertyTransactionPrepared, message.PropertyUniqKey, message.PropertyKeys)
+	if id != "" {
+		h.Properties = message.PropertyAppend(h.Properties, message.PropertyUniqKey, id)
+	}
 	var ext remoting.ExtWriter
 	h.EncodeV2(&ext)
 	send := &request{From: r.From}

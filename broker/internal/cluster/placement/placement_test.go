@@ -205,8 +205,8 @@ func TestRequest_IsRewrittenForAnotherGroup(t *testing.T) {
 	t.Run("a send drops the keys and the transaction mark", func(t *testing.T) {
 		r := &request{From: rig.Host}
 		r.command.Ext.Set("properties", string(rig.Props("KEYS=k UNIQ_KEY=u WMQ_TIMER_CANCEL=false")))
-		props, _ := require.Value(r.asSend(rig.Record("T", "", "KEYS=k UNIQ_KEY=u TRAN_MSG=true A=b")))(t).command.Ext.Get("i")
-		require.EqualSlices(t, props, rig.Props("A=b"))
+		props, _ := require.Value(r.asSend(rig.Record("T", "", "KEYS=k UNIQ_KEY=u TRAN_MSG=true A=b"), "u-commit"))(t).command.Ext.Get("i")
+		require.EqualSlices(t, props, rig.Props("A=b UNIQ_KEY=u-commit"))
 	})
 	t.Run("the system flag alone marks a half message", func(t *testing.T) {
 		require.True(t, isHalf(&remoting.SendMessageRequest{SysFlag: message.SysFlagPrepared}))
