@@ -154,7 +154,10 @@ func (t *Table) MoveBack(r Reader, offset int64) (to int64, moved bool) {
 		// A clustering consumer that has finished nothing sends no commit with its pulls, and needs every message. After the
 		// redirect it asks for the committed offset, and without one it might start at the end.
 		to = min(offset, t.orFirst(r, to))
-		t.Commit(group, topic, r.QueueID, to)
+		if t.Commit(group, topic, r.QueueID, to) == Full {
+			// No offset can be stored for this light queue, so a redirect is only worth its risk if the consumer would skip anyway.
+			return to, offset > t.offsetAt(r, g.logEnd)
+		}
 	default:
 		// A consumer that does not commit has no retries, so only offsets that name other messages now are wrong. A
 		// redirected client drops what it has not consumed yet, so it goes to its group's start if there is one.

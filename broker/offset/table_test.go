@@ -333,3 +333,25 @@ func TestUnreturned_ListsOnlyTheCommitsOfClients(t *testing.T) {
 	table.Commit(b("g"), b("T"), 1, 2)
 	assert.EqualSlices(t, table.Unreturned(), []offset.Returned{{Group: "g", Topic: "T", QueueID: 1, Offset: 2, Master: offset.None}})
 }
+
+// fullLight has no room for the offsets of light queues.
+type fullLight struct{ offset.Light }
+
+func (fullLight) Get(_, _ []byte) int64         { return offset.None }
+func (fullLight) Set(_, _ []byte, _ int64) bool { return false }
+func (fullLight) Save() error                   { return nil }
+
+func TestMoveBack_WithoutRoomForAnOffsetRedirectsOnlyBeyondTheSurvivingLog(t *testing.T) {
+	t.Parallel()
+	wire := clock.NewVirtual(0)
+	table := require.Value(offset.New(offset.Options{
+		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()), Light: fullLight{},
+		IsPush:   func(string) bool { return true },
+		OffsetAt: func(_ string, _ int32, logOffset int64) int64 { return logOffset / 100 },
+	}))(t)
+	table.Rewind(500, "a test")
+	for at, want := range map[int64]bool{5: false, 6: true} {
+		_, moved := table.MoveBack(offset.Reader{Group: "g", Topic: "%LMQ%a"}, at)
+		assert.Equal(t, moved, want, "at offset %d", at)
+	}
+}
