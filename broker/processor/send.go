@@ -75,7 +75,7 @@ type SendOptions struct {
 	AdmitTimers func(iter.Seq2[int, *message.Record]) (release func(), rejected int, err error)
 	// Refusals records the rejected sends by topic. It may be nil.
 	Refusals *notice.Refusals
-	// Dedup drops duplicates, and may be nil. With a Placer, Dedup needs Homes.
+	// Dedup drops duplicates, and may be nil. With several broker groups it needs Homes, which finds the group that owns a key.
 	Dedup *dedup.Service
 	Homes *homes.Service
 	// Quota limits the rates of topics and users. It may be nil.

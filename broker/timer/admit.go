@@ -308,7 +308,7 @@ type request struct {
 	targetMs int64  // a virtual time in the second of the cancelled message; 0 if unknown
 }
 
-// served reports whether no delay remains.
+// served reports whether the request has neither a delay nor a due time left to wait for.
 func (r *request) served() bool { return r.relative == nil && r.absolute == nil }
 
 // text returns the due time in decimal, reusing the client's text when possible.
