@@ -34,10 +34,35 @@ var retentionKeys = []string{
 	"diskMaxUsedSpaceRatio", "diskSpaceCleanForciblyRatio", "diskSpaceWarningLevelRatio",
 }
 
+// ampleFreeBytes is the free space above which the default disk ratios leave a small store alone.
+const ampleFreeBytes = 10 << 30
+
 // retentionBy is retention with the broker's own keys on top.
 func (b *Broker) retentionBy(c *config.Config) (store.Retention, error) {
+	c, err := b.withOwnRetention(c)
+	if err != nil {
+		return store.Retention{}, err
+	}
+	r, err := retention(c)
+	defaults := store.DefaultRetention()
+	if r.ForceRatio == defaults.ForceRatio && r.WarnRatio == defaults.WarnRatio &&
+		!b.startedWith("diskSpaceCleanForciblyRatio") && !b.startedWith("diskSpaceWarningLevelRatio") {
+		r.AmpleFreeBytes = ampleFreeBytes
+	}
+	return r, err
+}
+
+// startedWith reports whether the operator has set a retention key at startup, even if to its default.
+func (b *Broker) startedWith(key string) bool {
+	if b.opts.restoring { // a backup also lists the keys that were not set
+		return b.opts.ownRetention[key] != ""
+	}
+	return b.opts.Config.Source(key) != config.SourceDefault
+}
+
+func (b *Broker) withOwnRetention(c *config.Config) (*config.Config, error) {
 	if len(b.opts.ownRetention) == 0 {
-		return retention(c)
+		return c, nil
 	}
 	merged := config.Default()
 	for _, e := range c.Entries() {
@@ -45,10 +70,10 @@ func (b *Broker) retentionBy(c *config.Config) (store.Retention, error) {
 			continue
 		}
 		if _, err := merged.Set(e.Key + "=" + cmp.Or(b.opts.ownRetention[e.Key], e.Value)); err != nil {
-			return store.Retention{}, err
+			return nil, err
 		}
 	}
-	return retention(merged)
+	return merged, nil
 }
 
 // oldestPending returns the first log record that retention must keep.

@@ -314,3 +314,24 @@ func TestSpace_RanksAndAdvises(t *testing.T) {
 	l.awaitDeletion()
 	l.wantFound(finding.UnreadDeleted, "2 messages")
 }
+
+func TestSpace_TheRatiosAreSuspendedUnlessOneIsSet(t *testing.T) {
+	t.Parallel()
+	suspended := func(l *lab) bool { return l.broker.Store().Retention().AmpleFreeBytes == 10<<30 }
+	for key, standard := range map[string]string{"diskSpaceCleanForciblyRatio": "85", "diskSpaceWarningLevelRatio": "90"} {
+		t.Run(key+" at runtime", func(t *testing.T) {
+			l := newSpaceLab(t)
+			assert.True(t, suspended(l))
+			l.mustConfigure(key + "=88")
+			assert.False(t, suspended(l))
+			l.mustConfigure(key + "=" + standard)
+			assert.True(t, suspended(l))
+		})
+		t.Run(key+" at startup, to its default", func(t *testing.T) {
+			l := parallelLab(t)
+			require.Value(l.config.Set(key + "=" + standard))(t)
+			l.openUntilTheEnd()
+			assert.False(t, suspended(l))
+		})
+	}
+}

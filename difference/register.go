@@ -180,6 +180,7 @@ const (
 	NewTopicsAnnounced
 	TopicOnLookup
 	ChecksumWithholds
+	AmpleFreeSpace
 	count
 )
 
@@ -217,6 +218,7 @@ var register = [count]Difference{
 	DelayedCopiesRecognised:    {Name: "delayed-copies-recognised", Real: "after a crash or a failover the delayed messages of the last ten seconds are delivered again", Ours: "copies name their source, are recognised in the log and not made again", Fixed: true},
 	QueryComparesKeys:          {Name: "query-compares-keys", Real: "a query by key returns whatever has the same 32-bit hash, and such messages count towards its limit", Ours: "only messages with exactly that key, each once", Fixed: true},
 	FullDiskReserve:            {Name: "full-disk-reserve", Real: "above diskSpaceWarningLevelRatio sends are refused with code 14; a disk that is full before that kills the process", Ours: "space is reserved before it is written: sends get code 14 and the reason, while one log file and its queue pages are left for due messages and retries", Fixed: true},
+	AmpleFreeSpace:             {Name: "ample-free-space", Real: "the disk ratios delete unexpired messages and reject sends, however much space is free", Ours: "unless one of the two ratios is set, they apply only once the free space is down to 10 GiB or to the size of the store", Fixed: true},
 	SystemTopicsForTools:       {Name: "system-topics-for-tools", Real: "any consumer may pull uncommitted half messages and delayed messages before their time from their system topics", Ours: "only the group TOOLS_CONSUMER may; others get code 16"},
 	ChecksumWithholds:          {Name: "checksum-withholds", Real: "with forceVerifyPropCRC, recovery truncates the log at a record whose checksum is wrong or missing; without enabledAppendPropCRC, a copy keeps the __CRC32# of its source", Ours: "a record without a checksum is valid, and a mismatch withholds only that record; a copy never keeps the checksum of its source", Fixed: true},
 	PropertiesWithoutNUL:       {Name: "properties-without-nul", Real: "a NUL byte in a message's properties is stored", Ours: "code 13: after a power cut zeros in the properties, which have no CRC, identify a torn record", Fixed: true},

@@ -27,6 +27,8 @@ type Retention struct {
 	WarnRatio    float64 // diskSpaceWarningLevelRatio: above it clients' records are refused
 	IntervalMs   int64   // cleanResourceInterval
 	Keep         bool    // delete only on request, as with a virtual clock
+	// AmpleFreeBytes, if positive, suspends ForceRatio and WarnRatio while the free space exceeds both it and the store's size.
+	AmpleFreeBytes int64
 }
 
 // DefaultRetention returns RocketMQ's defaults.
@@ -164,7 +166,7 @@ func (s *Store) deleteNext(manual bool) bool {
 	if err != nil {
 		return false
 	}
-	r, used := s.retention.Load(), space.Ratio()
+	r, used := s.RetentionOn(space), space.Ratio()
 	if r.Keep && !manual {
 		s.pinned.Store(nil)
 		return false
@@ -184,12 +186,11 @@ func (s *Store) deleteNext(manual bool) bool {
 
 // overfull reports whether the disk with the carried files is past ForceRatio.
 func (s *Store) overfull() bool {
-	r := s.retention.Load()
-	if len(s.carried.list()) == 0 || !r.ForceEnabled {
+	if len(s.carried.list()) == 0 || !s.retention.Load().ForceEnabled {
 		return false
 	}
 	space, err := s.fs.Space()
-	return err == nil && space.Ratio() > r.ForceRatio
+	return err == nil && space.Ratio() > s.RetentionOn(space).ForceRatio
 }
 
 // carriedYields reports whether a full disk takes a carried file before a log file. Expired log goes first, and then the

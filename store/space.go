@@ -79,12 +79,41 @@ func (s *Store) checkSpace() {
 		s.clearFull()
 		return
 	}
-	if used := space.Ratio(); used > s.retention.Load().WarnRatio {
+	if used := space.Ratio(); s.excess(space) > 0 {
 		s.setFull(fmt.Sprintf("the disk of %s is %.1f %% full, more than diskSpaceWarningLevelRatio %.0f %% (%d bytes free)",
 			dir, used*100, s.retention.Load().WarnRatio*100, space.Free))
 		return
 	}
 	s.clearFull()
+}
+
+// RetentionOn returns the retention settings with the ratios that apply to a disk. They are higher than the configured ones if
+// other programs have filled most of a large disk, as on a laptop; see Retention.AmpleFreeBytes.
+func (s *Store) RetentionOn(space region.Space) Retention {
+	r, total := s.Retention(), space.Used+space.Free
+	if r.AmpleFreeBytes <= 0 || total <= 0 {
+		return r
+	}
+	logBytes := int64(len(*s.commitLog.files.Load())) * s.commitLog.fileSize
+	_, carried := s.Carried()
+	free := max(r.AmpleFreeBytes, logBytes+carried+s.otherBytes.Load())
+	r.ForceRatio = max(r.ForceRatio, region.Space{Used: total - free, Free: free}.Ratio())
+	if r.ForceEnabled && !r.Keep {
+		// Deletion must get its turn first, or sends would be rejected whenever a new log file is allocated. A third of the free
+		// space is also what separates the default ratios.
+		free -= min(free/3, max(0, logBytes+carried-s.commitLog.fileSize))
+	}
+	r.WarnRatio = max(r.WarnRatio, region.Space{Used: total - free, Free: free}.Ratio())
+	return r
+}
+
+// SetOtherBytes tells RetentionOn the size of the store's directory without the log and the carried files. Measuring it is slow,
+// and it includes the files of other services.
+func (s *Store) SetOtherBytes(n int64) { s.otherBytes.Store(n) }
+
+// excess returns by how much a disk's usage exceeds the ratio at which sends are rejected. Below that ratio it is negative.
+func (s *Store) excess(space region.Space) float64 {
+	return space.Ratio() - s.RetentionOn(space).WarnRatio
 }
 
 // onDisk reports whether the store lies in Dir.
@@ -106,7 +135,7 @@ func (s *Store) LogSpace() (region.Space, error) {
 	return s.fs.Space()
 }
 
-// fullestDisk returns the usage of the fullest disk that puts write to, and its directory.
+// fullestDisk returns the usage and directory of the disk that is closest to its limit, among those that puts write to.
 func (s *Store) fullestDisk() (dir string, space region.Space, err error) {
 	dir = s.opts.Dir
 	if space, err = s.fs.Space(); err != nil {
@@ -121,7 +150,7 @@ func (s *Store) fullestDisk() (dir string, space region.Space, err error) {
 		if err != nil {
 			return dir, space, err
 		}
-		if other.Ratio() > space.Ratio() {
+		if s.excess(other) > s.excess(space) {
 			dir, space = volume.Root, other
 		}
 	}

@@ -190,3 +190,50 @@ func TestStore_NoSpaceForTheCheckpoint_IsNoFailure(t *testing.T) {
 	assert.True(t, q != nil && q.Max() == 2, "records are missing after the start")
 	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }
+
+// sharedDisk has 500 GiB, most of which other programs use.
+type sharedDisk struct {
+	region.FS
+	free atomic.Int64
+}
+
+func (d *sharedDisk) Space() (region.Space, error) {
+	free := d.free.Load()
+	return region.Space{Used: 500<<30 - free, Free: free}, nil
+}
+
+func TestStore_AmpleFreeSpace_SuspendsTheRatios(t *testing.T) {
+	t.Parallel()
+	const gib = 1 << 30
+	for name, c := range map[string]struct {
+		ample, free, other int64
+		deletes, rejects   bool
+	}{
+		"a small store is left alone at 92 percent":   {ample: 10 * gib, free: 40 * gib},
+		"ratios that were set apply":                  {free: 40 * gib, deletes: true, rejects: true},
+		"they apply with little free space":           {ample: 10 * gib, free: 9 * gib, deletes: true, rejects: true},
+		"they apply to a store above the free space":  {ample: 10 * gib, free: 40 * gib, other: 41 * gib, deletes: true, rejects: true},
+		"deletion begins before sends are rejected":   {ample: 10 * gib, free: 10*gib - 1000, deletes: true},
+		"a large store is left alone below the ratio": {ample: 10 * gib, free: 100 * gib, other: 400 * gib},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			disk, opts := &sharedDisk{FS: region.NewMemory()}, quietOptions("")
+			disk.free.Store(c.free)
+			opts.FS, opts.Retention = disk, DefaultRetention()
+			opts.Retention.AmpleFreeBytes = c.ample
+			s := require.Value(Open(opts))(t) // not started, so that the test runs each round of retention
+			t.Cleanup(func() { assert.NoError(t, s.Close()) })
+			s.SetOtherBytes(c.other)
+			for s.LogEnd() < 3*s.CommitLogFileSize() {
+				require.Equal(t, putTo(s, 0, true).Status, PutOK)
+			}
+			require.NoError(t, s.flush())
+
+			s.checkSpace()
+			assert.Equal(t, !putTo(s, 0, false).OK(), c.rejects)
+			s.deleteExpired()
+			assert.Equal(t, s.MinCommitLogOffset() > 0, c.deletes)
+		})
+	}
+}

@@ -88,6 +88,7 @@ type Store struct {
 	reserve       *reserve
 	spaceMu       sync.Mutex   // serializes checkSpace
 	clean         tasks.Signal // wakes cleanLoop
+	otherBytes    atomic.Int64 // see SetOtherBytes
 
 	tuning  atomic.Pointer[Tuning]
 	maxBody atomic.Int64 // the largest body that clients may send, bytes

@@ -13,8 +13,8 @@ import (
 // delete the whole log. Aborting the snapshot each time would leave a disk at its limit without a backup forever. The
 // snapshot reads the log from its oldest file on, so retention follows it, and aborts it only when sends are at risk.
 func BeforeLogDeletion(s *store.Store, snapshots *backup.Source, u *Uploader) error {
-	limits := s.Retention()
 	space, err := s.LogSpace()
+	limits := s.RetentionOn(space)
 	if err != nil || space.Ratio() <= limits.ForceRatio || !snapshots.HoldsRemovedLog() {
 		return nil // the store reports a disk that it cannot measure
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
 	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/internal/disk/carried"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -38,15 +39,21 @@ type outlook struct {
 	nowMs  int64
 	growth float64 // bytes per ms
 	limit  float64 // the ratio at which trouble begins
+	near   float64 // the ratio from which the disk counts as filling
 	forces bool    // that trouble is early deletion, not refusal
 }
 
 func (s *Service) outlook(space region.Space) *outlook {
 	st := s.opts.Store
-	o := &outlook{Retention: st.Retention(), Space: space, store: st, nowMs: clock.WallMillis(s.opts.Clock)}
+	o := &outlook{Retention: st.RetentionOn(space), Space: space, store: st, nowMs: clock.WallMillis(s.opts.Clock)}
 	o.limit, o.forces = o.WarnRatio, o.ForceEnabled && !o.Keep && o.ForceRatio <= o.WarnRatio
 	if o.forces {
 		o.limit = o.ForceRatio
+	}
+	o.near = o.limit - nearRatio
+	if o.ForceRatio > st.Retention().ForceRatio {
+		// Five percent of a large disk can be many times the free space at which the raised limit lies.
+		o.near = max(o.near, o.limit-(1-o.limit)/2)
 	}
 	// A log file takes its space at once, so the last term spreads that over the time of its writing.
 	o.growth = s.growth(mark{s.opts.Clock.NowMillis(), space.Used + st.MinCommitLogOffset() + st.LogEnd()%st.CommitLogFileSize()})
@@ -120,7 +127,7 @@ func (o *outlook) summary() (text string, filling bool) {
 	if ms > 0 && ms < min(growthAheadMs, o.ReservedMs) {
 		return fmt.Sprintf("%s, which at this rate begins in %s", text, roughly(ms)), true
 	}
-	return text, o.Ratio() >= o.limit-nearRatio
+	return text, o.Ratio() >= o.near
 }
 
 func roughly(ms int64) string {
@@ -140,6 +147,7 @@ func (s *Service) Forecast() (pauseMs int64) {
 	began := s.opts.WireClock.NowMillis()
 	var warnings []finding.Finding
 	if space, err := s.opts.Store.LogSpace(); err == nil { // the store reports a disk that does not answer
+		s.measureStore(space)
 		o := s.outlook(space)
 		if text, filling := o.summary(); filling {
 			warnings = append(warnings, finding.DiskFilling.Found(text, "add space, or see what would free some with wheelmq disk"))
@@ -150,6 +158,26 @@ func (s *Service) Forecast() (pauseMs int64) {
 	defer s.mu.Unlock()
 	s.warnings = warnings
 	return max(s.opts.Store.Retention().IntervalMs, min(pauseFactor*(s.opts.WireClock.NowMillis()-began), stepMs))
+}
+
+// measureStore tells the store its size, but only when that decides whether the disk ratios apply: it visits every file.
+func (s *Service) measureStore(space region.Space) {
+	st := s.opts.Store
+	if r := st.Retention(); s.opts.Dir == "" || r.AmpleFreeBytes == 0 || space.Free <= r.AmpleFreeBytes || space.Ratio() < r.ForceRatio-nearRatio {
+		return
+	}
+	sizes, err := s.fileSizes(space.Used)
+	if err != nil {
+		s.opts.Log.WithError(err).Warn("cannot measure the size of the store")
+		return
+	}
+	var others int64
+	for name, size := range sizes {
+		if name != store.CommitLogDir && name != carried.Dir {
+			others += size
+		}
+	}
+	st.SetOtherBytes(others)
 }
 
 // endangered returns the log offset below which the messages of each topic go soon, and the same for the log's files.
