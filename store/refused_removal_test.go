@@ -108,6 +108,7 @@ func TestRefusedRemoval_LeavesNoGap(t *testing.T) {
 			before := len(require.Value(tree.List(dir))(t))
 			s.ExpireStep()
 			s.ExpireStep()
+			assert.Equal(t, s.Stats().Pinned != nil, dir == store.CommitLogDir, "a log file that blocks retention is reported")
 			require.NoError(t, reader.Close())
 			assert.Equal(t, len(require.Value(tree.List(dir))(t)), before, "files")
 			verifyRest(t, s, tree.Root)

@@ -348,8 +348,10 @@ func (s *Store) removeDropped(newMin int64) error {
 	err := removeBelow(s.fs, CommitLogDir, newMin)
 	s.removalFailed = err != nil
 	if err != nil {
+		s.pinned.Store(&Pin{CommitLogOffset: newMin, What: "a log file cannot be deleted: " + err.Error()})
 		return err
 	}
+	s.pinned.Store(nil)
 	if err := s.deleteQueueHeads(); err != nil {
 		return err
 	}
