@@ -71,7 +71,9 @@ licenses >"$work/share/LICENSES"
 cp broker.conf "$work/share"
 
 sed "${TARGETS:+s/targets: .*/targets: [$TARGETS]/}" .goreleaser.yaml >"$work/goreleaser.yaml"
-goreleaser release --snapshot --config "$work/goreleaser.yaml"
+options=(--snapshot --config "$work/goreleaser.yaml")
+[[ ${TARGETS:-linux} == *linux* ]] || options+=(--skip nfpm) # it fails without a Linux binary
+goreleaser release "${options[@]}"
 mv "$work"/goreleaser/*.{tar.gz,zip,deb,rpm} "$dist"
 for dir in "$work"/goreleaser/wheelmq_*; do
   IFS=_ read -r _ os arch _ <<<"${dir##*/}"
