@@ -142,7 +142,7 @@ lint: export GOFLAGS := $(GOFLAGS) -pgo=off
 lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy, Checkstyle
 	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
 	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
-	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh tools/wine.sh tools/test-windows.sh
+	shellcheck --shell=bash test/readme/testdata/reader.sh tools/release/wheel.sh tools/for-windows.sh tools/wine.sh tools/test-windows.sh
 	mvn -B -ntp -f tools/checkstyle/pom.xml checkstyle:check
 	shellcheck deploy/rocketmq/bin/* tools/release/debian/root.sh test/release/testdata/first-message.sh test/release/testdata/setups/*
 	go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 -shellcheck= .github/workflows/*.yml deploy/github-actions.yml
@@ -151,15 +151,14 @@ lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionl
 
 # The packages whose files match the patterns.
 PACKAGES_WITH = $(sort $(dir $(addprefix ./,$(shell git ls-files $(1) ':!test'))))
-# Nothing runs the macOS build, so it is compiled without optimization.
-FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="-pgo=off '-gcflags=all=-N -l -dwarf=false'"
+FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$(GOFLAGS) -pgo=off"
 
 # Compilers and linters are faster with fewer garbage collections.
 lint-platforms: export GOGC := 400
 lint-platforms: staticcheck ## go vet and staticcheck for Windows and macOS
-	tools/wine.sh go vet ./...
-	tools/wine.sh go vet -C test ./windows
-	tools/wine.sh bin/staticcheck $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
+	tools/for-windows.sh go vet ./...
+	tools/for-windows.sh go vet -C test ./windows
+	tools/for-windows.sh bin/staticcheck $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
 	$(FOR_MACOS) go vet ./...
 	$(FOR_MACOS) bin/staticcheck $(call PACKAGES_WITH,'*_darwin.go')
 

@@ -3,8 +3,6 @@
 #
 #   tools/wine.sh go test ./store
 #   tools/wine.sh wine bin/wheelmq.exe serve
-#
-# All Windows builds go through this script, so they have the same flags and share Go's build cache.
 set -euo pipefail
 
 dir=${XDG_CACHE_HOME:-$HOME/.cache}/wheelmq/wine
@@ -25,16 +23,4 @@ fi
 wine cmd /c exit >/dev/null 2>&1
 exec 3> >(exec wine cmd >/dev/null 2>&1)
 
-# Wine 8 lacks the call that os.RemoveAll tries first, and reports that with an error that Go does not expect. The overlay
-# selects Go's fallback for older versions of Windows.
-original=$(go env GOROOT)/src/internal/syscall/windows/at_windows.go
-overlay=$(mktemp -d)
-trap 'rm -r "$overlay"' EXIT
-sed 's/^var TestDeleteatFallback bool/& = true/' "$original" >"$overlay/at_windows.go"
-printf '{"Replace": {"%s": "%s"}}\n' "$original" "$overlay/at_windows.go" >"$overlay/overlay.json"
-
-export GOOS=windows GOARCH=amd64 CGO_ENABLED=0
-# To compile faster, nothing gets debug information, and third-party modules are not optimized. The last match wins.
-compiler="'-gcflags=all=-N -l -dwarf=false' -gcflags=std=-dwarf=false -gcflags=github.com/wheelmq/...=-dwarf=false"
-export GOFLAGS="-buildvcs=false -pgo=off $compiler -overlay=$overlay/overlay.json -exec=wine"
-"$@" 3>&-
+GOFLAGS="${GOFLAGS:-} -exec=wine" "$(dirname "$0")/for-windows.sh" "$@" 3>&-
