@@ -78,7 +78,9 @@ nightly-race: deps race race-binary skips
 nightly-fuzz: FUZZTIME := 30s
 nightly-fuzz: fuzz
 nightly-wine: WINE_TESTS := all
-nightly-wine: deps wine
+nightly-wine: WINDOWS_PACKAGES := ./...
+nightly-wine: MACOS_PACKAGES := ./...
+nightly-wine: deps lint-platforms wine
 
 $(NIGHTLY): SHORT :=
 # Without WHEELMQ_BIN, the suites link a binary from the packages that the unit tests have compiled.
@@ -152,14 +154,15 @@ lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionl
 # The packages whose files match the patterns.
 PACKAGES_WITH = $(sort $(dir $(addprefix ./,$(shell git ls-files $(1) ':!test'))))
 FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$(GOFLAGS) -pgo=off"
+# Linting for another system compiles everything again, so only the nightly run vets every package.
+WINDOWS_PACKAGES = ./wheelmqtest $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
+MACOS_PACKAGES = ./server ./store/... $(call PACKAGES_WITH,'*_darwin.go')
 
-# Compilers and linters are faster with fewer garbage collections.
-lint-platforms: export GOGC := 400
 lint-platforms: staticcheck ## go vet and staticcheck for Windows and macOS
-	tools/for-windows.sh go vet ./...
+	tools/for-windows.sh go vet $(WINDOWS_PACKAGES)
 	tools/for-windows.sh go vet -C test ./windows
 	tools/for-windows.sh bin/staticcheck $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
-	$(FOR_MACOS) go vet ./...
+	$(FOR_MACOS) go vet $(MACOS_PACKAGES)
 	$(FOR_MACOS) bin/staticcheck $(call PACKAGES_WITH,'*_darwin.go')
 
 staticcheck:
