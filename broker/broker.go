@@ -118,6 +118,9 @@ type Options struct {
 	OnStep func(string)
 	// Rewound holds the offsets that clients may still use after a test has reset the store.
 	Rewound *staleoffsets.Table
+	// Restarted holds the consumer groups that were online before a test restarted the server on the same store. It only makes the
+	// virtual clock wait for them.
+	Restarted *staleoffsets.Table
 	// Standby opens the broker as a slave: the store follows, and no service appends before Promote.
 	Standby bool
 	// Member decides the role; nil means a lone broker. PeerDialer connects to its master.
@@ -212,6 +215,7 @@ type Broker struct {
 	retries      *retries.Service
 	syncServer   *slavesync.Server
 	syncClient   *slavesync.Client   // nil unless opened as a standby
+	clearedBelow atomic.Int64        // the end of the log at the last Clear
 	inFlight     *inflight.Tracker   // may be nil
 	time         *virtualtime.Engine // nil with a real clock
 	router       *remoting.Router

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"math"
 	"slices"
 
@@ -12,7 +13,9 @@ import (
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // clearWaitMs is how long Clear lets clients finish their work, on the wire clock.
@@ -25,6 +28,7 @@ func (b *Broker) Clear(ctx context.Context) error {
 	if err := b.awaitListeners(ctx); err != nil {
 		return err
 	}
+	b.clearedBelow.Store(b.store.MaxCommitLogOffset()) // a send-back from now on would escape the steps below
 	// In this order, a message that moves on meanwhile is removed by a later step.
 	for _, step := range []func(context.Context) error{b.halves.RollBackAll, b.cancelAllPending, b.dropAllParked, b.purgeAll} {
 		if err := step(ctx); err != nil {
@@ -34,9 +38,10 @@ func (b *Broker) Clear(ctx context.Context) error {
 			return err
 		}
 	}
-	b.dedup.ForgetBefore(b.store.MaxCommitLogOffset())
 	b.inFlight.Clear()
-	return nil
+	b.pops.DropObsoleteDeadlines()
+	_, err := b.Settle(ctx)
+	return err
 }
 
 // awaitListeners waits until clients are idle, or for clearWaitMs.
@@ -78,22 +83,94 @@ func (b *Broker) dropAllParked(context.Context) error {
 	return err
 }
 
-// purgeAll empties every topic except those that hold the state of a service.
-func (b *Broker) purgeAll(context.Context) error {
-	return b.changes.Do(func() error {
-		for _, config := range b.topics.All() {
-			name := config.TopicName
-			if b.Stored(name) == 0 || (b.topics.CheckChange(name) != nil && name != message.TopicTransCheckMax) {
-				continue
-			}
-			// The origins come first, because a consumer may pull at any moment.
-			for _, q := range b.store.Queues(name) {
-				b.offsets.SetOrigin(name, q.QueueID(), q.Max())
-			}
-			if _, err := b.reserve.Purge(name, math.MaxInt64, false); err != nil {
-				return fmt.Errorf("purge topic %s: %w", name, err)
-			}
+// purgeAll empties every light queue, and every topic except those that hold the state of a service. It then makes the whole clear
+// durable.
+func (b *Broker) purgeAll(ctx context.Context) error {
+	mark := clearMark{LogOffset: b.store.MaxCommitLogOffset()}
+	var filled []string
+	for _, config := range b.topics.All() {
+		name := config.TopicName
+		if b.topics.CheckChange(name) != nil && name != message.TopicTransCheckMax {
+			continue
 		}
-		return nil
+		for _, q := range b.store.Queues(name) {
+			mark.Origins = append(mark.Origins, queueOrigin{name, q.QueueID(), q.Max()})
+		}
+		if b.Stored(name) > 0 {
+			filled = append(filled, name)
+		}
+	}
+	err := b.store.EachLight(lightname.Prefix, "", func(name string, q store.LightQueue) bool {
+		mark.Origins = append(mark.Origins, queueOrigin{name, 0, q.Max})
+		if q.Min < q.Max {
+			b.pops.DeleteTopic(name) // its popped messages would otherwise be reported as lost
+		}
+		return true
 	})
+	if err != nil {
+		return fmt.Errorf("list the light queues: %w", err)
+	}
+	// The mark comes first, because a consumer may pull at any moment.
+	if err := b.applyClearMark(&mark); err != nil {
+		return err
+	}
+	if err := b.changes.Do(func() error { return b.purgeTopics(filled) }); err != nil {
+		return err
+	}
+	if _, err := b.Settle(ctx); err != nil {
+		return err
+	}
+	// In this order, a saved mark never lies beyond the end of the log.
+	if err := b.Save(); err != nil {
+		return err
+	}
+	return b.tables().Save(clearMarkFile, &mark)
+}
+
+func (b *Broker) purgeTopics(names []string) error {
+	for _, name := range names {
+		if _, err := b.reserve.Purge(name, math.MaxInt64, false); err != nil {
+			return fmt.Errorf("purge topic %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// clearMarkFile is part of the store, so it follows restarts, snapshots and resets. Only test servers read it.
+const clearMarkFile = "wheelmqCleared.json"
+
+// clearMark holds the ends of the log and of the queues at the last Clear.
+type clearMark struct {
+	LogOffset int64         `json:"logOffset"`
+	Origins   []queueOrigin `json:"origins"`
+}
+
+type queueOrigin struct {
+	Topic   string `json:"topic"`
+	QueueID int32  `json:"queueId"`
+	Offset  int64  `json:"offset"`
+}
+
+// loadClearMark restores the effects of the last Clear that the services keep only in memory.
+func (b *Broker) loadClearMark() error {
+	var mark clearMark
+	switch err := b.tables().Load(clearMarkFile, &mark); {
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	case err != nil:
+		return fmt.Errorf("load the state of the last clear: %w", err)
+	}
+	return b.applyClearMark(&mark)
+}
+
+func (b *Broker) applyClearMark(mark *clearMark) error {
+	b.clearedBelow.Store(mark.LogOffset)
+	b.dedup.ForgetBefore(mark.LogOffset)
+	for _, o := range mark.Origins {
+		b.offsets.SetOrigin(o.Topic, o.QueueID, o.Offset)
+	}
+	if err := b.store.SkipLight(lightname.Prefix, mark.LogOffset); err != nil {
+		return fmt.Errorf("empty the light queues: %w", err)
+	}
+	return nil
 }

@@ -154,5 +154,8 @@ func (b *Broker) KnowsGroup(group string) bool {
 // Remember records the clients' pull offsets and the consumer groups that are online in m.
 func (b *Broker) Remember(m *staleoffsets.Table) {
 	b.offsets.EachPulled(m.Add)
-	m.Expect(b.clients.GroupsAtStop(), b.opts.Rewound)
+	m.Expect(append(b.opts.Restarted.Returning(), b.clients.GroupsAtStop()...), b.opts.Rewound)
 }
+
+// RememberGroups records the push consumer groups that are online or reconnecting in m, for Options.Restarted. InFlight must not be nil.
+func (b *Broker) RememberGroups(m *staleoffsets.Table) { m.Expect(b.inFlight.PushGroups(), nil) }

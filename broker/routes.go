@@ -45,6 +45,7 @@ func (b *Broker) sendRoutes() []remoting.Route {
 		(&processor.SendBack{
 			Topics: b.topics, Groups: b.groups, Appender: b.appender, Store: b.store, Stats: b.stats, StoreHost: o.StoreHost,
 			InFlight: b.inFlight, Cold: b.cold, Writable: mayWrite, Expiry: b.expiry, Rejected: &b.sendBacks, Differences: o.Differences, Log: o.Log,
+			ClearedBelow: b.clearedBelow.Load,
 		}).Routes(),
 		endTransaction.Routes(),
 		(&processor.Recall{
@@ -98,6 +99,7 @@ func (b *Broker) groupRoutes() []remoting.Route {
 		}).Routes(),
 		(&processor.Heartbeat{
 			Clients: b.clients, Groups: b.groups, Topics: b.topics, PropertyFilter: b.propertyFilter, Log: o.Log, Rewound: o.Rewound,
+			Restarted:          o.Restarted,
 			RejectPullConsumer: b.flag(func(c *config.Config) bool { return c.RejectPullConsumerEnable }),
 		}).Routes(),
 		(&processor.ConsumerAdmin{

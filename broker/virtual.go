@@ -1,11 +1,13 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
+	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/store"
@@ -16,10 +18,13 @@ func (b *Broker) assembleInFlight() error {
 	if b.virtual == nil && !b.opts.TrackInFlight {
 		return nil
 	}
+	if err := b.loadClearMark(); err != nil {
+		return err
+	}
 	b.inFlight = inflight.New(inflight.Options{
 		BrokerName: b.opts.Config.BrokerName, Clients: b.clients, Groups: b.groups, Topics: b.topics, Offsets: b.offsets,
 		Store: b.store, Polls: b.polls, InFlight: b.popInFlight, LiteWaiting: b.lite.Waiting, Withholds: b.pace.Withholds,
-		Producers: b.halves.Awaited, Rewound: b.opts.Rewound, WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
+		Producers: b.halves.Awaited, Rewound: b.formerGroups(), WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
 	})
 	b.add(service{name: "inflight", topics: b.inFlight, groups: b.inFlight})
 	if b.virtual == nil {
@@ -32,6 +37,9 @@ func (b *Broker) assembleInFlight() error {
 	b.add(service{name: "time", start: b.time.Start, close: b.time.Close, arrived: b.mayBeDue})
 	return nil
 }
+
+// formerGroups returns the table of the consumer groups that were online before this start, or nil.
+func (b *Broker) formerGroups() *staleoffsets.Table { return cmp.Or(b.opts.Restarted, b.opts.Rewound) }
 
 // VirtualTime returns the engine of a virtual clock, or nil.
 func (b *Broker) VirtualTime() *virtualtime.Engine { return b.time }
@@ -97,3 +105,6 @@ func (b *Broker) mayBeDue(a store.Arrival) {
 		b.time.Kick()
 	}
 }
+
+// WireClock returns Options.WireClock.
+func (b *Broker) WireClock() clock.Clock { return b.opts.WireClock }

@@ -25,7 +25,8 @@ func (c *Control) Clock() (ClockState, error) {
 
 // Advance turns the clock by d. When it returns, everything that became due is in its topic and
 // can be pulled, in due order. Before each step and at the end it waits for the commits and check responses of producers, and
-// for push consumers to finish their messages. Moved.Warning names the clients that did not respond in time.
+// for push consumers to finish their messages. Moved.Warning names the clients that did not respond in time. A deadline of
+// ctx shortens those waits.
 func (c *Control) Advance(ctx context.Context, d time.Duration) (Moved, error) {
 	return c.turn(func(e *virtualtime.Engine) (virtualtime.Moved, error) { return e.AdvanceWithClients(ctx, d) })
 }
@@ -139,7 +140,7 @@ func (c *Control) Holds(until Until) (bool, error) {
 	return true, nil
 }
 
-// idle reports whether no message or transaction check is pending and clients have finished their messages.
+// idle reports whether no message, retry or transaction check is pending and clients have finished their messages.
 func (c *Control) idle(ctx context.Context) (bool, error) {
 	return onBroker(c, func(b *broker.Broker) (bool, error) {
 		if _, pending := b.Due(); pending > 0 {
@@ -156,6 +157,6 @@ func (c *Control) idle(ctx context.Context) (bool, error) {
 		// The last listener may have asked for a retry.
 		_, err = b.Settle(ctx)
 		_, pending := b.Due()
-		return err == nil && pending == 0 && !b.ChecksPending(), err
+		return err == nil && pending == 0 && !b.ChecksPending() && !tracker.RetriesPending(), err
 	})
 }

@@ -26,11 +26,16 @@ func (s *Store) raiseLightMins(logMin int64) (failed error) {
 }
 
 // raiseLiteMins moves the lite topics of a parent past the log below an offset.
-func (s *Store) raiseLiteMins(parent string, logOffset int64) (failed error) {
+func (s *Store) raiseLiteMins(parent string, logOffset int64) error {
+	return s.SkipLight(lightname.PrefixOf(parent), logOffset)
+}
+
+// SkipLight moves the light queues whose names begin with prefix past the log below an offset. The next Open may undo that.
+func (s *Store) SkipLight(prefix string, logOffset int64) (failed error) {
 	if logOffset <= s.commitLog.min() {
 		return nil
 	}
-	err := s.EachLight(lightname.PrefixOf(parent), "", func(name string, q LightQueue) bool {
+	err := s.EachLight(prefix, "", func(name string, q LightQueue) bool {
 		e, exists := s.light.entry(hashOfName(name))
 		if !exists || q.Min == q.Max || q.Born >= logOffset {
 			return true

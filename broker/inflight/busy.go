@@ -43,7 +43,7 @@ func (t *Tracker) Busy(ctx context.Context) ([]Work, error) {
 
 // unfinished lists the known unfinished work without contacting clients.
 func (t *Tracker) unfinished() (work []Work) {
-	for _, group := range t.pushGroups() {
+	for _, group := range t.PushGroups() {
 		name := group.Name
 		withheld, first := t.withholds(name, ""), len(work)
 		for _, s := range group.Subscriptions() {
@@ -65,6 +65,12 @@ func (t *Tracker) unfinished() (work []Work) {
 			return (withheld || (ofMember && t.withholds(name, w.ClientID))) && !t.received(&w)
 		})
 		work = work[:first+len(own)]
+		if len(own) > 0 {
+			t.opts.Rewound.Needed(name)
+		}
+	}
+	for _, name := range t.opts.Rewound.TakeMissing() {
+		t.NoteSilent("no consumer of group " + name + " has reconnected since the server was restarted or reset")
 	}
 	return work
 }
@@ -99,10 +105,12 @@ func (t *Tracker) appendLite(work []Work, name, parent string, group *client.Con
 	return work
 }
 
-// pushGroups returns the enabled push groups that are online, or are reconnecting after a test has replaced the store.
-func (t *Tracker) pushGroups() []*client.ConsumerGroup {
+// PushGroups returns the enabled push groups that are online, or are reconnecting after a test has restarted the server.
+func (t *Tracker) PushGroups() []*client.ConsumerGroup {
 	groups := t.opts.Rewound.Returning()
-	for _, name := range t.opts.Clients.Groups("") {
+	online := t.opts.Clients.Groups("")
+	groups = slices.DeleteFunc(groups, func(g *client.ConsumerGroup) bool { return slices.Contains(online, g.Name) })
+	for _, name := range online {
 		groups = append(groups, t.opts.Clients.Group([]byte(name)))
 	}
 	return slices.DeleteFunc(groups, func(g *client.ConsumerGroup) bool {

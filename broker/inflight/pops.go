@@ -157,3 +157,23 @@ func (t *Tracker) unanswered(group string) map[flight]popped {
 	}
 	return all
 }
+
+// RetriesPending reports whether a popped message that its consumer has returned is still invisible.
+func (t *Tracker) RetriesPending() bool {
+	returned := make(map[flight]int64)
+	t.mu.Lock()
+	for _, p := range t.pops {
+		for f, one := range p.flights {
+			if one.returned {
+				returned[f] = one.popTime
+			}
+		}
+	}
+	t.mu.Unlock()
+	for f, returnedAt := range returned {
+		if popTime, ok := t.opts.InFlight(f.Place, f.offset); ok && popTime == returnedAt {
+			return true
+		}
+	}
+	return false
+}

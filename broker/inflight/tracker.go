@@ -36,7 +36,7 @@ type Options struct {
 	Withholds func(group, clientID string) bool
 	// Producers, if not nil, is transaction.Service.Awaited.
 	Producers func() (waiting, timedOut []string)
-	Rewound   *staleoffsets.Table // nil unless a test has replaced the store
+	Rewound   *staleoffsets.Table // the groups from before a restart or reset, or nil
 	WireClock clock.Clock         // paces nudges
 	Log       logrus.FieldLogger
 }
@@ -139,7 +139,10 @@ func (t *Tracker) SentBack(group string) {
 func (t *Tracker) ConnClosed(conn uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	for _, p := range t.places {
+	for at, p := range t.places {
+		if p.owner == conn {
+			t.opts.Rewound.Disconnected(at.Group)
+		}
 		if c := p.chans[conn]; c != nil {
 			p.left += c.given
 			delete(p.chans, conn)

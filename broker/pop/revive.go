@@ -32,6 +32,7 @@ type reviver struct {
 	from       atomic.Int64
 	unrecorded atomic.Int64 // stored copies that a full journal has not recorded yet
 	doubtful   atomic.Bool  // a put failed after its append, so its copy may be in the log
+	sweepNow   atomic.Bool  // see DropObsoleteDeadlines
 }
 
 func (d *reviver) init(s *Service) {
@@ -150,8 +151,22 @@ func (d *reviver) expireBlock(w *Window, now int64) {
 	}
 }
 
+// DropObsoleteDeadlines makes the next pass forget the deadlines of messages that are no longer in flight, because a virtual clock
+// would stop at them.
+func (s *Service) DropObsoleteDeadlines() {
+	s.reviver.sweepNow.Store(true)
+	s.loop.Wake()
+}
+
 // sweep removes obsolete tasks once they make up most of the heap.
 func (d *reviver) sweep() {
+	if d.sweepNow.Load() {
+		d.sweepNow.Store(false)
+		d.swept = d.s.tasks.sweep(func(t task) bool {
+			w := d.s.at(t.window)
+			return w != nil && w.info(d.latest).InFlight > 0 && d.wanted(&t)
+		})
+	}
 	n := d.s.tasks.len()
 	if n < sweepFrom || n < 2*d.swept || int64(n) < 2*d.s.inFlight.Load() {
 		return

@@ -37,6 +37,7 @@ type Heartbeat struct {
 	PropertyFilter func() bool
 	Log            logrus.FieldLogger
 	Rewound        *staleoffsets.Table // nil unless a test has replaced the store
+	Restarted      *staleoffsets.Table // nil unless a test has restarted the server
 }
 
 // Routes returns the request codes and their handlers.
@@ -70,6 +71,7 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatDat
 	subChanged := h.Clients.Heartbeat(ex.Conn, beat)
 	for i := range beat.Consumers {
 		h.Rewound.Registered(beat.Consumers[i].Group)
+		h.Restarted.Registered(beat.Consumers[i].Group)
 	}
 	ex.Reply.Ext.String("IS_SUPPORT_HEART_BEAT_V2", "true")
 	ex.Reply.Ext.String("IS_SUB_CHANGE", strconv.FormatBool(subChanged))
@@ -149,6 +151,7 @@ func (h *Heartbeat) unregister(ex *remoting.Exchange, req *remoting.UnregisterCl
 	ex.Reply.Ext.Open()
 	h.Clients.Unregister(ex.Conn, req.ClientID, req.ProducerGroup, req.ConsumerGroup)
 	h.Rewound.Registered(req.ConsumerGroup)
+	h.Restarted.Registered(req.ConsumerGroup)
 	return nil
 }
 

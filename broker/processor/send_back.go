@@ -44,6 +44,8 @@ type SendBack struct {
 	InFlight  *inflight.Tracker  // may be nil
 	Writable  func() bool        // the write bit of brokerPermission; nil means true
 	Rejected  *RejectedSendBacks // may be nil
+	// ClearedBelow returns the log offset below which a test has cleared all messages. It may be nil.
+	ClearedBelow func() int64
 
 	Differences *difference.Set
 	Log         logrus.FieldLogger
@@ -107,6 +109,9 @@ func (s *SendBack) serve(ex *remoting.Exchange, req *remoting.ConsumerSendMsgBac
 		s.Log.WithFields(logrus.Fields{"group": group.GroupName, "topic": string(origin), "offset": req.Offset}).
 			Info("not retrying a message whose topic was deleted")
 		return nil
+	}
+	if s.ClearedBelow != nil && v.CommitLogOffset < s.ClearedBelow() {
+		return nil // the retry would reach the next test
 	}
 	rec, err := s.copy(&v, req, group)
 	if err != nil {

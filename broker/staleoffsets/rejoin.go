@@ -22,6 +22,7 @@ type formerGroup struct {
 	missing     int   // members that have not begun to rejoin
 	reconnected bool  // a member has pulled or popped
 	registered  bool  // a member has sent a heartbeat
+	needed      bool  // it has had unfinished messages, and TakeMissing has not reported it
 }
 
 func (g *formerGroup) awaited(now int64) bool {
@@ -83,6 +84,33 @@ func (t *Table) Returning() (groups []*client.ConsumerGroup) {
 // Reconnected records a pull or a pop of a group.
 func (t *Table) Reconnected(group string) {
 	t.withGroup(group, func(g *formerGroup) { g.reconnected = true })
+}
+
+// Disconnected undoes Reconnected.
+func (t *Table) Disconnected(group string) {
+	t.withGroup(group, func(g *formerGroup) { g.reconnected = false })
+}
+
+// Needed records that a group has unfinished messages.
+func (t *Table) Needed(group string) {
+	t.withGroup(group, func(g *formerGroup) { g.needed = true })
+}
+
+// TakeMissing returns the needed groups that have not reconnected in time, each only once.
+func (t *Table) TakeMissing() (groups []string) {
+	if t == nil {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for name, g := range t.groups {
+		if g.needed && !g.registered && !g.reconnected && !g.awaited(t.clock.NowMillis()) {
+			g.needed = false
+			groups = append(groups, name)
+		}
+	}
+	slices.Sort(groups)
+	return groups
 }
 
 // Registered records that the registry knows again whether a group is online.

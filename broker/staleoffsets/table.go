@@ -12,6 +12,8 @@
 // them again and reads their offsets. Until then its pulls are rejected and its commits ignored.
 //
 // Other consumers, and those that do not rejoin in time, only have their pulls redirected.
+//
+// After a restart on the same store no offset is stale. A separate Table then only lists the groups that have yet to return.
 package staleoffsets
 
 import (
@@ -22,7 +24,7 @@ import (
 
 // Table holds the next pull offsets from before the store was replaced. It is safe for concurrent use.
 type Table struct {
-	clock clock.Clock // real time
+	clock clock.Clock // the wire clock
 
 	mu       sync.Mutex // guards the fields below
 	next     map[key]int64
@@ -36,10 +38,13 @@ type key struct {
 	queueID      int32
 }
 
-// New returns an empty Table.
-func New() *Table {
+// New returns an empty Table on the real clock.
+func New() *Table { return NewWithClock(clock.Real{}) }
+
+// NewWithClock returns an empty Table that measures its limits on a wire clock.
+func NewWithClock(wire clock.Clock) *Table {
 	return &Table{
-		clock: clock.Real{}, next: make(map[key]int64), groups: make(map[string]*formerGroup), members: make(map[memberKey]*member),
+		clock: wire, next: make(map[key]int64), groups: make(map[string]*formerGroup), members: make(map[memberKey]*member),
 	}
 }
 

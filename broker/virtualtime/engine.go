@@ -115,15 +115,28 @@ func (e *Engine) Advance(ctx context.Context, d time.Duration) (m Moved, err err
 }
 
 // AdvanceWithClients is Advance, but lets clients finish their work before each step and at the end. It leaves a consumer group
-// behind that makes no progress, and names it in Moved.Warning.
+// behind that makes no progress, and names it in Moved.Warning. The last quarter of the time until the deadline of ctx is
+// reserved for moving the clock.
 func (e *Engine) AdvanceWithClients(ctx context.Context, d time.Duration) (Moved, error) {
 	stalled := make(map[string]bool)
+	reserved := e.timeLeft(ctx) / 4
 	return e.advance(ctx, d, func(ctx context.Context, _ int64) (int64, error) {
-		if err := e.awaitResponsive(ctx, stalled); err != nil {
+		left := e.timeLeft(ctx)
+		// One wait takes at most half, so that a blocked client leaves time for the others.
+		if err := e.awaitResponsive(ctx, min(left/2, left-reserved, waitTimeout), stalled); err != nil {
 			return 0, err
 		}
 		return e.settle(ctx)
 	})
+}
+
+// timeLeft returns the real time until the deadline of ctx.
+func (e *Engine) timeLeft(ctx context.Context) time.Duration {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return math.MaxInt64
+	}
+	return deadline.Sub(time.UnixMilli(e.opts.WireClock.NowMillis()))
 }
 
 // advance calls pause whenever the due messages are delivered. pause may change the next due time.

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/clock"
@@ -87,14 +88,17 @@ func (e *Engine) awaitIdle(ctx context.Context, cond Condition) (holds bool, err
 const stallMs = 10_000
 
 // awaitResponsive waits until clients are idle, except for the stalled consumer groups. It adds the groups that make no progress
-// for stallMs. It returns after waitTimeout at the latest, because a steady stream of messages would never end.
-func (e *Engine) awaitResponsive(ctx context.Context, stalled map[string]bool) error {
+// for stallMs. After limit it adds all busy groups, and "" for the producers, because a steady stream of messages would never end.
+func (e *Engine) awaitResponsive(ctx context.Context, limit time.Duration, stalled map[string]bool) error {
+	bounded, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	p := e.newPoller()
 	defer p.timer.Disarm()
-	for seen, deadline := "", p.since+waitTimeout.Milliseconds(); ; {
-		work, err := e.opts.InFlight.Busy(ctx)
+	for seen := ""; ; {
+		work, err := e.opts.InFlight.Busy(bounded)
+		expired := bounded.Err() != nil && ctx.Err() == nil
 		work = slices.DeleteFunc(work, func(w inflight.Work) bool { return stalled[w.Group] })
-		if err != nil {
+		if err != nil && !expired {
 			return e.waitError(ctx, errors.Join(busy(work), err))
 		}
 		if len(work) == 0 {
@@ -104,14 +108,14 @@ func (e *Engine) awaitResponsive(ctx context.Context, stalled map[string]bool) e
 			seen = state
 			p.progress()
 		}
-		if e.opts.WireClock.NowMillis() >= min(p.since+stallMs, deadline) {
+		if expired || e.opts.WireClock.NowMillis() >= p.since+stallMs {
 			e.opts.InFlight.NoteSilent(seen)
 			for _, w := range work {
-				stalled[w.Group] = !w.OfProducer()
+				stalled[w.Group] = expired || !w.OfProducer()
 			}
 			return nil
 		}
-		if p.next(ctx) != nil {
+		if p.next(bounded) != nil && ctx.Err() != nil {
 			return e.waitError(ctx, busy(work))
 		}
 	}

@@ -105,7 +105,7 @@ func TestTransaction_TimesOut(t *testing.T) {
 		l.AdvanceToNext()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := l.Control().Advance(ctx, 0)
+		_, err := l.Control().AdvanceToNext(ctx)
 		require.ErrorIs(t, err, control.ErrBusy)
 		assert.Contains(t, err.Error(), cause)
 		assert.Contains(t, l.Advance(0).Warning, cause)

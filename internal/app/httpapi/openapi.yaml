@@ -1249,7 +1249,7 @@ components:
       in: query
       description: >
         A duration of real time after which it is 408 (busy) because clients have not finished with what they were
-        given; the server's own patience by default
+        given; the server's own patience by default. An advance by a duration stops waiting earlier and continues with a warning.
       schema: {type: string}
       example: 10s
   responses:

@@ -94,7 +94,7 @@ func (n *node) openRun() (run *brokerRun, err error) {
 		Before: n.before("broker", check), Users: n.access.UserAdmin(), Secret: n.access.Secret(), Log: n.log,
 		Metrics: n.labelled(run.metrics), Health: run.health, Differences: n.differences, Notices: &n.notices,
 		BuiltInRoute: n.builtInRoute, NameServers: n.externalNameServers, RequireGet: n.access.RequireGet, Sender: n.access.Sender,
-		Rights: n.access, Guard: n.access.Guard(), WrapRoutes: n.tracks.observe,
+		Rights: n.access, Guard: n.access.Guard(), WrapRoutes: n.tracks.observe, Restarted: n.restarted,
 		Faults: n.faults, Rewound: n.rewound, Boot: clock.BootID(), Budget: n.budget, TrackInFlight: n.cfg.Test != nil,
 		ExpireFiles: n.cfg.Test != nil && n.cfg.Test.ExpireFiles, Operate: n.operate, Findings: n.findings,
 		Started: n.started.Load, Route: n.route, Dialer: n.proxyDialer(), QueryQueue: n.slot.queryQueue, OnStep: func(step string) { n.step.Store(&step) },

@@ -68,6 +68,7 @@ type Instance struct {
 	stopKernelLog   func()
 
 	rewound   atomic.Pointer[staleoffsets.Table] // clients' offsets from before a reset or restore
+	restarted atomic.Pointer[staleoffsets.Table] // consumer groups from before a restart or kill
 	restartMu sync.Mutex                         // serializes restarts, snapshots and Close
 
 	mu        sync.RWMutex // guards the fields below

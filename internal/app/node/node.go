@@ -51,6 +51,7 @@ type node struct {
 	faults      *fault.Rules // faults and exchanges are nil outside tests
 	exchanges   *exchangelog.Log
 	rewound     *staleoffsets.Table // nil unless a test reset or restored the store
+	restarted   *staleoffsets.Table // nil unless a test restarted or killed the previous node
 
 	hasBackup func(context.Context) (bool, error) // nil without backupTo
 

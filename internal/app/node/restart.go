@@ -42,8 +42,8 @@ func (i *Instance) startNode(ctx context.Context) error {
 	n := &node{
 		cfg: &i.cfg, ports: &i.ports, log: i.log, memory: i.memory, differences: i.differences, faults: i.faults,
 		exchanges: i.exchanges, access: i.access, transport: i.transport, rewound: i.rewound.Load(), operate: i.operationServer.Handle,
-		diagnose: i.diagnose,
-		budget:   i.budget, stalls: &i.stalls,
+		diagnose: i.diagnose, restarted: i.restarted.Load(),
+		budget: i.budget, stalls: &i.stalls,
 	}
 	i.starting = n
 	i.mu.Unlock()
@@ -75,6 +75,11 @@ func (i *Instance) replace(ctx context.Context, why string, end func(*node) erro
 	n := i.detach(errors.New(why))
 	if n == nil {
 		n = new(node)
+	}
+	if b := n.slot.last(); b != nil && b.VirtualTime() != nil {
+		groups := staleoffsets.NewWithClock(b.WireClock())
+		b.RememberGroups(groups)
+		i.restarted.Store(groups)
 	}
 	err := end(n)
 	i.rewound.Load().Resume()
@@ -145,9 +150,11 @@ func (i *Instance) rewind(n *node, m *region.Memory) {
 	i.setMemory(m)
 	remembered := staleoffsets.New()
 	if b := n.slot.last(); b != nil {
+		remembered = staleoffsets.NewWithClock(b.WireClock())
 		b.Remember(remembered)
 	}
 	i.rewound.Store(remembered)
+	i.restarted.Store(nil) // remembered has the groups too
 }
 
 // inMemory reports whether the store is in memory.

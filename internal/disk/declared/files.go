@@ -72,6 +72,7 @@ var Files = []File{
 	{"reserve", "config/wheelmqRetention.json", CarriedSeed | DroppedByExport,
 		"purged messages may be back, and a reserve.time below fileReservedTime must be set again"},
 	{"space", "config/wheelmqUnread.json", DroppedByExport, ""},
+	{"server", "config/wheelmqCleared.json", NoBackup | NoExport, ""},
 	{"scrub", "config/wheelmqScrub.json", 0, ""},
 	{"history", "history", NoBackup | NoExport, ""},
 	{"seed", "seed", NoBackup, ""},

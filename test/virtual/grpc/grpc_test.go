@@ -12,6 +12,7 @@ import (
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
 	"github.com/apache/rocketmq-clients/golang/v5/credentials"
 
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -236,5 +237,13 @@ func TestClear_RemovesRetries(t *testing.T) {
 	require.NoError(t, l.send(0))
 	l.Advance(5 * time.Hour)
 	assert.Equal(t, len(l.got), 2+17, "attempts")
+	assert.Equal(t, len(l.DLQ(group)), 1, "dead letters")
+}
+
+func TestIdle_WaitsForRetries(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, rocketmq.FAILURE)
+	require.NoError(t, l.send(0))
+	l.AdvanceUntil(func() bool { return require.Value(l.Control().Holds(control.Until{Idle: true}))(t) }, 5*time.Hour)
 	assert.Equal(t, len(l.DLQ(group)), 1, "dead letters")
 }

@@ -6,6 +6,7 @@ import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.time.Duration;
 import java.util.Collections;
+import java.util.stream.Collectors;
 import org.apache.rocketmq.client.exception.MQClientException;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.junit.jupiter.api.AfterAll;
@@ -85,6 +86,6 @@ class CookbookTest {
     @Test
     void orders_needNothingThatRocketMQLacks(WheelMQ mq) throws Exception {
         producer.send(Clients.message("orders", "no 1"));
-        assertEquals(Collections.emptyList(), mq.differences());
+        assertEquals(Collections.emptyList(), mq.differences().stream().filter(d -> !d.benign()).collect(Collectors.toList()));
     }
 }
