@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/timer"
+	"github.com/wheelmq/wheelmq/broker/virtualtime"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/message"
@@ -25,7 +26,8 @@ const clearWaitMs = 10_000
 // connections, topics and groups, and offsets continue to rise. InFlight must not be nil.
 func (b *Broker) Clear(ctx context.Context) error {
 	// A listener that fails after the clear would otherwise leave its retry to the next test.
-	if err := b.awaitListeners(ctx); err != nil {
+	busy, err := b.awaitListeners(ctx)
+	if err != nil {
 		return err
 	}
 	b.clearedBelow.Store(b.store.MaxCommitLogOffset()) // a send-back from now on would escape the steps below
@@ -40,22 +42,25 @@ func (b *Broker) Clear(ctx context.Context) error {
 	}
 	b.inFlight.Clear()
 	b.pops.DropObsoleteDeadlines()
-	_, err := b.Settle(ctx)
-	return err
+	if _, err := b.Settle(ctx); err != nil {
+		return err
+	}
+	// The server cannot take a message back from a listener, and an ordered one blocks its queue.
+	if i := slices.IndexFunc(busy, func(w inflight.Work) bool { return !w.OfProducer() }); i >= 0 {
+		return fmt.Errorf("%w: the server is empty, but a consumer still has earlier messages; restart it or reset the server: %s",
+			virtualtime.ErrBusy, busy[i])
+	}
+	return nil
 }
 
-// awaitListeners waits until clients are idle, or for clearWaitMs.
-func (b *Broker) awaitListeners(ctx context.Context) error {
+// awaitListeners waits until clients are idle, or for clearWaitMs, and returns the work that is left.
+func (b *Broker) awaitListeners(ctx context.Context) ([]inflight.Work, error) {
 	wire := b.opts.WireClock
 	for deadline := wire.NowMillis() + clearWaitMs; ; {
 		work, err := b.inFlight.Busy(ctx)
 		work = slices.DeleteFunc(work, inflight.Work.Unclaimed)
-		if err != nil || len(work) == 0 {
-			return err
-		}
-		if wire.NowMillis() >= deadline {
-			b.opts.Log.Warn("clearing the server although a client is busy: " + work[0].String())
-			return nil
+		if err != nil || len(work) == 0 || wire.NowMillis() >= deadline {
+			return work, err
 		}
 		tasks.Wait(ctx, wire, wire.NowMillis()+1, nil)
 	}

@@ -24,7 +24,7 @@ func (b *Broker) assembleInFlight() error {
 	b.inFlight = inflight.New(inflight.Options{
 		BrokerName: b.opts.Config.BrokerName, Clients: b.clients, Groups: b.groups, Topics: b.topics, Offsets: b.offsets,
 		Store: b.store, Polls: b.polls, InFlight: b.popInFlight, LiteWaiting: b.lite.Waiting, Withholds: b.pace.Withholds,
-		Producers: b.halves.Awaited, Rewound: b.formerGroups(), WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
+		Producers: b.awaitedProducers, Rewound: b.formerGroups(), WireClock: b.opts.WireClock, Log: b.opts.Log.WithField("part", "inflight"),
 	})
 	b.add(service{name: "inflight", topics: b.inFlight, groups: b.inFlight})
 	if b.virtual == nil {
@@ -36,6 +36,16 @@ func (b *Broker) assembleInFlight() error {
 	})
 	b.add(service{name: "time", start: b.time.Start, close: b.time.Close, arrived: b.mayBeDue})
 	return nil
+}
+
+// awaitedProducers is transaction.Service.Awaited, with one warning if a restart has cut open transactions off from their producers.
+// An idle producer reconnects only with its next heartbeat, which is too late to wait for.
+func (b *Broker) awaitedProducers() (waiting, timedOut []string) {
+	waiting, timedOut = b.halves.Awaited()
+	if b.formerGroups() != nil && !b.producersChecked.Swap(true) && len(b.halves.List(0, 1)) > 0 && !b.ChecksPending() {
+		timedOut = append(timedOut, "no producer of the open transactions has reconnected since the server was restarted")
+	}
+	return waiting, timedOut
 }
 
 // formerGroups returns the table of the consumer groups that were online before this start, or nil.

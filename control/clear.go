@@ -9,7 +9,8 @@ import (
 
 // Clear prepares a test server for the next test without disconnecting its clients. It removes fault rules, turns auto-skip off,
 // gives listeners up to 10 s to finish, and removes all messages, including pending ones, retries, dead letters and open
-// transactions. Topics, groups and the clock stay, and offsets continue to rise.
+// transactions. Topics, groups and the clock stay, and offsets continue to rise. If a listener has not finished, the server is
+// cleared all the same and the error wraps ErrBusy.
 func (c *Control) Clear(ctx context.Context) error {
 	return c.changeMaster(func(b *broker.Broker) error {
 		if c.opts.Faults == nil || b.InFlight() == nil {
@@ -21,11 +22,12 @@ func (c *Control) Clear(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := b.Clear(ctx); err != nil {
-			return fmt.Errorf("clear: %w", err)
-		}
+		err := b.Clear(ctx)
 		c.opts.Differences.Reset()
 		c.opts.Exchanges.Clear()
+		if err != nil {
+			return fmt.Errorf("clear: %w", err)
+		}
 		return nil
 	})
 }

@@ -255,6 +255,11 @@ func (p *Pull) admitAfterRewind(conn remoting.Conn, req *remoting.PullMessageReq
 	if rebalance {
 		p.opts.Clients.RebalanceOne(conn, group)
 	}
+	// The Go client's loop for a released queue sleeps after a rejection, and then pulls and commits once more.
+	if admitted && p.opts.Rewound.IsFormerOffset(conn.ID(), group, string(req.Topic), req.QueueID, req.QueueOffset) {
+		committed := p.opts.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
+		return req.QueueOffset <= max(0, committed, p.opts.Offsets.QueryPulled(req.ConsumerGroup, req.Topic, req.QueueID))
+	}
 	return admitted
 }
 

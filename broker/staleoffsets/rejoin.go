@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/client"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -36,7 +37,8 @@ type memberKey struct {
 
 // member is a connection of a former group.
 type member struct {
-	current map[key]bool // queues whose offset it has read from the new store
+	current map[key]bool  // queues whose offset it has read from the new store
+	former  map[key]int64 // its pull offsets in those queues before the rejoin
 
 	conn     remoting.Conn // set once it must rejoin
 	deadline int64         // of the rejoin
@@ -123,8 +125,20 @@ func (t *Table) Queried(conn uint64, group, topic string, queueID int32) {
 	t.withMember(conn, group, func(_ *formerGroup, m *member) {
 		at := key{group, topic, queueID}
 		m.current[at] = true
+		if next, ok := t.next[at]; ok && m.conn != nil {
+			collect.Put(&m.former, at, next)
+		}
 		delete(t.next, at)
 	})
+}
+
+// IsFormerOffset reports whether a consumer that has just rejoined had this pull offset in the replaced store.
+func (t *Table) IsFormerOffset(conn uint64, group, topic string, queueID int32, offset int64) (former bool) {
+	t.withMember(conn, group, func(_ *formerGroup, m *member) {
+		next, ok := m.former[key{group, topic, queueID}]
+		former = ok && next == offset && t.clock.NowMillis() < m.deadline
+	})
+	return former
 }
 
 // Outdated reports whether a consumer's offset in a queue belongs to the replaced store.
@@ -137,7 +151,7 @@ func (t *Table) outdated(g *formerGroup, m *member, at key) bool {
 	switch now := t.clock.NowMillis(); {
 	case m.conn != nil:
 		return now < m.deadline && (m.lists > 0 || !m.current[at])
-	case m.current[at]:
+	case m.current[at] && g.registered: // otherwise it rejoins too, because that makes it send a heartbeat
 		return false
 	default:
 		return g.missing > 0 && now < g.since+heartbeatMs

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -83,4 +84,15 @@ func TestClear_RemovesPopDeadlines(t *testing.T) {
 			assert.Equal(t, l.Advance(time.Hour).Steps, 0, "steps")
 		})
 	}
+}
+
+func TestClear_NamesABlockedListener(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.produce(4)
+	l.silentConsumer().MustPull(t, wire.Pull{Group: group, Topic: topic})
+	err := l.Control().Clear(t.Context())
+	require.ErrorIs(t, err, control.ErrBusy)
+	assert.Contains(t, err.Error(), "client a@1")
+	assert.Equal(t, len(l.Messages(topic)), 0, "messages")
 }

@@ -70,6 +70,10 @@ func TestReset_WithRunningConsumer(t *testing.T) {
 		l.produce(4)
 		consumed(l)
 		assert.Equal(t, finished.Load(), 12, "finished messages")
+		l.Reset()
+		l.produce(4) // up to the offsets that the consumer had before
+		assert.Equal(t, l.Advance(0).Warning, "")
+		assert.Equal(t, finished.Load(), 16, "finished messages after the second reset")
 	})
 	t.Run("broadcasting", func(t *testing.T) {
 		t.Parallel()

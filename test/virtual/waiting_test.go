@@ -14,13 +14,15 @@ import (
 )
 
 // silentConsumer registers a push consumer that neither pulls nor reconnects.
-func (l *lab) silentConsumer() {
-	wire.Dial(l.t, l.BrokerAddr()).Heartbeat(l.t, wire.Member{ClientID: "a@1", Group: group, Subscriptions: map[string]string{topic: "*"}})
+func (l *lab) silentConsumer() *wire.Conn {
+	conn := wire.Dial(l.t, l.BrokerAddr())
+	conn.Heartbeat(l.t, wire.Member{ClientID: "a@1", Group: group, Subscriptions: map[string]string{topic: "*"}})
+	return conn
 }
 
 func TestAdvance_WaitsForReconnectingConsumers(t *testing.T) {
 	t.Parallel()
-	for name, restart := range map[string]func(*lab){"restart": (*lab).Restart, "kill": (*lab).Kill} {
+	for name, restart := range map[string]func(*lab){"restart": (*lab).Restart, "twice": func(l *lab) { l.Restart(); l.Restart() }} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			l := newLab(t)
@@ -71,4 +73,14 @@ func TestAdvance_ContinuesBeforeItsDeadline(t *testing.T) {
 			assert.Equal(t, l.now().Sub(l.start), time.Hour)
 		})
 	}
+}
+
+func TestAdvance_WarnsOfProducersThatHaveNotReconnected(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	t.Run("a producer that then exits", func(t *testing.T) {
+		(&lab{Broker: l.Broker, t: t}).pay(&payment{local: primitive.UnkonwnState, checked: primitive.UnkonwnState})
+	})
+	l.Restart()
+	assert.Contains(t, l.Advance(0).Warning, "no producer of the open transactions has reconnected")
 }
