@@ -47,9 +47,9 @@ var additions = map[string]string{
 // powerPatches prepare for power cuts.
 var powerPatches = []patch{
 	{"store/region/os.go", "b, err := o.mapShared(f, size)", "noteMapped(path, info); b, err := o.mapShared(f, size)"},
-	{"store/region/os.go", "if err := unix.Msync(", "noteSynced(r.path, int64(from), int64(to)); if err := unix.Msync("},
+	{"store/region/os.go", "if err := r.flush(", "noteSynced(r.path, int64(from), int64(to)); if err := r.flush("},
 	{"store/region/os.go", "if err := syncFileSystem(d)", "noteAllSynced(o.Root); if err := syncFileSystem(d)"},
-	{"clock/boot_linux.go", "b, err := os.ReadFile(", "_ = os.ReadFile; b, err := readBootID("},
+	{"clock/boot_linux.go", "id, err := os.ReadFile(", "_ = os.ReadFile; id, err := readLabBootID("},
 }
 
 // plantedFault makes a master acknowledge before its slaves have the message or the change.

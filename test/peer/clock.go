@@ -3,6 +3,7 @@ package peer
 import (
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,6 +35,10 @@ func (t *Target) Advance(tb testing.TB, d time.Duration) {
 		time.Sleep(d)
 		return
 	}
-	status, text := HTTP(tb, http.MethodPost, fmt.Sprint(t.HTTPAddr, "/test/clock/advance?wait=false&duration=", d.Milliseconds()), "")
+	url := fmt.Sprint(t.HTTPAddr, "/test/clock/advance?duration=", d.Milliseconds())
+	status, text := HTTP(tb, http.MethodPost, url+"&wait=false", "")
+	if status == http.StatusBadRequest && strings.Contains(text, "unknown parameter") { // an earlier release, which never waits
+		status, text = HTTP(tb, http.MethodPost, url, "")
+	}
 	require.Equal(tb, status, http.StatusOK, "peer: advance the clock: %s", text)
 }

@@ -5,8 +5,8 @@ import (
 	"os"
 )
 
-// readBootID reads the file boot-id in place of the kernel's. A power cut removes it.
-func readBootID(string) ([]byte, error) {
+// readLabBootID reads the file boot-id in place of the kernel's. A power cut removes it.
+func readLabBootID(string) ([]byte, error) {
 	if id, err := os.ReadFile("boot-id"); err == nil {
 		return id, nil
 	}
