@@ -251,6 +251,17 @@ func TestShrink_OutlastsAPromotionRightAfterAStart(t *testing.T) {
 	assert.Equal(t, p.failover().broker.Topics().GetString("T").ReadQueueNums, 2)
 }
 
+func TestShrink_OutlastsAPromotionWhileARescheduledMessageNamesARemovedQueue(t *testing.T) {
+	p := newGroup(t)
+	p.master.setQueues("T", 4, 4)
+	p.master.send("T", 3, "delayed", 6)
+	p.master.setQueues("T", 2, 2)
+	require.Value(p.master.broker.Reschedule(t.Context(), "l6-0", startMs+3_600_000))(t)
+	p.sync()
+	p.slave.restart()
+	assert.Equal(t, p.failover().broker.Topics().GetString("T").ReadQueueNums, 2)
+}
+
 // After a cut of the log, the offsets in a late request are those of another message.
 func TestOffsets_OfAnotherMessageAreRefused(t *testing.T) {
 	l := openedLab(t)

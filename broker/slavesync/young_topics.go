@@ -98,10 +98,19 @@ func (c *Client) addTargets(need map[string]int32, q *store.ConsumeQueue, from i
 		if c.opts.Topics.DeletedSince(target, v.CommitLogOffset) || c.covers(string(target), v.CommitLogOffset) {
 			return nil
 		}
+		if inheritsQueue(v.Properties) && c.opts.Topics.Get(target) != nil {
+			return nil // an operator may have removed that queue since the send
+		}
 		text, _ := message.PropertyGet(v.Properties, message.PropertyRealQueueID)
 		if id, err := strconv.ParseUint(string(text), 10, 16); err == nil && int32(id) >= need[string(target)] {
 			need[string(target)] = int32(id) + 1
 		}
 		return nil
 	})
+}
+
+// inheritsQueue reports whether a broker has derived a waiting record from an earlier one, by a change or a job.
+func inheritsQueue(props []byte) bool {
+	has := func(name string) bool { return len(message.PropertyValue(props, name)) > 0 }
+	return has(message.PropertySupersedes) || has(message.PropertyJob)
 }
