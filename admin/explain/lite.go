@@ -34,7 +34,8 @@ func inLightQueue(m *admin.Message, name string) *admin.Message {
 // has its own offsets, so those of the topic say nothing about such a group.
 func (x *explainer) asReadBy(ctx context.Context, group string, details *admin.Group) (*admin.Message, error) {
 	v := x.h.visible
-	if subscriptionTo(details, v.Topic) != nil {
+	// If the group's retry was parked, its offset has passed a message that it did not consume. The topic then shows the cause.
+	if subscriptionTo(details, v.Topic) != nil || (x.h.failed[group] && x.h.parked != nil) {
 		return v, nil
 	}
 	for name := range strings.SplitSeq(v.Properties[lightname.PropertyNames], ",") {

@@ -94,8 +94,9 @@ type entry struct {
 	place       place // the zero value until the server has shown it
 	queueOffset int64
 	copyOf      *entry
-	letterOf    string // the group whose dead letter this is a copy of
-	topicOnly   bool   // a hand-over has dropped the light queues
+	letterOf    string   // the group whose dead letter this is a copy of
+	lostResends []string // the groups whose resent dead letter was deleted with their POP retry topic
+	topicOnly   bool     // a hand-over has dropped the light queues
 	gone        bool
 }
 
@@ -274,6 +275,9 @@ func (d *model) deleteTopic() {
 	d.remove(d.now + 1)
 	for _, b := range d.debts {
 		b.parks = b.parks || b.state == waiting
+		if b.resent && b.retry && b.state != dead && !b.group.has("pull", "light") {
+			b.lostResends = append(b.lostResends, b.group.name)
+		}
 	}
 	d.debts = lists.Where(d.debts, func(b *debt) bool { return b.state == dead || (b.group.has("pull", "light") && b.state != waiting) })
 	for _, b := range d.debts {

@@ -80,7 +80,11 @@ func (w *world) compareEntry(e *entry, got explain.Explanation) error {
 	err := errorUnless(e.gone || got.Timing != nil, "want a delivery")
 	if e.gone && len(debts) == 0 {
 		parked := got.State == explain.Parked || strings.Contains(got.Sentence, "it will be parked")
-		return errorUnless(got.State == explain.Expired || (parked && e.parks) || (got.State == explain.Dead && e.resent), "want it gone")
+		// A lane that became an ordinary group can still read the retry that it has handed over.
+		kept := got.State == explain.Retried && slices.ContainsFunc(w.groups, func(g *group) bool {
+			return g.released && strings.HasPrefix(got.Sentence, "consumer group "+g.name+" ")
+		})
+		return errorUnless(got.State == explain.Expired || kept || (parked && e.parks) || (got.State == explain.Dead && e.resent), "want it gone")
 	}
 	for _, b := range debts {
 		named := slices.ContainsFunc(got.Groups, func(g explain.Group) bool { return g.Group == b.group.name })
@@ -105,9 +109,11 @@ func (w *world) compareEntry(e *entry, got explain.Explanation) error {
 	return err
 }
 
-// resentCopyIsGone reports whether a group's dead letter of a message was resent to the topic, and that copy has been removed.
+// resentCopyIsGone reports whether a group's dead letter of a message was resent, and that copy has been removed.
 func (w *world) resentCopyIsGone(e *entry, group string) bool {
-	return slices.ContainsFunc(w.entries, func(c *entry) bool { return c.name == e.name && c.letterOf == group && c.gone })
+	return slices.ContainsFunc(w.entries, func(c *entry) bool {
+		return c.name == e.name && ((c.letterOf == group && c.gone) || slices.Contains(c.lostResends, group))
+	})
 }
 
 func (w *world) agrees(b *debt, g explain.Group) bool {
