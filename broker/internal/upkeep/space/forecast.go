@@ -166,6 +166,9 @@ func (s *Service) measureStore(space region.Space) {
 	if r := st.Retention(); s.opts.Dir == "" || r.AmpleFreeBytes == 0 || space.Free <= r.AmpleFreeBytes || space.Ratio() < r.ForceRatio-nearRatio {
 		return
 	}
+	if float64(st.LogEnd()-st.MinCommitLogOffset()) >= (1-st.Retention().ForceRatio)*float64(space.Used+space.Free) {
+		return // the log alone puts the ratios into force, as on a dedicated disk
+	}
 	sizes, err := s.fileSizes(space.Used)
 	if err != nil {
 		s.opts.Log.WithError(err).Warn("cannot measure the size of the store")
