@@ -163,7 +163,8 @@ func (b *Broker) loadClearMark() error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err != nil:
-		return fmt.Errorf("load the state of the last clear: %w", err)
+		b.opts.Log.WithError(err).Warn("cannot load the state of the last clear; deduplication keys and light queue messages may be back")
+		return nil
 	}
 	return b.applyClearMark(&mark)
 }

@@ -42,8 +42,8 @@ func (b *Broker) assembleInFlight() error {
 // An idle producer reconnects only with its next heartbeat, which is too late to wait for.
 func (b *Broker) awaitedProducers() (waiting, timedOut []string) {
 	waiting, timedOut = b.halves.Awaited()
-	if b.formerGroups() != nil && !b.producersChecked.Swap(true) && len(b.halves.List(0, 1)) > 0 && !b.ChecksPending() {
-		timedOut = append(timedOut, "no producer of the open transactions has reconnected since the server was restarted")
+	if b.formerGroups() != nil && !b.producersChecked.Swap(true) && b.halves.ProducerMissing() {
+		timedOut = append(timedOut, "no producer of an open transaction has reconnected since the server was restarted")
 	}
 	return waiting, timedOut
 }

@@ -126,14 +126,20 @@ func (s *Service) awaitSenders() {
 }
 
 // ChecksPending reports whether an open transaction has a producer that a check would reach.
-func (s *Service) ChecksPending() bool {
-	return slices.ContainsFunc(s.List(0, math.MaxInt), func(open OpenHalf) (reachable bool) {
+func (s *Service) ChecksPending() bool { return s.anyOpen(true) }
+
+// ProducerMissing reports whether an open transaction has no such producer.
+func (s *Service) ProducerMissing() bool { return s.anyOpen(false) }
+
+func (s *Service) anyOpen(withProducer bool) bool {
+	return slices.ContainsFunc(s.List(0, math.MaxInt), func(open OpenHalf) bool {
+		reachable := false
 		// An unreadable record cannot be checked.
 		_ = s.withHalf(s.opts.Store.Queue(topicHalf, 0), open.QueueOffset, func(h *half) error {
 			reachable = len(s.producersOf(h)) > 0
 			return nil
 		})
-		return reachable
+		return reachable == withProducer
 	})
 }
 

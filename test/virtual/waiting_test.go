@@ -82,5 +82,5 @@ func TestAdvance_WarnsOfProducersThatHaveNotReconnected(t *testing.T) {
 		(&lab{Broker: l.Broker, t: t}).pay(&payment{local: primitive.UnkonwnState, checked: primitive.UnkonwnState})
 	})
 	l.Restart()
-	assert.Contains(t, l.Advance(0).Warning, "no producer of the open transactions has reconnected")
+	assert.Contains(t, l.Advance(0).Warning, "no producer of an open transaction has reconnected")
 }
