@@ -29,7 +29,7 @@ func options(dir string) store.Options {
 	return store.Options{
 		Dir: dir, Clock: clock.NewVirtual(begin), Log: testlog.Quiet(), StoreHost: netip.MustParseAddrPort("127.0.0.1:10911"),
 		CommitLogFileSize: 128 << 10, ConsumeQueueFileSize: 100 * store.UnitSize, MaxMessageSize: 32 << 10, TagsCode: tagsCode,
-		Retention: store.Retention{Keep: true}, // the machine's disk may be nearly full
+		Retention: store.Retention{Keep: true, WarnRatio: 1, IntervalMs: 10_000}, // the machine's disk may be nearly full
 	}
 }
 
