@@ -19,7 +19,7 @@ import (
 // callgrindScript stands in for the binary. Callgrind cannot follow the signals that preempt goroutines, and
 // collections come at chance moments. The number of processors is fixed, because the server sizes its parts by it.
 const callgrindScript = `export GODEBUG=asyncpreemptoff=1 GOGC=off GOMAXPROCS=2
-exec valgrind --tool=callgrind --fair-sched=yes --dump-instr=yes --dump-line=no --compress-pos=no \
+exec valgrind --tool=callgrind --fair-sched=yes --dump-instr=yes --dump-line=no --compress-pos=no --collect-jumps=yes \
 	--vgdb-prefix='%[1]s/vgdb' --quiet --callgrind-out-file='%[1]s/profile' '%[2]s' "$@"
 `
 
@@ -77,17 +77,22 @@ func functionsOf(t *testing.T, binary string) *gosym.Table {
 }
 
 // A profile says how often the instruction at each address has run, and how often it has made a system call.
-type profile struct{ executed, called map[uint64]float64 }
+type profile struct {
+	executed, called map[uint64]float64
+	graph            callGraph
+}
 
 // settle waits for the work in the background, and returns the instructions and system calls since its last call.
-// Periodic work grows with the time and not with the messages, so what has run in few of the round trips is left out.
+// It leaves out the periodic loops with all that they call, and whatever else has run in few of the round trips.
 func (c *callgrind) settle(t *testing.T, trips int) (instructions, calls tally) {
 	const calm = 2e6 // instructions; an idle server takes a quarter
-	p := profile{map[uint64]float64{}, map[uint64]float64{}}
+	p := profile{map[uint64]float64{}, map[uint64]float64{}, callGraph{}}
 	for busy := true; busy; {
 		flushed()
 		busy = c.dump(t, p) > calm
 	}
+	p.graph.leaveOut(periodicLoop, c.functions, p.executed)
+	p.graph.leaveOut(periodicWriter, c.functions, p.called)
 	return c.byFunction(p.executed, trips*2/5, nil), c.byFunction(p.called, max(trips*9/10, periodicCalls), eventWait)
 }
 
@@ -111,18 +116,21 @@ func (c *callgrind) dump(t *testing.T, p profile) (sum float64) {
 	require.NoError(t, err, "vgdb: %s", out)
 	c.dumps++
 	number := func(text string) uint64 { return require.Value(strconv.ParseUint(text, 0, 64))(t) }
-	var calls, callee string
+	var kind, calls, callee string
 	for line := range strings.Lines(string(require.Value(os.ReadFile(fmt.Sprint(c.dir, "/profile.", c.dumps)))(t))) {
 		first, second, _ := strings.Cut(strings.TrimSpace(line), " ")
 		switch {
-		case strings.HasPrefix(first, "calls="):
-			calls, callee = strings.TrimPrefix(first, "calls="), second
+		case strings.HasPrefix(first, "calls="), strings.HasPrefix(first, "jump="), strings.HasPrefix(first, "jcnd="):
+			kind, calls, _ = strings.Cut(first, "=")
+			calls, _, _ = strings.Cut(calls, "/") // how often a conditional jump was taken
+			callee = second
 		case !strings.HasPrefix(first, "0x"):
 		case calls == "":
 			p.executed[number(first)] += float64(number(second))
 			sum += float64(number(second))
-		default: // the line behind a call has the caller's address
-			if c.isSystemCall(number(callee)) && !c.isSystemCall(number(first)) {
+		default: // the line behind a call has the caller's address; assembly functions also jump to each other
+			p.graph.add(c.functions, number(first), number(callee), float64(number(calls)))
+			if kind == "calls" && c.isSystemCall(number(callee)) && !c.isSystemCall(number(first)) {
 				p.called[number(first)] += float64(number(calls))
 			}
 			calls = ""

@@ -37,20 +37,11 @@ const (
 
 // wider has the tolerances of counts that vary by chance.
 var wider = map[string]count{
-	// The library's goroutines split reads and writes, and grow their stacks. One more call for each message still fails.
-	"a gRPC send": {instructions: 0.06, calls: 0.2},
-	// Periodic work falls on few messages here. The pipelined sends guard the same code.
-	"a send": {instructions: 0.05},
-	// A slower machine saves and samples the consumers' offsets more often in a run, and settle cannot tell those loops apart.
-	"pulls of 32":                    {instructions: 0.06},
-	"a pop with its acknowledgement": {instructions: 0.08},
-	"a delivery to 20 groups":        {instructions: 0.06},
+	// The library's goroutines split reads and writes. One more call for each message still fails.
+	"a gRPC send": {calls: 0.2},
 	// The clock decides how many checkpoints of the keys fall into a run.
 	"a dedup key":   {instructions: 0.15},
 	"a keyed timer": {instructions: 0.07},
-	// Checkpoints and batches fall differently in each run, which spreads these counts by 2.5 %.
-	"a due delay-level message": {instructions: 0.06},
-	"a due timer":               {instructions: 0.06},
 }
 
 // A countedLoad has one client, which waits for all answers before it asks again, so the server does the same in each run.
@@ -135,7 +126,8 @@ func pops(t *testing.T, target *peer.Target, topic string, messages int) func() 
 	return func() { popLoad{most: 1, flight: 1}.consume(t, target.BrokerAddr, topic, 1, messages) }
 }
 
-// deliveries sends each message when the pulls of all groups wait. Each group has a connection.
+// deliveries sends each message when the pulls of all groups wait. Each group has a connection. Only the last pull has a
+// probe behind it, because probes are counted too. The one event loop serves all ready sockets before it sees the send.
 func deliveries(t *testing.T, target *peer.Target, topic string, messages int) func() {
 	const groups = 20
 	producer, body := dialMultiplexer(t, subjectOf(target)), make([]byte, steadyBody)
@@ -145,11 +137,13 @@ func deliveries(t *testing.T, target *peer.Target, topic string, messages int) f
 	return func() {
 		for offset := range messages {
 			for group, m := range consumers {
-				m.requestAndProbe(wire.PullMessage, pullFields(nil, fmt.Sprint("Group", group), topic, 0, offset), answered)
+				if pull := pullFields(nil, fmt.Sprint("Group", group), topic, 0, offset); group < groups-1 {
+					m.request(wire.PullMessage, pull, nil, answered)
+				} else {
+					m.requestAndProbe(wire.PullMessage, pull, answered)
+				}
 			}
-			for range groups {
-				await.Receive(t, "the answer behind a pull", answers)
-			}
+			await.Receive(t, "the answer behind the last pull", answers)
 			producer.request(wire.SendMessageV2, sendFields(topic, 0, ""), body, answered)
 			for range groups + 1 {
 				await.Receive(t, "a delivery", answers)

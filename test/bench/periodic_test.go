@@ -1,0 +1,72 @@
+package bench
+
+import (
+	"debug/gosym"
+	"regexp"
+)
+
+var (
+	// periodicLoop matches the loops whose work grows with the time and not with the messages. Flushes and checkpoints do not
+	// belong here, because they write what each message has added.
+	periodicLoop = regexp.MustCompile(`(^|/)(tasks\.\(\*Saver\)\.step|broker\.\(\*sampler\)\.run|stats\.\(\*Service\)\.tick|` +
+		`health\.\(\*Registry\)\..*|node\.\(\*(node|stalls)\)\.report.*|main\.watchBroken|watchdog\..*|store\.\(\*Store\)\.cleanLoop|` +
+		`schedule\.\(\*offsetFile\)\.run|clock\.\(\*Timeline\)\.watch|runtime\.sysmon)$`)
+	// periodicWriter adds the checkpoints, whose system calls do not depend on how much they write.
+	periodicWriter = regexp.MustCompile(periodicLoop.String() +
+		`|/(timer\.\(\*saver\)\.run|dedup\.\(\*Service\)\.step|keytable\.\(\*Table\)\.loop|store\.\(\*Store\)\.flushLoop)$`)
+	// pendingCount reads each delayed message once, so it counts even if a periodic loop calls it.
+	pendingCount = regexp.MustCompile(`/schedule\.\(\*Service\)\.countBatch$`)
+)
+
+// A callGraph says how often each function was entered from each other function, by callee.
+type callGraph map[*gosym.Func]map[*gosym.Func]float64
+
+// add records a call or a jump. After a switch of stacks callgrind takes returns for calls, but those do not lead to an entry.
+func (g callGraph) add(functions *gosym.Table, from, to uint64, times float64) {
+	caller, callee := functions.PCToFunc(from), functions.PCToFunc(to)
+	if caller == nil || callee == nil || caller == callee || to != callee.Entry {
+		return
+	}
+	if g[callee] == nil {
+		g[callee] = map[*gosym.Func]float64{}
+	}
+	g[callee][caller] += times
+}
+
+// shares returns the fraction of each function's calls that come from the loops, directly or not. Callgrind's own inclusive
+// costs are wrong for Go, which switches stacks, so all calls of a function count as equally expensive.
+func (g callGraph) shares(loops *regexp.Regexp) map[*gosym.Func]float64 {
+	const maxDepth = 64
+	shares := map[*gosym.Func]float64{}
+	for callee, callers := range g {
+		if loops.MatchString(callee.Name) {
+			shares[callee] = 1
+		}
+		for caller := range callers {
+			if loops.MatchString(caller.Name) { // it may have been entered before the profile began
+				shares[caller] = 1
+			}
+		}
+	}
+	for range maxDepth {
+		for callee, callers := range g {
+			var all, periodic float64
+			for caller, times := range callers {
+				all += times
+				periodic += times * shares[caller]
+			}
+			if share := periodic / all; share > shares[callee] && !pendingCount.MatchString(callee.Name) {
+				shares[callee] = share
+			}
+		}
+	}
+	return shares
+}
+
+// leaveOut removes from the counts by address what the loops have caused.
+func (g callGraph) leaveOut(loops *regexp.Regexp, functions *gosym.Table, counts map[uint64]float64) {
+	shares := g.shares(loops)
+	for address := range counts {
+		counts[address] *= 1 - shares[functions.PCToFunc(address)]
+	}
+}
