@@ -100,9 +100,9 @@ func (o *oldestMessage) consider(q *lag.Queue) {
 	if q.Stored == nil || q.Messages == 0 {
 		return
 	}
-	if u, ok := q.Stored.Unit(q.Oldest); ok && (o.queue == nil || u.CommitLogOffset < o.logOffset) {
+	if at, ok := q.Stored.CachedLogOffset(q.Oldest); ok && (o.queue == nil || at < o.logOffset) {
 		o.queue, o.offset = q.Stored, q.Oldest
-		o.logOffset = u.CommitLogOffset
+		o.logOffset = at
 	}
 }
 
@@ -110,7 +110,7 @@ func (o *oldestMessage) storedMs(s *store.Store) int64 {
 	if o.queue == nil {
 		return o.liteMs
 	}
-	ms, ok := s.StoreTimestamp(o.queue, o.offset)
+	ms, ok := s.CachedTimestamp(o.queue, o.offset)
 	if !ok || (o.liteMs > 0 && o.liteMs < ms) {
 		return o.liteMs
 	}

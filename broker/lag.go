@@ -109,7 +109,7 @@ func (b *Broker) ageAt(q *store.ConsumeQueue, offset, end, now int64) int64 {
 	if offset >= end {
 		return 0
 	}
-	stamp, ok := b.store.StoreTimestamp(q, offset)
+	stamp, ok := b.store.CachedTimestamp(q, offset)
 	if !ok {
 		return 0
 	}

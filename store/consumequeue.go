@@ -34,6 +34,8 @@ type ConsumeQueue struct {
 	tailStart atomic.Int64
 	// oldest is a log offset below which no readable unit points.
 	oldest atomic.Int64
+	// bookmarks is nil until the queue has one.
+	bookmarks atomic.Pointer[bookmarks]
 	// quiet is a range of the log in which the queue has no record. Only carrying uses it.
 	quiet span
 	// leaving refuses puts while the topic is being deleted. The append lock guards it.

@@ -192,7 +192,9 @@ func (l *queueLoader) readEnds(q *ConsumeQueue, f *file) error {
 	rest := data[units*UnitSize:]
 	q.last = lastUnitOf(q.Max(), data[:units*UnitSize])
 	q.last.final = bytes.Count(rest, zeros[:1]) == len(rest)
-	q.noteOldest(DecodeUnit(data[fillers*UnitSize:]), q.last.recordEnd)
+	oldest := DecodeUnit(data[fillers*UnitSize:])
+	q.noteOldest(oldest, q.last.recordEnd)
+	q.remember(nil, bookmarkOf(q.Min(), oldest)) // where a group stands that has consumed nothing
 	return nil
 }
 

@@ -107,8 +107,12 @@ func (s *Store) StoreTimestamp(q *ConsumeQueue, offset int64) (int64, bool) {
 	if !ok {
 		return 0, false
 	}
-	s.Await(u.CommitLogOffset, u.Size)
-	v, slice, err := parsed(s.Peek(u.CommitLogOffset, u.Size))
+	return s.recordTimestamp(u.CommitLogOffset, u.Size)
+}
+
+func (s *Store) recordTimestamp(logOffset int64, size int32) (int64, bool) {
+	s.Await(logOffset, size)
+	v, slice, err := parsed(s.Peek(logOffset, size))
 	if err != nil {
 		return 0, false
 	}

@@ -95,6 +95,7 @@ func (q *ConsumeQueue) overwrite(offset int64, u Unit) error {
 	if err := q.writeTail(); err != nil {
 		return err
 	}
+	defer q.forgetBookmarks()
 	q.last = lastUnit{}
 	q.oldest.Store(0)
 	f := q.fileOf(offset * UnitSize)
@@ -143,6 +144,7 @@ func (q *ConsumeQueue) removeFile(f *file) error {
 func (q *ConsumeQueue) setRange(first, end int64) {
 	q.min.Store(first)
 	q.setEnd(end)
+	q.cutBookmarks(end)
 	if q.last.next > end {
 		q.last = lastUnit{}
 	}

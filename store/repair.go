@@ -154,6 +154,7 @@ func (s *Store) correctUnit(q *ConsumeQueue, offset int64, u Unit) error {
 // replace overwrites a published unit. It needs no sync: if the change is lost, it is made again.
 func (q *ConsumeQueue) replace(offset int64, u Unit) (err error) {
 	defer pagefault.Arm().Catch(&err)
+	defer q.forgetBookmarks()
 	if q.isLight() {
 		q.light.replace(offset, u)
 		return nil
