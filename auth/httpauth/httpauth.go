@@ -22,8 +22,16 @@ var Probes = []string{"/health", "/ready", "/live", "/metrics"}
 // historyPath returns only figures, which the console shows to the same users.
 const historyPath = "/admin/history"
 
-// backupPath serves the users' passwords, so the route needs a super user and accepts no token.
-const backupPath = "/admin/backup"
+// forSuperUsers names what a path serves if it needs a super user and accepts no token. It returns "" for other paths.
+func forSuperUsers(path string) string {
+	switch {
+	case path == "/admin/backup": // it contains the users' passwords
+		return "a backup"
+	case strings.HasPrefix(path, "/admin/profiles/"): // they cover the whole process, including a program that embeds the server
+		return "a profile"
+	}
+	return ""
+}
 
 // NameServersPath lists the name servers, as RocketMQ's address server does. Every user may read it.
 const NameServersPath = "/rocketmq/nsaddr"
@@ -50,7 +58,7 @@ func (f Filter) Wrap(next http.Handler) http.Handler {
 	// A browser repeats basic credentials on requests that other sites trigger.
 	sameOrigin := http.NewCrossOriginProtection().Handler(next)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if slices.Contains(f.Open, r.URL.Path) || (f.hasToken(r) && r.URL.Path != backupPath) {
+		if slices.Contains(f.Open, r.URL.Path) || (f.hasToken(r) && forSuperUsers(r.URL.Path) == "") {
 			next.ServeHTTP(w, r)
 			return
 		}
@@ -101,8 +109,8 @@ func Identify(guard *auth.Guard, r *http.Request) auth.Caller {
 
 func (f Filter) check(r *http.Request) (auth.Caller, error) {
 	caller := Identify(f.Guard, r)
-	if r.URL.Path == backupPath && caller.Known() && !caller.Super() {
-		return caller, caller.Refuse(auth.NotAdmin, "a backup needs a super user")
+	if what := forSuperUsers(r.URL.Path); what != "" && caller.Known() && !caller.Super() {
+		return caller, caller.Refuse(auth.NotAdmin, what+" needs a super user")
 	}
 	if r.URL.Path == NameServersPath && caller.Known() {
 		return caller, nil

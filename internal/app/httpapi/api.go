@@ -71,12 +71,12 @@ func New(opts Options) *API {
 	return a
 }
 
-// Operations returns the operators' API below OperationsPrefix: the actions and the backup. Its token grants nothing else.
-// A nil cluster means only Options.Control.
+// Operations returns the operators' API below OperationsPrefix: the actions, the profiles and the backup. Its token grants
+// nothing else. A nil cluster means only Options.Control.
 func Operations(opts Options, cluster *operations.Cluster) *API {
 	a := newAPI(opts, OperationsPrefix, operationsGuard)
 	a.cluster = cluster
-	routes := slices.Concat(helpRoutes, actionRoutes(cluster))
+	routes := slices.Concat(helpRoutes, actionRoutes(cluster), profileRoutes)
 	if opts.Backup != nil {
 		routes = append(routes, backupRoute(opts.Backup))
 	}

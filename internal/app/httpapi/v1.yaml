@@ -267,11 +267,72 @@ paths:
               schema: {type: string, format: binary}
         default: {$ref: "#/components/responses/Error"}
 
+  /admin/profiles/cpu:
+    get:
+      tags: [admin]
+      operationId: cpuProfile
+      summary: Record a CPU profile of this server
+      description: With users it needs a super user.
+      parameters:
+        - {$ref: "#/components/parameters/ProfileSeconds"}
+      responses:
+        "200":
+          description: The profile, for go tool pprof
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/profiles/mutex:
+    get:
+      tags: [admin]
+      operationId: mutexProfile
+      summary: Record a mutex contention profile of this server
+      description: With users it needs a super user.
+      parameters:
+        - {$ref: "#/components/parameters/ProfileSeconds"}
+      responses:
+        "200":
+          description: The profile, for go tool pprof
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/profiles/heap:
+    get:
+      tags: [admin]
+      operationId: heapProfile
+      summary: Get a heap profile of this server
+      description: With users it needs a super user.
+      responses:
+        "200":
+          description: The profile, for go tool pprof
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        default: {$ref: "#/components/responses/Error"}
+
+  /admin/profiles/goroutine:
+    get:
+      tags: [admin]
+      operationId: goroutineProfile
+      summary: Get a goroutine profile of this server
+      description: With users it needs a super user.
+      responses:
+        "200":
+          description: The profile, for go tool pprof
+          content:
+            application/octet-stream:
+              schema: {type: string, format: binary}
+        default: {$ref: "#/components/responses/Error"}
+
 components:
   securitySchemes:
     token: {type: http, scheme: bearer}
     user: {type: http, scheme: basic}
   parameters:
+    ProfileSeconds: {name: seconds, in: query, schema: {type: integer, minimum: 1, maximum: 300, default: 30}, description: "How long to record", example: 1}
     TopicName: {name: topic, in: path, required: true, schema: {type: string, pattern: "^[%|a-zA-Z0-9_-]+$", maxLength: 127}, example: orders}
     GroupName: {name: group, in: path, required: true, schema: {type: string, pattern: "^[%|a-zA-Z0-9_-]+$", maxLength: 120}, example: billing}
     IDOrName: {name: id, in: path, required: true, schema: {type: string, minLength: 1}, description: "The msgId of its send, or its name"}

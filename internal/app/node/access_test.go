@@ -253,6 +253,9 @@ func TestAccess_HTTP(t *testing.T) {
 		{"GET /admin/../test/", "", "Authorization=Bearer " + password, 401},
 		{"GET /admin/pending", "operator", "", 200}, {"POST /admin/backup", "operator", "", 403},
 		{"POST /admin/backup", "", "Authorization=Bearer " + password, 401}, {"GET /admin/backup", "root", "", 405},
+		{"GET /admin/profiles/heap", "root", "", 200}, {"GET /admin/profiles/heap", "operator", "", 403},
+		{"GET /admin/%70rofiles/cpu", "operator", "", 403}, {"GET /admin/profiles/mutex", "", "", 401},
+		{"GET /admin/profiles/goroutine", "", "Authorization=Bearer " + password, 401}, {"GET /test/profiles/heap", "operator", "", 404},
 		{"DELETE /admin/parked/0", "root", "", 404}, {"DELETE /admin/parked/0", "root", "Sec-Fetch-Site=cross-site", 403},
 	} {
 		method, path, _ := strings.Cut(tt.request, " ")
