@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 
 	"github.com/wheelmq/wheelmq/internal/base/descriptors"
+	"github.com/wheelmq/wheelmq/internal/disk/diskwait"
 	"github.com/wheelmq/wheelmq/internal/disk/osfile"
 )
 
@@ -23,6 +24,7 @@ func Replace(path string, content []byte) error {
 
 // Stage writes and syncs the new content beside path. A failure leaves no file behind.
 func Stage(path string, content []byte) error {
+	diskwait.Begin(path)
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return fmt.Errorf("atomicfile: %w", err)
 	}
@@ -46,6 +48,7 @@ func Commit(path string) error {
 
 // SyncDir makes the names in a directory durable.
 func SyncDir(path string) error {
+	diskwait.Begin(path)
 	d, err := descriptors.Retry(func() (*os.File, error) { return osfile.Open(path, os.O_RDONLY) })
 	if err != nil {
 		return fmt.Errorf("atomicfile: %w", err)

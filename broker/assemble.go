@@ -103,7 +103,8 @@ func (b *Broker) assembleTopics() (err error) {
 	}); err != nil {
 		return err
 	}
-	b.add(service{name: "topics", follow: b.followTopics})
+	flush := func() error { return errors.Join(b.topics.Flush(), b.groups.Flush()) }
+	b.add(service{name: "topics", save: flush, close: flush, follow: b.followTopics})
 	return nil
 }
 

@@ -26,11 +26,13 @@ const orderNamespace = "ORDER_TOPIC_CONFIG"
 type kvConfig struct {
 	onOrderPut atomic.Pointer[func()]
 
-	tree  region.FS // nil: in memory only
-	lost  bool      // the file was damaged; only open sets it
-	file  string
-	mu    sync.RWMutex // guards table and the file
-	table map[string]map[string]string
+	tree region.FS // nil: in memory only
+	lost bool      // the file was damaged; only open sets it
+	file string
+
+	saving sync.Mutex   // orders the writes of the file; taken before mu
+	mu     sync.RWMutex // guards table; event loops take it, so it is not held during a write
+	table  map[string]map[string]string
 }
 
 func newKVConfig() *kvConfig { return &kvConfig{table: make(map[string]map[string]string)} }
@@ -53,15 +55,22 @@ func (c *kvConfig) put(ex *remoting.Exchange, req *remoting.KVConfigRequest) err
 		return remoting.Errorf(remoting.SystemError, "namespace or key is null")
 	}
 	if notify := c.onOrderPut.Load(); notify != nil && req.Namespace == orderNamespace {
-		defer (*notify)() // after the unlock
+		defer (*notify)() // after the change
 	}
+	if err := c.set(req); err != nil {
+		return err
+	}
+	return c.save()
+}
+
+func (c *kvConfig) set(req *remoting.KVConfigRequest) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.checkRoom(req); err != nil {
 		return err
 	}
 	collect.Inner(c.table, req.Namespace)[req.Key] = req.Value
-	return c.save()
+	return nil
 }
 
 // checkRoom refuses an entry beyond the limits, unless it takes no more than the one that it replaces. The caller holds mu.
@@ -95,8 +104,8 @@ func (c *kvConfig) get(ex *remoting.Exchange, req *remoting.KVConfigRequest) err
 
 func (c *kvConfig) delete(ex *remoting.Exchange, req *remoting.KVConfigRequest) error {
 	c.mu.Lock()
-	defer c.mu.Unlock()
 	delete(c.table[req.Namespace], req.Key)
+	c.mu.Unlock()
 	return c.save()
 }
 
@@ -140,12 +149,16 @@ func (c *kvConfig) open(tree region.FS, name string, log logrus.FieldLogger) err
 	return nil
 }
 
-// save writes the file; the caller holds mu.
+// save writes the current table.
 func (c *kvConfig) save() error {
 	if c.tree == nil {
 		return nil
 	}
+	c.saving.Lock()
+	defer c.saving.Unlock()
+	c.mu.RLock()
 	text, err := fastjson.Marshal(kvFile{ConfigTable: c.table})
+	c.mu.RUnlock()
 	if err != nil {
 		return fmt.Errorf("encode KV configuration: %w", err)
 	}

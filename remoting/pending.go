@@ -69,6 +69,9 @@ func (p *Pending) Conn() Conn { return p.conn }
 // closed connection is not an error of the caller: the reply is dropped and its parts
 // released.
 func (p *Pending) Send() {
+	if p.plan != nil && p.plan.holds.keep(p) {
+		return
+	}
 	p.report()
 	p.oneway = p.oneway || (p.ignoresRefusal && (p.Reply.Code == ServiceNotAvailable || p.Reply.Code == SystemBusy))
 	switch {

@@ -18,6 +18,8 @@ type Plan struct {
 	After func(delay time.Duration, send func())
 	// Awaited makes a stop wait for the delayed reply. After must then run send in any case.
 	Awaited bool
+
+	holds *holds // nil unless HoldReply was called
 }
 
 // answer applies the plan. If taken is true, the plan owns the reply with all parts, and the caller must send nothing.

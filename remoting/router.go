@@ -158,7 +158,7 @@ func (r *Router) Serve(ex *Exchange) {
 		r.fail(ex, route, err)
 	}
 	if ex.plan != nil && !ex.deferred {
-		ex.deferred = ex.plan.answer(ex.Conn, ex.Req.Opaque, ex.Req.IsOneway(), &ex.Reply)
+		ex.followPlan()
 	}
 }
 

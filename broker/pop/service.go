@@ -102,7 +102,8 @@ type Service struct {
 	byID    []*Window // nil for deleted windows
 
 	journal  *journal.Journal
-	copying  sync.Mutex // keeps a copy from recreating a retry topic that is being deleted
+	resets   *persist.Background // saves the offsets after a pop has followed a reset
+	copying  sync.Mutex          // keeps a copy from recreating a retry topic that is being deleted
 	live     [ring]atomic.Int64
 	inFlight atomic.Int64 // unordered messages only
 	tasks    taskHeap
@@ -116,7 +117,7 @@ type Service struct {
 // New returns a Service with the recovered state. It is ready once opts.Scan has run.
 func New(opts Options) (*Service, error) {
 	s := &Service{
-		opts: opts, windows: make(map[Key]*Window),
+		opts: opts, windows: make(map[Key]*Window), resets: persist.NewBackground(opts.Offsets.Save),
 		loop: due.NewLoop(due.LoopOptions{
 			Name: "pop", Clock: opts.Clock, Stall: opts.Stall, Subject: "retries of popped messages", Log: opts.Log,
 		}),
@@ -158,6 +159,7 @@ func (s *Service) Start() {
 // saved, because recovery then takes a lower offset for a reset.
 func (s *Service) Close() error {
 	s.loop.Stop()
+	_ = s.resets.Wait() // the next save repeats a failed one
 	unsaved, end := s.opts.Offsets.Save(), s.journal.Close
 	if unsaved != nil {
 		end = s.journal.CloseUnclean

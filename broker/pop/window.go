@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/broker/offset"
+	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
 )
 
@@ -98,10 +99,14 @@ func (w *Window) syncCursor(begin func() int64) (err error) {
 	w.mu.Unlock()
 	if reset {
 		// A crash must not repeat the reset. The table reports a failed save in its health check.
-		_ = offsets.Save()
+		w.s.resets.Change(w.key.Group, func() bool { return true })
 	}
 	return err
 }
+
+// UnsavedReset returns the write that records that a group's pop has followed an offset reset, or nil. The response of a
+// pop must wait for it after Acquire.
+func (s *Service) UnsavedReset(group string) *persist.Write { return s.resets.Unsaved(group) }
 
 // Cursor returns the next offset to deliver.
 func (w *Window) Cursor() int64 {

@@ -64,7 +64,7 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatDat
 	_, beat.Proxied = ex.Req.Ext.Get(remoting.FieldProxied)
 	beat.Producers = collect.Map(data.ProducerDataSet, func(p remoting.ProducerData) string { return p.GroupName })
 	for i := range data.ConsumerDataSet {
-		if consumer, ok := h.consumer(&data.ConsumerDataSet[i]); ok {
+		if consumer, ok := h.consumer(ex, &data.ConsumerDataSet[i]); ok {
 			beat.Consumers = append(beat.Consumers, consumer)
 		}
 	}
@@ -95,18 +95,18 @@ func checkNames(data *remoting.HeartbeatData) error {
 
 // consumer converts a heartbeat entry and creates the group's retry topic. Like RocketMQ, consumer skips a group that does
 // not exist and cannot be created.
-func (h *Heartbeat) consumer(data *remoting.ConsumerData) (client.Consumer, bool) {
+func (h *Heartbeat) consumer(ex *remoting.Exchange, data *remoting.ConsumerData) (client.Consumer, bool) {
 	if h.RejectPullConsumer != nil && h.RejectPullConsumer() && data.ConsumeType == client.ConsumeActively {
 		return client.Consumer{}, false
 	}
-	group := h.Groups.Find([]byte(data.GroupName))
+	group := findGroup(h.Groups, []byte(data.GroupName), ex)
 	if group == nil {
 		h.Log.WithField("group", data.GroupName).Debug("heartbeat of a group that does not exist")
 		return client.Consumer{}, false
 	}
-	createRetryTopic(h.Topics, data.GroupName, group.RetryQueueNums)
+	createRetryTopic(ex, h.Topics, data.GroupName, group.RetryQueueNums)
 	if data.UnitMode {
-		h.Topics.MarkUnitSub(message.PrefixRetry + data.GroupName)
+		markUnitSub(ex, h.Topics, message.PrefixRetry+data.GroupName)
 	}
 	consumer := client.Consumer{
 		Group: data.GroupName, ConsumeType: data.ConsumeType, MessageModel: data.MessageModel,
@@ -123,9 +123,9 @@ func (h *Heartbeat) consumer(data *remoting.ConsumerData) (client.Consumer, bool
 	return consumer, true
 }
 
-func createRetryTopic(topics retryTopics, group string, queues int32) {
+func createRetryTopic(ex *remoting.Exchange, topics retryTopics, group string, queues int32) {
 	if queues > 0 {
-		topics.CreateRetry(message.PrefixRetry+group, queues, topic.PermRead|topic.PermWrite)
+		groupTopic(ex, topics, message.PrefixRetry+group, queues)
 	}
 }
 

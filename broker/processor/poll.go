@@ -297,14 +297,6 @@ func (p *poll) Resume(reason longpoll.Reason) {
 	}
 }
 
-// findGroup returns a group, or nil. Without create, a missing group that a request could create has the default settings.
-func findGroup(groups groupFinder, name []byte, create bool) *subscription.Config {
-	if table, ok := groups.(*subscription.Table); ok && !create {
-		return table.Preview(name)
-	}
-	return groups.Find(name)
-}
-
 // detach lets the poll outlive its handler. The reply must still be empty.
 func (p *poll) detach() {
 	if p.pending == nil {

@@ -192,7 +192,7 @@ func (p *Pop) check(ex *remoting.Exchange, req *remoting.PopMessageRequest, r *p
 		return remoting.Errorf(remoting.SystemError,
 			"the broker[%s] pop message is forbidden because timerWheelEnable is false", p.opts.BrokerIP)
 	}
-	if r.topic, r.group, err = p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, true); err != nil {
+	if r.topic, r.group, err = p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, ex); err != nil {
 		return err
 	}
 	if r.filter, err = p.compile(req.ConsumerGroup, req.Topic, req.ExpressionType, req.Expression); err != nil {
@@ -245,17 +245,17 @@ func (r *popPoll) recheck() error {
 		return err
 	}
 	r.name, r.groupName = append(r.name[:0], r.topic.TopicName...), append(r.groupName[:0], r.group.GroupName...)
-	config, group, err := r.p.readable(r.conn, r.name, r.groupName, r.queueID, false)
+	config, group, err := r.p.readable(r.conn, r.name, r.groupName, r.queueID, nil)
 	if err == nil {
 		r.topic, r.group = config, group
 	}
 	return err
 }
 
-// readable refuses a topic, group or queue that may not be read. createGroup is false for a request that only looks, and
+// readable refuses a topic, group or queue that may not be read. creator is nil for a request that only looks, and
 // for one that was held, which must not bring back a deleted group.
 func (p *Pop) readable(
-	conn remoting.Conn, topicName, groupName []byte, queueID int32, createGroup bool,
+	conn remoting.Conn, topicName, groupName []byte, queueID int32, creator *remoting.Exchange,
 ) (*topic.Config, *subscription.Config, error) {
 	config := p.opts.Topics.Get(topicName)
 	if config == nil {
@@ -271,13 +271,13 @@ func (p *Pop) readable(
 	if queueID >= config.ReadQueueNums {
 		return nil, nil, illegalQueue(conn, remoting.InvalidParameter, config, queueID)
 	}
-	group, err := p.enabledGroup(groupName, createGroup)
+	group, err := p.enabledGroup(groupName, creator)
 	return config, group, err
 }
 
 // enabledGroup refuses a group that may not consume.
-func (p *Pop) enabledGroup(groupName []byte, create bool) (*subscription.Config, error) {
-	group := findGroup(p.opts.Groups, groupName, create)
+func (p *Pop) enabledGroup(groupName []byte, creator *remoting.Exchange) (*subscription.Config, error) {
+	group := findGroup(p.opts.Groups, groupName, creator)
 	if group == nil {
 		return nil, remoting.Errorf(remoting.SubscriptionGroupNotExist,
 			"subscription group [%s] does not exist, %s", groupName, faq)

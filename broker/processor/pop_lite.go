@@ -82,7 +82,7 @@ func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (*l
 	if err := p.checkRequest(lateMs, req.MaxMsgNum); err != nil {
 		return nil, err
 	}
-	parent, group, err := p.readableLite(req.Topic, req.ConsumerGroup, true)
+	parent, group, err := p.readableLite(req.Topic, req.ConsumerGroup, ex)
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func (p *Pop) checkLite(ex *remoting.Exchange, req *remoting.PopLiteRequest) (*l
 }
 
 // readableLite is readable for a parent topic and its lite group.
-func (p *Pop) readableLite(topicName, groupName []byte, createGroup bool) (*topic.Config, *subscription.Config, error) {
+func (p *Pop) readableLite(topicName, groupName []byte, creator *remoting.Exchange) (*topic.Config, *subscription.Config, error) {
 	parent := p.opts.Topics.Get(topicName)
 	switch {
 	case parent == nil:
@@ -113,7 +113,7 @@ func (p *Pop) readableLite(topicName, groupName []byte, createGroup bool) (*topi
 	case !topic.IsLite(parent):
 		return nil, nil, remoting.Errorf(remoting.InvalidParameter, "the topic [%s] message type not match", topicName)
 	}
-	group, err := p.enabledGroup(groupName, createGroup)
+	group, err := p.enabledGroup(groupName, creator)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -129,7 +129,7 @@ func (r *litePoll) recheck() error {
 	}
 	n := len(r.topic.TopicName)
 	r.text = append(append(r.text[:0], r.topic.TopicName...), r.group.GroupName...)
-	parent, group, err := r.p.readableLite(r.text[:n], r.text[n:], false)
+	parent, group, err := r.p.readableLite(r.text[:n], r.text[n:], nil)
 	if err == nil {
 		r.topic, r.group = parent, group
 	} else if r.p.opts.Lite.Look(r.client).Gone {

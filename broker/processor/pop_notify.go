@@ -59,7 +59,7 @@ func (r notificationPoll) answer(why ending) {
 
 // pollingInfo returns the number of held pops.
 func (p *Pop) pollingInfo(ex *remoting.Exchange, req *remoting.PollingInfoRequest) error {
-	if _, _, err := p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, false); err != nil {
+	if _, _, err := p.readable(ex.Conn, req.Topic, req.ConsumerGroup, req.QueueID, nil); err != nil {
 		remoting.EncodeHeader(&ex.Reply.Ext, new(remoting.PollingInfoResponse))
 		return err
 	}

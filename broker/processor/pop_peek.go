@@ -45,6 +45,10 @@ func (r *popPoll) checkLook(topicName, groupName []byte) (err error) {
 	if r.p.opts.Readable != nil && !r.p.opts.Readable() {
 		return remoting.Errorf(remoting.NoPermission, "the broker[%s] peeking message is forbidden", r.p.opts.BrokerIP)
 	}
-	r.topic, r.group, err = r.p.readable(r.conn, topicName, groupName, r.queueID, r.ex.Req.Code != remoting.PeekMessage)
+	creator := r.ex
+	if r.ex.Req.Code == remoting.PeekMessage {
+		creator = nil
+	}
+	r.topic, r.group, err = r.p.readable(r.conn, topicName, groupName, r.queueID, creator)
 	return err
 }

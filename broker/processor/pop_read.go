@@ -186,6 +186,9 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 		}
 	}
 	w, ok, err := r.p.opts.Windows.Acquire(r.source.key, r.initial)
+	if write := r.p.opts.Windows.UnsavedReset(r.source.key.Group); write != nil {
+		write.Hold(r.holder())
+	}
 	if err != nil {
 		r.fail(err)
 		return

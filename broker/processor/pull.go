@@ -323,7 +323,7 @@ func (r *pullPoll) checkReadable() error {
 	if r.litePull && r.p.settings.Load().NoLitePull {
 		return r.forbid(forbiddenBroker, "the broker[%s] for lite pull consumer is forbidden", opts.BrokerName)
 	}
-	r.group = findGroup(opts.Groups, r.groupName, !r.resumed) // a held pull must not bring back a deleted group
+	r.group = findGroup(opts.Groups, r.groupName, r.ex) // nil for a held pull, which must not bring back a deleted group
 	if r.group == nil {
 		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "subscription group [%s] does not exist, %s", r.groupName, faq)
 	}

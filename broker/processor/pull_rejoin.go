@@ -40,8 +40,8 @@ func (p *Pull) turnBack(ex *remoting.Exchange, req *remoting.PullMessageRequest,
 	case verdict == staleoffsets.Move:
 		ex.Reply.Code = remoting.PullOffsetMoved
 		// The heartbeat is 10 s away. A client that fetched the route meanwhile would leave this retry queue unread for 30 s.
-		if group := p.opts.Groups.Find(req.ConsumerGroup); group != nil {
-			createRetryTopic(p.opts.RetryTopics, string(req.ConsumerGroup), group.RetryQueueNums)
+		if group := findGroup(p.opts.Groups, req.ConsumerGroup, ex); group != nil {
+			createRetryTopic(ex, p.opts.RetryTopics, string(req.ConsumerGroup), group.RetryQueueNums)
 		}
 	case req.QueueOffset > next:
 		// The Go client repeats a rejected pull after it has released the queue, so the offset must be harmless by then.

@@ -63,7 +63,7 @@ func (r *Reply) push(ex *remoting.Exchange) error {
 	if len(ex.Req.Body) == 0 {
 		return errNoReplyBody
 	}
-	config, err := r.Send.target(&h, ex.Conn.RemoteAddr())
+	config, err := r.Send.target(ex, &h)
 	if err != nil {
 		return err
 	}

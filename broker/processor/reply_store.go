@@ -28,7 +28,9 @@ func (st *replyState) store(ex *remoting.Exchange, h remoting.SendMessageRequest
 	if err != nil {
 		send.Reply.Fail(err)
 	}
-	st.sent(remoting.AppendReplyHead(nil, 0, &send.Reply))
+	answer := send.Defer() // which waits for a topic that the send has created
+	answer.Reply = send.Reply
+	answer.Send()
 }
 
 // sent takes the answer of the send.

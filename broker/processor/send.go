@@ -256,7 +256,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (sendOutcome, error)
 	}
 
 	// 1. Validate first, so that a request with a bad topic or no body does not use up a rate limit.
-	config, err := s.target(h, ex.Conn.RemoteAddr())
+	config, err := s.target(ex, h)
 	if err != nil {
 		return sendFinished, err
 	}
@@ -299,7 +299,7 @@ func (s *Send) handle(ex *remoting.Exchange, st *sendState) (sendOutcome, error)
 
 // target returns the topic of a send, and creates it if that is allowed. The checks run in RocketMQ's order, so that a
 // request with several faults gets the same error code.
-func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (*topic.Config, error) {
+func (s *Send) target(ex *remoting.Exchange, h *remoting.SendMessageRequest) (*topic.Config, error) {
 	config := s.opts.Topics.Get(h.Topic)
 	if config == nil && lightname.Is(h.Topic) {
 		return nil, refuseLightAsTopic(string(h.Topic), s.opts.Differences)
@@ -323,13 +323,15 @@ func (s *Send) target(h *remoting.SendMessageRequest, producer netip.AddrPort) (
 		if err != nil {
 			return nil, err
 		}
-		if config, err = s.create(h); err != nil {
+		if config, err = s.create(ex, h); err != nil {
 			return nil, err
 		}
+	} else {
+		s.opts.Topics.Unsaved(config.TopicName).HoldOrFail(ex)
 	}
 	if queues := max(config.WriteQueueNums, config.ReadQueueNums); h.QueueID >= queues {
 		return nil, remoting.Errorf(remoting.InvalidParameter, "request queueId[%d] is illegal, %s Producer: %s",
-			h.QueueID, topic.Format(config), producer)
+			h.QueueID, topic.Format(config), ex.Conn.RemoteAddr())
 	}
 	return config, nil
 }
@@ -338,22 +340,20 @@ func refuseClosed(name string) error {
 	return remoting.Errorf(remoting.NoPermission, "Sending message to topic[%s] is forbidden.", name)
 }
 
-func (s *Send) create(h *remoting.SendMessageRequest) (*topic.Config, error) {
+func (s *Send) create(ex *remoting.Exchange, h *remoting.SendMessageRequest) (*topic.Config, error) {
 	name := string(h.Topic)
 	_, retry := retryGroup(h.Topic)
 	var sysFlag int32
 	if h.UnitMode && !retry {
 		sysFlag = remoting.TopicFlagUnit
 	}
-	config, err := s.opts.Topics.CreateOnSend(name, string(h.DefaultTopic), h.DefaultTopicQueueNums, sysFlag)
-	if err != nil {
-		return nil, err
-	}
+	config, write := s.opts.Topics.CreateOnSendAsync(name, string(h.DefaultTopic), h.DefaultTopicQueueNums, sysFlag)
+	write.HoldOrFail(ex)
 	if config == nil && retry {
-		config = s.opts.Topics.CreateRetry(name, 1, topic.PermRead|topic.PermWrite)
+		config = groupTopic(ex, s.opts.Topics, name, 1)
 	}
 	if h.UnitMode && retry {
-		s.opts.Topics.MarkUnitSub(name)
+		markUnitSub(ex, s.opts.Topics, name)
 	}
 	if config == nil {
 		return nil, remoting.Errorf(remoting.TopicNotExist, "topic[%s] not exist, apply first please!%s", h.Topic, faq)

@@ -77,7 +77,7 @@ func (s *SendBack) sendBack(ex *remoting.Exchange) error {
 }
 
 func (s *SendBack) serve(ex *remoting.Exchange, req *remoting.ConsumerSendMsgBackRequest) error {
-	group := s.Groups.Find([]byte(req.Group))
+	group := findGroup(s.Groups, []byte(req.Group), ex)
 	if group == nil {
 		return rejectForGood(remoting.SubscriptionGroupNotExist, "subscription group not exist, %s%s", req.Group, faq)
 	}
@@ -114,12 +114,12 @@ func (s *SendBack) serve(ex *remoting.Exchange, req *remoting.ConsumerSendMsgBac
 	if s.ClearedBelow != nil && v.CommitLogOffset < s.ClearedBelow() {
 		return nil // the retry would reach the next test
 	}
-	rec, err := s.copy(&v, req, group)
+	rec, err := s.copy(ex, &v, req, group)
 	if err != nil {
 		return err
 	}
 	if req.UnitMode {
-		s.Topics.MarkUnitSub(message.PrefixRetry + group.GroupName)
+		markUnitSub(ex, s.Topics, message.PrefixRetry+group.GroupName)
 	}
 	// The consumer commits past the message on getting the answer, so the answer waits for the disk and the replicas.
 	ignoresErrors := ex.IgnoresErrors()
@@ -191,7 +191,9 @@ func (s *SendBack) count(v *message.View, group string, rec *message.Record, siz
 }
 
 // copy builds the retry or dead-letter record.
-func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config) (*message.Record, error) {
+func (s *SendBack) copy(
+	ex *remoting.Exchange, v *message.View, req *remoting.ConsumerSendMsgBackRequest, group *subscription.Config,
+) (*message.Record, error) {
 	rec := &message.Record{
 		Flag: v.Flag, SysFlag: v.SysFlag, BornTimestamp: v.BornTimestamp, BornHost: v.BornHost, StoreHost: s.StoreHost,
 		ReconsumeTimes: v.ReconsumeTimes + 1, Body: v.Body,
@@ -209,7 +211,7 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 		maxTimes = req.MaxReconsumeTimes
 	}
 	if v.ReconsumeTimes >= maxTimes || req.DelayLevel < 0 {
-		return rec, toDeadLetters(rec, s.Topics, group.GroupName)
+		return rec, toDeadLetters(ex, rec, s.Topics, group.GroupName)
 	}
 	level := req.DelayLevel
 	if level == 0 {
@@ -219,7 +221,7 @@ func (s *SendBack) copy(v *message.View, req *remoting.ConsumerSendMsgBackReques
 	if !s.Expiry.Expired(v) {
 		rec.Properties = message.PropertyAppend(rec.Properties, message.PropertyDelay, strconv.Itoa(int(level)))
 	}
-	config := s.Topics.CreateRetry(message.PrefixRetry+group.GroupName, group.RetryQueueNums, topic.PermRead|topic.PermWrite)
+	config := groupTopic(ex, s.Topics, message.PrefixRetry+group.GroupName, group.RetryQueueNums)
 	if config == nil {
 		return nil, remoting.Errorf(remoting.SystemError, "topic[%s%s] not exist", message.PrefixRetry, group.GroupName)
 	}

@@ -17,15 +17,15 @@ func (s *Send) prepareDerived(ex *remoting.Exchange, st *sendState) error {
 	st.props = s.markUnverified(ex, st.config.TopicName, st.props)
 	st.rec.Properties = st.props
 	if group, retry := retryGroup(st.header.Topic); retry {
-		return s.retry(st, group)
+		return s.retry(ex, st, group)
 	}
 	return nil
 }
 
 // retry redirects a send to a retry topic to the dead-letter topic if its retries are exhausted or the group consumes
 // in order. An orderly consumer sends to the retry topic only to give a message up.
-func (s *Send) retry(st *sendState, groupName []byte) error {
-	group := s.opts.Groups.Find(groupName)
+func (s *Send) retry(ex *remoting.Exchange, st *sendState, groupName []byte) error {
+	group := findGroup(s.opts.Groups, groupName, ex)
 	if group == nil {
 		return remoting.Errorf(remoting.SubscriptionGroupNotExist, "subscription group not exist, %s%s", groupName, faq)
 	}
@@ -38,7 +38,7 @@ func (s *Send) retry(st *sendState, groupName []byte) error {
 	if st.header.ReconsumeTimes <= maxTimes && !ordered {
 		return nil
 	}
-	if err := toDeadLetters(&st.rec, s.opts.Topics, group.GroupName); err != nil {
+	if err := toDeadLetters(ex, &st.rec, s.opts.Topics, group.GroupName); err != nil {
 		return err
 	}
 	// RocketMQ writes -1 here, and 0 after a send-back.
@@ -86,9 +86,9 @@ func mayPublish(sender *auth.Caller, topicName, props []byte) bool {
 }
 
 // toDeadLetters addresses a record to a group's dead-letter topic, without a delay.
-func toDeadLetters(rec *message.Record, topics *topic.Table, group string) error {
+func toDeadLetters(ex *remoting.Exchange, rec *message.Record, topics *topic.Table, group string) error {
 	name := message.PrefixDLQ + group
-	config := topics.CreateRetry(name, 1, topic.PermRead|topic.PermWrite)
+	config := groupTopic(ex, topics, name, 1)
 	if config == nil {
 		return remoting.Errorf(remoting.SystemError, "topic[%s] not exist", name)
 	}

@@ -21,8 +21,8 @@ func (t *Table) Forbids(group, topicName []byte) bool {
 
 // Forbid sets whether a group may not read a topic. Neither has to exist.
 func (t *Table) Forbid(group, topicName string, forbid bool) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	all := *t.forbidden.Load()
 	bits := all[group][topicName] &^ permRead
 	if forbid {

@@ -13,7 +13,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
@@ -55,9 +54,10 @@ type Table struct {
 	autoCreate atomic.Bool
 	groups     rowmap.Map[Config]
 	file       persist.File
+	background *persist.Background
 	forbidden  atomic.Pointer[forbidden]
 
-	mu       sync.Mutex // serialises changes; guards the fields below
+	mu       persist.Mutex // serialises changes; guards the fields below
 	version  remoting.DataVersion
 	watchers *[]func(group string) // a pointer, so that Table stays comparable
 }
@@ -77,6 +77,7 @@ func New(opts Options) (*Table, error) {
 		opts.Journal = change.NoJournal{}
 	}
 	t := &Table{watchers: new([]func(string)), opts: opts}
+	t.background = persist.NewBackground(t.writeInBackground)
 	t.autoCreate.Store(opts.AutoCreate)
 	bans := make(forbidden)
 	groups := make(map[string]*Config)
@@ -103,7 +104,7 @@ func New(opts Options) (*Table, error) {
 	t.groups.SetAll(groups)
 	t.forbidden.Store(&bans)
 	t.advance()
-	return t, t.save()
+	return t, t.Snapshot()
 }
 
 // Watch has changed called for each group that is updated or deleted, also on a slave. It may read groups, but not
@@ -144,21 +145,27 @@ func (t *Table) AutoCreate(on bool) { t.autoCreate.Store(on) }
 
 // Find returns a group, creating it when that is allowed and the name is valid.
 func (t *Table) Find(group []byte) *Config {
+	config, write := t.FindAsync(group)
+	_ = write.Wait() // writeInBackground logs a failure
+	return config
+}
+
+// FindAsync is Find for an event loop. It returns the write of the file that a new group still waits for, or nil.
+func (t *Table) FindAsync(group []byte) (*Config, *persist.Write) {
 	if config := t.Lookup(group); config != nil {
-		return config
+		return config, t.background.Unsaved(config.GroupName)
 	}
 	if !t.mayCreate(string(group)) {
 		if namePattern.Match(group) {
 			t.opts.Missing.Add(group, nil)
 		}
-		return nil
+		return nil, nil
 	}
-	config := remoting.DefaultSubscriptionGroupConfig(string(group))
-	if err := t.add(&config); err != nil {
-		t.opts.Log.WithError(err).WithField("group", config.GroupName).Error("cannot save subscriptionGroup.json")
-	}
-	return t.Lookup(group)
+	return t.add(string(group))
 }
+
+// Flush waits for the background writes of the file.
+func (t *Table) Flush() error { return t.background.Wait() }
 
 var namePattern = regexp.MustCompile(`^[%|a-zA-Z0-9_-]+$`)
 
@@ -202,8 +209,8 @@ func (t *Table) Amend(seen *Config, configs ...Config) error {
 			return remoting.Errorf(remoting.InvalidParameter, "invalid groupRetryPolicy of group %s: %v", name, err)
 		}
 	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	rows := make(map[string]*Config)
 	for i := range configs {
 		name := configs[i].GroupName
@@ -285,20 +292,24 @@ func edited(old *Config, config Config) (Config, error) {
 }
 
 // add creates a group unless it exists.
-func (t *Table) add(config *Config) error {
+func (t *Table) add(name string) (*Config, *persist.Write) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.Get(config.GroupName) != nil {
-		return nil
+	if config := t.Get(name); config != nil {
+		return config, t.background.Unsaved(name)
 	}
-	t.groups.Set(config.GroupName, config)
-	return t.commit(change.Made{Kind: change.Group, Name: config.GroupName, Row: config})
+	config := new(remoting.DefaultSubscriptionGroupConfig(name))
+	return config, t.background.Change(name, func() bool {
+		t.groups.Set(name, config)
+		t.advance()
+		return t.opts.Journal.Append(t.groups.Len(), change.Made{Kind: change.Group, Name: name, Row: config}) && t.opts.Config != nil
+	})
 }
 
 // Delete removes a group and reports whether it existed.
 func (t *Table) Delete(group string) (bool, error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	if t.Get(group) == nil {
 		return false, nil
 	}
@@ -336,14 +347,22 @@ func (t *Table) advance() {
 	t.version.Timestamp = clock.WallMillis(t.opts.Clock)
 }
 
-// save writes the table. The caller holds mu.
-func (t *Table) save() error { return t.write(t.wrapper()) }
+// save writes the table. The caller has called mu.LockToSave.
+func (t *Table) save() error { return t.mu.Unlocked(t.Snapshot) }
+
+func (t *Table) writeInBackground() error {
+	err := t.Snapshot()
+	if err != nil {
+		t.opts.Log.WithError(err).Error("cannot save subscriptionGroup.json")
+	}
+	return err
+}
 
 func (t *Table) write(w remoting.SubscriptionGroupWrapper) error {
 	return t.file.Save(t.opts.Config, fileName, w.DataVersion.Counter, w)
 }
 
-// commit logs or saves changes that the table has. The caller holds mu.
+// commit logs or saves changes that the table has. The caller has called mu.LockToSave.
 func (t *Table) commit(changes ...change.Made) error {
 	t.advance()
 	if t.opts.Journal.Append(t.groups.Len(), changes...) {

@@ -37,7 +37,7 @@ func (t *Table) loadMappings() {
 // Mappings returns the static topics by name. The caller must not modify the map.
 func (t *Table) Mappings() map[string]*Mapping { return t.mappings.Load().Table }
 
-// setMapping saves and publishes a mapping, or removes it if m is nil. The caller holds mu.
+// setMapping saves and publishes a mapping, or removes it if m is nil. The caller has called mu.LockToSave.
 func (t *Table) setMapping(name string, m *Mapping) error {
 	if t.Mappings()[name] == m {
 		return nil
@@ -58,12 +58,12 @@ func withRows(table, rows map[string]*Mapping) map[string]*Mapping {
 	return next
 }
 
-// setMappings saves and publishes all mappings. The caller holds mu.
+// setMappings saves and publishes all mappings. The caller has called mu.LockToSave.
 func (t *Table) setMappings(table map[string]*Mapping) error {
 	version := remoting.DataVersion{Counter: t.mappings.Load().DataVersion.Counter + 1, Timestamp: clock.WallMillis(t.opts.Clock)}
 	f := mappingFile{DataVersion: version, Table: table}
 	if t.opts.SmallTables != nil {
-		if err := t.opts.SmallTables.Save(mappingFileName, &f); err != nil {
+		if err := t.mu.Unlocked(func() error { return t.opts.SmallTables.Save(mappingFileName, &f) }); err != nil {
 			return err
 		}
 	}
@@ -147,8 +147,8 @@ func checkSuccessor(old, m *Mapping) error {
 
 // DropOldestSegments removes the first segment of some logical queues, unless m has been replaced meanwhile.
 func (t *Table) DropOldestSegments(m *Mapping, queueIDs []int32) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	if t.Mappings()[m.Topic] != m || len(queueIDs) == 0 {
 		return nil
 	}

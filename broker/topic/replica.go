@@ -18,13 +18,11 @@ func (t *Table) Replace(master *remoting.TopicConfigWrapper) (deleted []string, 
 	for name, c := range master.TopicConfigTable {
 		rows[name] = &c
 	}
-	t.mu.Lock()
+	t.mu.LockToSave()
 	err = t.replaceMappings(master.TopicQueueMappingDetailMap)
-	t.mu.Unlock()
+	t.mu.UnlockSaved()
 	deleted = t.Apply(rows)
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	return deleted, errors.Join(err, t.save())
+	return deleted, errors.Join(err, t.write())
 }
 
 // Rows returns the topics by name.
@@ -36,7 +34,7 @@ func (t *Table) Len() int { return t.topics.Len() }
 // Apply takes over logged rows without saving them, and returns the topics that it deleted. A nil row deletes a topic,
 // unless that is a system topic.
 func (t *Table) Apply(rows map[string]*Config) (deleted []string) {
-	t.mu.Lock()
+	t.mu.LockToSave()
 	var changed []*Config
 	differing := make(map[string]*Config)
 	for name, c := range rows {
@@ -50,7 +48,7 @@ func (t *Table) Apply(rows map[string]*Config) (deleted []string) {
 	}
 	t.setRows(differing)
 	t.advance()
-	t.mu.Unlock()
+	t.mu.UnlockSaved()
 	if len(changed)+len(deleted) > 0 {
 		t.notify(changed, deleted)
 	}
@@ -59,8 +57,8 @@ func (t *Table) Apply(rows map[string]*Config) (deleted []string) {
 
 // ApplyMappings takes over and saves logged mappings. A nil one is removed.
 func (t *Table) ApplyMappings(rows map[string]*Mapping) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	return t.replaceMappings(withRows(t.Mappings(), rows))
 }
 
@@ -83,12 +81,11 @@ func (t *Table) Snapshot(logOffset int64) error {
 	t.mu.Lock()
 	t.covers = &logOffset
 	t.edits++
-	edits, content := t.edits, t.content()
 	t.mu.Unlock()
-	return t.file.Save(t.opts.Config, fileName, edits, content)
+	return t.write()
 }
 
-// replaceMappings sets all static topics. The caller holds mu.
+// replaceMappings sets all static topics. The caller has called mu.LockToSave.
 func (t *Table) replaceMappings(master map[string]*Mapping) error {
 	table := make(map[string]*Mapping)
 	for name, m := range master {

@@ -118,11 +118,11 @@ func (t *Table) AutoCreate(on bool, queueNums int32) error {
 // Announce increments the version and reports every topic as changed. Call it when another part of the registration
 // changes.
 func (t *Table) Announce() error {
-	t.mu.Lock()
+	t.mu.LockToSave()
 	t.advance()
 	err := t.save()
 	all := slices.Collect(maps.Values(t.topics.All()))
-	t.mu.Unlock()
+	t.mu.UnlockSaved()
 	t.notify(all, nil)
 	return err
 }

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
 	"github.com/sirupsen/logrus"
@@ -20,7 +19,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/amend"
 	"github.com/wheelmq/wheelmq/internal/model/change"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -57,13 +55,15 @@ type Table struct {
 	lives    lives
 	mappings atomic.Pointer[mappingFile]
 
-	deletions Deletions
-	file      persist.File
+	deletions  Deletions
+	file       persist.File
+	background *persist.Background
 
-	mu       sync.Mutex // serialises changes; guards the fields below
+	mu       persist.Mutex // serialises changes; guards the fields below
 	version  remoting.DataVersion
-	edits    int64  // of the file's content
-	covers   *int64 // see file.Covers
+	edits    int64   // of the file's content
+	covers   *int64  // see file.Covers
+	deleting *Config // no longer among the topics, but in the file until its deletion is recorded
 	onChange []func(changed []*Config, deleted []string)
 }
 
@@ -86,6 +86,7 @@ func New(opts Options) (*Table, error) {
 	}
 	opts.SmallTables = cmp.Or(opts.SmallTables, opts.Config)
 	t := &Table{opts: opts}
+	t.background = persist.NewBackground(t.writeInBackground)
 	if opts.Config != nil {
 		var f file
 		switch err := opts.Config.Load(fileName, &f); {
@@ -100,7 +101,7 @@ func New(opts Options) (*Table, error) {
 	t.loadDeletions()
 	t.createSystem()
 	t.advance()
-	return t, t.save()
+	return t, t.write()
 }
 
 // load fills a new table from its file.
@@ -177,13 +178,21 @@ func (t *Table) advance() {
 	t.edits++
 }
 
-// content returns topics.json. The caller holds mu.
-func (t *Table) content() file { return file{t.version, t.topics.All(), t.covers} }
+// write saves the current table, unless the file has it already.
+func (t *Table) write() error {
+	t.mu.Lock()
+	edits, content := t.edits, file{t.version, t.topics.All(), t.covers}
+	if t.deleting != nil {
+		content.TopicConfigTable[t.deleting.TopicName] = t.deleting
+	}
+	t.mu.Unlock()
+	return t.file.Save(t.opts.Config, fileName, edits, content)
+}
 
-// save writes the table. The caller holds mu.
-func (t *Table) save() error { return t.file.Save(t.opts.Config, fileName, t.edits, t.content()) }
+// save is write for a caller of mu.LockToSave.
+func (t *Table) save() error { return t.mu.Unlocked(t.write) }
 
-// commit logs or saves changes that the table has. The caller holds mu.
+// commit logs or saves changes that the table has. The caller has called mu.LockToSave.
 func (t *Table) commit(changes ...change.Made) error {
 	t.advance()
 	if t.opts.Journal.Append(t.topics.Len(), changes...) {
@@ -194,15 +203,15 @@ func (t *Table) commit(changes ...change.Made) error {
 
 // change runs f under the lock. If f returns a config, change stores and commits it, and calls the listeners.
 func (t *Table) change(f func() *Config) (*Config, error) {
-	t.mu.Lock()
+	t.mu.LockToSave()
 	config := f()
 	if config == nil {
-		t.mu.Unlock()
+		t.mu.UnlockSaved()
 		return nil, nil
 	}
 	t.store(config)
 	err := t.commit(change.Made{Kind: change.Topic, Name: config.TopicName, Row: config})
-	t.mu.Unlock()
+	t.mu.UnlockSaved()
 	t.notify([]*Config{config}, nil)
 	return config, err
 }
@@ -213,101 +222,6 @@ func (t *Table) notify(changed []*Config, deleted []string) {
 	t.mu.Unlock()
 	for _, f := range listeners {
 		f(changed, deleted)
-	}
-}
-
-// CreateOnSend returns the topic of a send and creates it if defaultTopic has the inherit permission. The new topic
-// gets queueNums queues, at most as many as defaultTopic. queueNums ≤ 0 means that the client sent no number.
-func (t *Table) CreateOnSend(name, defaultTopic string, queueNums int32, sysFlag int32) (*Config, error) {
-	if config := t.GetString(name); config != nil {
-		return config, nil
-	}
-	created, err := t.change(func() *Config {
-		parent := t.GetString(defaultTopic)
-		if parent == nil && defaultTopic == message.TopicAutoCreateKey {
-			parent = t.GetString(message.TopicAutoCreate)
-		}
-		if t.GetString(name) != nil || parent == nil || parent.Perm&PermInherit == 0 {
-			return nil
-		}
-		n := parent.WriteQueueNums
-		if queueNums > 0 {
-			n = min(n, queueNums)
-		} else {
-			t.opts.Differences.Use(difference.DefaultQueueNums)
-		}
-		config := newConfig(name, n, n, parent.Perm&^PermInherit)
-		config.TopicSysFlag = sysFlag
-		return config
-	})
-	if err != nil {
-		return nil, err
-	}
-	return cmp.Or(created, t.GetString(name)), nil
-}
-
-// CreateRetry returns a topic named after a group, creating it when needed.
-func (t *Table) CreateRetry(name string, queueNums, perm int32) *Config {
-	if save := t.AddRetry(name, queueNums, perm); save != nil {
-		save()
-	}
-	return t.GetString(name)
-}
-
-// AddRetry is CreateRetry without the wait for the disk. The caller must run save, unless that is nil.
-func (t *Table) AddRetry(name string, queueNums, perm int32) (save func()) {
-	if t.GetString(name) != nil {
-		return nil
-	}
-	t.mu.Lock()
-	if t.GetString(name) != nil {
-		t.mu.Unlock()
-		return nil
-	}
-	config := newConfig(name, queueNums, queueNums, perm)
-	t.store(config)
-	t.advance()
-	if t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: name, Row: config}) {
-		edits, content := t.edits, t.content()
-		save = func() {
-			if err := t.file.Save(t.opts.Config, fileName, edits, content); err != nil {
-				t.opts.Log.WithError(err).WithField("topic", name).Error("cannot save topics.json")
-			}
-		}
-	}
-	t.mu.Unlock()
-	t.notify([]*Config{config}, nil)
-	return save
-}
-
-// MarkUnitSub flags the retry topic of a group in unit mode. The topic may exist before the group's first heartbeat.
-func (t *Table) MarkUnitSub(name string) {
-	t.edit(name, func(c *Config) { c.TopicSysFlag |= remoting.TopicFlagUnitSub })
-}
-
-// MarkOrdered sets the order flag of the topics in a name server's ORDER_TOPIC_CONFIG.
-func (t *Table) MarkOrdered(orderTopics map[string]string) {
-	for name := range orderTopics {
-		t.edit(name, func(c *Config) { c.Order = true })
-	}
-}
-
-// edit applies f to a copy of an existing topic and stores the copy if it differs.
-func (t *Table) edit(name string, f func(*Config)) {
-	_, err := t.change(func() *Config {
-		old := t.GetString(name)
-		if old == nil {
-			return nil
-		}
-		config := *old
-		f(&config)
-		if equal(old, &config) {
-			return nil
-		}
-		return &config
-	})
-	if err != nil {
-		t.opts.Log.WithError(err).WithField("topic", name).Error("cannot save topics.json")
 	}
 }
 
@@ -333,8 +247,8 @@ func (t *Table) Amend(seen *Config, configs ...Config) (changed []*Config, err e
 }
 
 func (t *Table) amend(seen *Config, configs []Config) (changed []*Config, err error) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
+	t.mu.LockToSave()
+	defer t.mu.UnlockSaved()
 	rows := make(map[string]*Config)
 	for _, config := range configs {
 		old := cmp.Or(rows[config.TopicName], t.GetString(config.TopicName))
@@ -351,7 +265,8 @@ func (t *Table) amend(seen *Config, configs []Config) (changed []*Config, err er
 		}
 	}
 	t.setRows(rows)
-	save := false
+	// A request that changes nothing must still wait for a topic that a client has just created.
+	save := slices.ContainsFunc(configs, func(c Config) bool { return t.Unsaved(c.TopicName) != nil })
 	for _, config := range changed { // a record for each, since a list may outgrow a log file
 		t.advance()
 		if t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: config.TopicName, Row: config}) {
@@ -381,37 +296,39 @@ func (t *Table) alterAttributes(old *Config, edits map[string]string) (map[strin
 
 // Delete removes a topic and reports whether it existed.
 func (t *Table) Delete(name string) (bool, error) {
-	t.mu.Lock()
+	t.mu.LockToSave()
 	old := t.GetString(name)
 	if old == nil {
-		t.mu.Unlock()
+		t.mu.UnlockSaved()
 		return false, nil
 	}
 	t.drop(name) // first, so that no later send is accepted
+	t.deleting = old
 	save, err := t.logDeletion(name)
+	t.deleting = nil
 	if err != nil {
 		t.store(old)
-		t.mu.Unlock()
+		t.mu.UnlockSaved()
 		return false, err
 	}
 	t.advance()
 	err = t.setMapping(name, nil)
 	if save {
-		err = errors.Join(err, t.deletions.snapshot(), t.save())
+		err = errors.Join(err, t.mu.Unlocked(t.deletions.snapshot), t.save())
 	}
-	t.mu.Unlock()
+	t.mu.UnlockSaved()
 	t.notify(nil, []string{name})
 	return true, err
 }
 
 // logDeletion remembers and logs a deletion, or does neither. In a group only the cut of its record brings the topic's
-// messages back, so a deletion without a record would lose them at a failover. The caller holds mu.
+// messages back, so a deletion without a record would lose them at a failover. The caller has called mu.LockToSave.
 func (t *Table) logDeletion(name string) (save bool, err error) {
 	var earlier *int64
 	if end, ok := t.deletions.All()[name]; ok {
 		earlier = &end
 	}
-	if err := t.deletions.add(name); err != nil {
+	if err := t.mu.Unlocked(func() error { return t.deletions.add(name) }); err != nil {
 		return false, err
 	}
 	save, err = t.opts.Journal.Require(max(t.topics.Len(), len(t.deletions.All())),
@@ -419,7 +336,8 @@ func (t *Table) logDeletion(name string) (save bool, err error) {
 		change.Made{Kind: change.TopicDeleted, Name: name, Row: t.deletions.All()[name]},
 	)
 	if err != nil {
-		return false, errors.Join(err, t.deletions.Apply(map[string]*int64{name: earlier}))
+		undo := func() error { return t.deletions.Apply(map[string]*int64{name: earlier}) }
+		return false, errors.Join(err, t.mu.Unlocked(undo))
 	}
 	return save, nil
 }

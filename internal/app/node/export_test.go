@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // Crash is Kill without the new start, for a store on disk.
@@ -28,3 +29,6 @@ func (c *Config) SetStallLimit(limit time.Duration) { c.stallLimit = limit }
 
 // AddCheck adds a health check.
 func (i *Instance) AddCheck(part string, check health.Check) { i.node.health.Register(part, check) }
+
+// NameServerRoutes returns the request codes of the built-in name server.
+func (i *Instance) NameServerRoutes() []*remoting.Route { return i.node.namesrvRouter.Routes() }

@@ -311,12 +311,13 @@ func TestDecide_DoesNotWaitForTheFileOfTopics(t *testing.T) {
 	s := open(r)
 	require.Equal(t, s.Decide(&decide.Record{View: *r.Put("T", "m", "WMQ_TTL=1s WMQ_TTL_FROM=1"), Group: "G", Stored: "T"}), decide.LeaveOut)
 	close(dir.turns)
+	require.NoError(t, r.Topics.Flush())
 	require.NoError(t, s.Close())
 	var saved struct {
 		TopicConfigTable map[string]struct{ TopicName string }
 	}
 	require.NoError(t, dir.Load("topics.json", &saved))
-	require.Equal(t, saved.TopicConfigTable["%DLQ%G"].TopicName, "%DLQ%G", "Close saves the new topic")
+	require.Equal(t, saved.TopicConfigTable["%DLQ%G"].TopicName, "%DLQ%G", "the table saves the new topic")
 }
 
 func TestBacklog_ReadsALongQueueInStepsAndAgainAtEachEnd(t *testing.T) {

@@ -1,7 +1,6 @@
 package expiry
 
 import (
-	"context"
 	"fmt"
 	"strconv"
 
@@ -56,8 +55,9 @@ func (s *Service) Decide(r *decide.Record) decide.Decision {
 // putDeadLetter appends the dead letter before the group's offset can pass the message.
 func (s *Service) putDeadLetter(r *decide.Record, end int64) error {
 	letters := message.PrefixDLQ + r.Group
-	if save := s.opts.Topics.AddRetry(letters, 1, topic.PermRead|topic.PermWrite); save != nil {
-		s.tasks.Go(func(context.Context) { save() }) // a start adds the topic if this save is lost
+	// Nothing waits for topics.json, because a start adds the topic if that write is lost.
+	if config, _ := s.opts.Topics.CreateRetryAsync(letters, 1, topic.PermRead|topic.PermWrite); config == nil {
+		return fmt.Errorf("expiry: topic %s is being deleted", letters)
 	}
 	origin := ttl.Origin(r.Topic, r.Properties)
 	rec := copies.DeadLetter(&r.View, letters, r.Stored, ttl.PropertyExpired, strconv.FormatInt(end, 10))

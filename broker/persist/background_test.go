@@ -1,0 +1,60 @@
+package persist_test
+
+import (
+	"fmt"
+	"io/fs"
+	"sync/atomic"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/broker/persist"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
+)
+
+type heldRequest chan error
+
+func (r heldRequest) HoldReply() func(error) { return func(err error) { r <- err } }
+
+func TestBackground_ReleasesAChangeOnlyWhenAWriteHasIt(t *testing.T) {
+	t.Parallel()
+	var version, saved atomic.Int64
+	b := persist.NewBackground(func() error {
+		saved.Store(version.Load())
+		return nil
+	})
+	await.Together(16, func(worker int) {
+		row, request := fmt.Sprint(worker), make(heldRequest, 1)
+		for range 200 {
+			var mine int64
+			b.Change(row, func() bool {
+				mine = version.Add(1)
+				return true
+			})
+			if write := b.Unsaved(row); write != nil {
+				write.HoldOrFail(request)
+				assert.NoError(t, <-request)
+			}
+			assert.AtMost(t, mine, saved.Load())
+		}
+	})
+}
+
+func TestBackground_FailsOnlyTheRequestsThatNeedTheFile(t *testing.T) {
+	t.Parallel()
+	result := make(chan error)
+	b := persist.NewBackground(func() error { return <-result })
+	assert.True(t, b.Change("logged", func() bool { return false }) == nil)
+	write := b.Change("new", func() bool { return true })
+	assert.True(t, b.Unsaved("logged") == nil, "another row waits")
+	lenient, strict := make(heldRequest, 1), make(heldRequest, 1)
+	write.Hold(lenient)
+	write.HoldOrFail(strict)
+	assert.Equal(t, len(lenient)+len(strict), 0)
+
+	result <- fs.ErrPermission
+	assert.NoError(t, <-lenient)
+	assert.Error(t, <-strict)
+	assert.ErrorIs(t, write.Wait(), fs.ErrPermission)
+	write.HoldOrFail(strict)
+	assert.Error(t, <-strict, "after the end of the write")
+}
