@@ -42,9 +42,24 @@ func SameBatch(a, b *Record) bool {
 // EncodeBatch is Encode for records of the SameBatch and store timestamp, whose Size is set. It lays out what they
 // share once.
 func EncodeBatch(dst []byte, recs []Record) {
+	var h Header
+	h.PrepareBatch(recs)
+	h.EncodeBatch(dst, recs)
+}
+
+// PrepareBatch is Prepare for the first record of a batch. It sets BodyCRC in the others.
+func (h *Header) PrepareBatch(recs []Record) {
+	h.Prepare(&recs[0])
+	for i := 1; i < len(recs); i++ {
+		recs[i].BodyCRC = bodyCRC(recs[i].Body)
+	}
+}
+
+// EncodeBatch is the function [EncodeBatch] for the records that h was prepared for.
+func (h *Header) EncodeBatch(dst []byte, recs []Record) {
 	be, first := binary.BigEndian, &recs[0]
-	size, magic := encodeWithoutMagic(dst, first)
-	shared := offBornHost + fixedBehindHost(sysFlagWithHosts(first))
+	size, magic := h.encodeWithoutMagic(dst, first)
+	shared := h.length
 	head, topic := dst[:shared], dst[shared+4+len(first.Body):size-len(first.Properties)-2]
 	if first.Checksum {
 		size = appendChecksum(dst[:size], first.Properties, magic)
@@ -60,7 +75,7 @@ func EncodeBatch(dst []byte, recs []Record) {
 		be.PutUint64(own[offCommitLogOffset:], uint64(r.CommitLogOffset))
 		b = append(appendBody(b, r.Body), topic...)
 		b = appendProperties(b, r.Properties)
-		be.PutUint32(own[offBodyCRC:], bodyCRC(r.Body))
+		be.PutUint32(own[offBodyCRC:], r.BodyCRC)
 		if r.Checksum {
 			appendChecksum(b, r.Properties, magic)
 		}

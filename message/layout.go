@@ -70,12 +70,9 @@ func Begins(b []byte, commitLogOffset int64, size int32) bool {
 //
 // It writes the magic last. Properties may have no CRC, so a killed process must not leave a valid start without them.
 func Encode(dst []byte, r *Record) int {
-	size, magic := encodeWithoutMagic(dst, r)
-	if r.Checksum {
-		size = appendChecksum(dst[:size:len(dst)], r.Properties, magic)
-	}
-	binary.BigEndian.PutUint32(dst[offMagic:], magic)
-	return size
+	var h Header
+	h.Prepare(r)
+	return h.Encode(dst, r)
 }
 
 // CopyRecords copies encoded records into the log. Like Encode it writes the first magic last.
@@ -83,32 +80,6 @@ func CopyRecords(dst, src []byte) {
 	copy(dst[offBodyCRC:], src[offBodyCRC:])
 	copy(dst, src[:offMagic])
 	copy(dst[offMagic:], src[offMagic:offBodyCRC])
-}
-
-func encodeWithoutMagic(dst []byte, r *Record) (size int, magic uint32) {
-	be, head := binary.BigEndian, (*[offBornHost]byte)(dst)
-	be.PutUint32(head[offBodyCRC:], bodyCRC(r.Body))
-	be.PutUint32(head[offQueueID:], uint32(r.QueueID))
-	be.PutUint32(head[offFlag:], uint32(r.Flag))
-	be.PutUint64(head[offQueueOffset:], uint64(r.QueueOffset))
-	be.PutUint64(head[offCommitLogOffset:], uint64(r.CommitLogOffset))
-	be.PutUint32(head[offSysFlag:], uint32(sysFlagWithHosts(r)))
-	be.PutUint64(head[offBornTimestamp:], uint64(r.BornTimestamp))
-	b := appendHost(dst[:offBornHost:len(dst)], r.BornHost)
-	b = be.AppendUint64(b, uint64(r.StoreTimestamp))
-	b = appendHost(b, r.StoreHost)
-	b = be.AppendUint32(b, uint32(r.ReconsumeTimes))
-	b = be.AppendUint64(b, uint64(r.PreparedTransactionOffset))
-	b = appendBody(b, r.Body)
-	magic = MagicV1
-	if len(r.Topic) > MaxTopicLength {
-		b, magic = append(b, byte(len(r.Topic)>>8)), MagicV2
-	}
-	b = append(b, byte(len(r.Topic)))
-	b = append(b, r.Topic...)
-	b = appendProperties(b, r.Properties)
-	be.PutUint32(dst[offSize:len(b):len(dst)], uint32(len(b))) // panics if the appends have left dst
-	return len(b), magic
 }
 
 func appendBody(b, body []byte) []byte {

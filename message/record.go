@@ -52,13 +52,14 @@ type Record struct {
 	Before *Record
 
 	// Set by the store.
-	QueueOffset     int64 // units, not bytes
-	CommitLogOffset int64 // bytes
-	StoreTimestamp  int64 // ms, taken inside the append lock
-	TagsCode        int64 // of its queue unit; see TagsKnown
-	Size            int32 // bytes in the log
-	Light           bool  // it enters or deletes light queues
-	Checksum        bool  // its encoding ends with a checksum of the whole record
+	QueueOffset     int64  // units, not bytes
+	CommitLogOffset int64  // bytes
+	StoreTimestamp  int64  // ms, taken inside the append lock
+	TagsCode        int64  // of its queue unit; see TagsKnown
+	Size            int32  // bytes in the log
+	BodyCRC         uint32 // see Header.PrepareBatch
+	Light           bool   // it enters or deletes light queues
+	Checksum        bool   // its encoding ends with a checksum of the whole record
 }
 
 // View is a stored record read in place. Its slices alias the bytes it was parsed

@@ -86,7 +86,9 @@ func (s *Store) appendDeletion(rec *message.Record, names []string, idleSince in
 		return nil
 	}
 	s.light.markDeleted(chosen, at)
-	unit := s.append(buf, at, rec, queue)
+	var header message.Header
+	header.Prepare(rec)
+	unit := s.append(buf, at, &header, rec, queue)
 	*result = resultOf(rec, unit.Size)
 	s.publish(queue, rec, unit)
 	s.awaitCommit(done, *result, false) // it times out like a client's

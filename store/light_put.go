@@ -91,12 +91,12 @@ func (l *lightQueues) takeOffset(name []byte, at, stored int64) int64 {
 }
 
 // appendLight is append for a record that names light queues. Caller holds mu.
-func (s *Store) appendLight(buf []byte, at int64, rec *message.Record, queue *ConsumeQueue) Unit {
+func (s *Store) appendLight(buf []byte, at int64, header *message.Header, rec *message.Record, queue *ConsumeQueue) Unit {
 	sent := rec.Properties
 	defer func() { rec.Properties = sent }()
 	s.light.properties = s.light.properties[:0]
 	rec.Properties = s.assignLight(sent, at)
-	return s.append(buf, at, rec, queue)
+	return s.append(buf, at, header, rec, queue)
 }
 
 // assignBatch gives places in light queues, and final sizes, to the records of a batch that begins at a log offset. restore
@@ -130,7 +130,9 @@ func (s *Store) appendLightMember(g *Group, m *member, buf []byte, at int64) {
 	rec.Checksum = m.checksum
 	rec.PreparedTransactionOffset = v.PreparedTransactionOffset
 	rec.TagsCode = m.unit.TagsCode
-	m.unit = s.appendLight(buf, at, &rec, queue)
+	var header message.Header
+	header.Prepare(&rec)
+	m.unit = s.appendLight(buf, at, &header, &rec, queue)
 	m.offset = rec.QueueOffset
 }
 

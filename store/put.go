@@ -78,7 +78,7 @@ func InQueue(sysFlag int32) bool {
 // Put appends one record. The second result, pending, is true if the store Waits and done is not nil: done then
 // receives the final result. The record is not readable before the disk and the replicas have it.
 func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
-	// Validate and measure the record first, to keep that work out of the append lock.
+	// Validate, measure and checksum the record first, to keep that work out of the append lock.
 	if status := s.checkContent(rec); status != PutOK {
 		return s.illegal(status), false
 	}
@@ -99,7 +99,9 @@ func (s *Store) Put(rec *message.Record, done Completion) (PutResult, bool) {
 		return s.illegal(MessageIllegal), false
 	}
 	s.fillTags(rec)
-	result, queue := s.putOne(queue, rec, size, done)
+	var header message.Header
+	header.Prepare(rec)
+	result, queue := s.putOne(queue, &header, rec, size, done)
 	if !result.OK() {
 		return result, false
 	}
@@ -126,7 +128,9 @@ func (s *Store) afterPut(offset int64) (readable bool) {
 	return true
 }
 
-func (s *Store) putOne(queue *ConsumeQueue, rec *message.Record, size int, done Completion) (result PutResult, _ *ConsumeQueue) {
+func (s *Store) putOne(
+	queue *ConsumeQueue, header *message.Header, rec *message.Record, size int, done Completion,
+) (result PutResult, _ *ConsumeQueue) {
 	s.mu.Lock()
 	defer s.unlock(&result)
 	if rec.Light && s.light.full() {
@@ -138,9 +142,9 @@ func (s *Store) putOne(queue *ConsumeQueue, rec *message.Record, size int, done 
 	}
 	var unit Unit
 	if rec.Light {
-		unit = s.appendLight(buf, at, rec, queue)
+		unit = s.appendLight(buf, at, header, rec, queue)
 	} else {
-		unit = s.append(buf, at, rec, queue)
+		unit = s.append(buf, at, header, rec, queue)
 	}
 	result = resultOf(rec, unit.Size)
 	s.publish(queue, rec, unit)
@@ -266,8 +270,8 @@ func (s *Store) noRoom(queue *ConsumeQueue, err error) Status {
 	return CreateMappedFileFailed
 }
 
-// append encodes one record at the log's end. Caller holds mu.
-func (s *Store) append(buf []byte, at int64, rec *message.Record, queue *ConsumeQueue) Unit {
+// append copies one record to the log's end. Caller holds mu.
+func (s *Store) append(buf []byte, at int64, header *message.Header, rec *message.Record, queue *ConsumeQueue) Unit {
 	rec.StoreTimestamp = s.lastStamp
 	rec.CommitLogOffset = at
 	rec.QueueOffset = 0
@@ -275,7 +279,7 @@ func (s *Store) append(buf []byte, at int64, rec *message.Record, queue *Consume
 		rec.QueueOffset = queue.next
 		queue.next++
 	}
-	size := message.Encode(buf, rec)
+	size := header.Encode(buf, rec)
 	s.commitLog.end.Store(at + int64(size))
 	s.puts.Add(1)
 	s.putSize.Add(int64(size))

@@ -17,7 +17,9 @@ func (s *Store) PutBatch(recs []message.Record, done Completion) (PutResult, boo
 	if queue == nil {
 		return s.illegal(MessageIllegal), false
 	}
-	result, queue := s.putBatch(queue, recs, total, light, done)
+	var header message.Header
+	header.PrepareBatch(recs)
+	result, queue := s.putBatch(queue, &header, recs, total, light, done)
 	if !result.OK() {
 		return result, false
 	}
@@ -74,7 +76,7 @@ func (s *Store) measureBatch(recs []message.Record) (total int, light bool, _ St
 }
 
 func (s *Store) putBatch(
-	queue *ConsumeQueue, recs []message.Record, total int, light bool, done Completion,
+	queue *ConsumeQueue, header *message.Header, recs []message.Record, total int, light bool, done Completion,
 ) (result PutResult, _ *ConsumeQueue) {
 	first := &recs[0]
 	s.mu.Lock()
@@ -97,7 +99,7 @@ func (s *Store) putBatch(
 		rec.QueueOffset = queue.next + int64(i)
 		end += int64(rec.Size)
 	}
-	message.EncodeBatch(buf, recs)
+	header.EncodeBatch(buf, recs)
 	queue.next += int64(len(recs))
 	s.commitLog.end.Store(end)
 	s.puts.Add(int64(len(recs)))
