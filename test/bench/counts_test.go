@@ -295,8 +295,7 @@ func TestProfile(t *testing.T) {
 	if *profileFile == "" {
 		t.Skip("run it with make profile")
 	}
-	wrapBinary(t, fmt.Sprintf(`exec '%s' "$@" --cpu-profile '%s'`, require.Value(peer.Binary())(t), *profileFile))
-	target := peer.StartForBenchmark(t, peer.Ours, nil)
+	target := startProfiled(t, *profileFile)
 	for _, l := range append(countedLoads, countedLoad{name: "due timers", messages: 4000, prepare: sends(depth, 1, dueTimers)}) {
 		l.messages *= 50
 		l.ready(t, target)()
