@@ -20,6 +20,15 @@ const largeSQL = 200
 // Slow reports whether evaluating a few hundred records would stall an event loop.
 func (f *Filter) Slow() bool { return f.expr != nil && f.expr.Size() > largeSQL }
 
+// fewRecords is the backlog that an event loop evaluates itself: what one pull returns by default.
+const fewRecords = 32
+
+// SlowFor reports whether a read with the given number of unread records should leave the event loop. Hundreds of consumers can fall
+// behind at the same moment, because a held request does not advance past the records that its filter rejects.
+func (f *Filter) SlowFor(backlog int64) bool {
+	return f.expr != nil && (backlog > fewRecords || (backlog > 0 && f.Slow()))
+}
+
 // Judge evaluates the filter on a record that passed Match.
 func (f *Filter) Judge(record []byte) sql.Verdict {
 	if f.expr == nil {
@@ -35,20 +44,8 @@ func (f *Filter) Judge(record []byte) sql.Verdict {
 // MatchRecord reports whether a record that passed Match matches.
 func (f *Filter) MatchRecord(record []byte) bool { return f.Judge(record) == sql.True }
 
-// MatchStored reports whether a unit's record matches, and reads it if necessary. An unreadable record matches, so
-// that the consumer's pull reports the error. A slow filter matches everything here, because the caller must not
-// block.
+// MatchStored is [Stored.Matches] for a record that only this filter examines.
 func (f *Filter) MatchStored(records Records, u store.Unit) bool {
-	if f.expr == nil {
-		return f.Match(u.TagsCode)
-	}
-	if f.Slow() {
-		return true
-	}
-	record, err := records.Record(u.CommitLogOffset, u.Size)
-	if err != nil {
-		return true
-	}
-	defer record.Release()
-	return f.MatchRecord(record.Bytes)
+	s := Stored{records: records, unit: u}
+	return s.Matches(f)
 }

@@ -11,60 +11,70 @@ func (s *Service) Arrived(a store.Arrival) {
 	if s.parked.Load() == 0 {
 		return
 	}
-	s.mu.Lock()
-	released := s.resumePulls(&a)
-	for more := true; more && s.heldPops > 0 && len(s.byTopic[a.Topic]) > 0; more = a.Next() {
-		released += s.resumePops(a)
+	deferred := s.resumePops(&a)
+	key := queueKey{a.Topic, a.QueueID}
+	sh := s.shardOfQueue(key)
+	sh.mu.Lock()
+	if q := sh.queues[key]; q != nil {
+		sh.resumePulls(&q.pulls, &a)
+		deferred = deferred || q.pulls.deferred > 0
 	}
-	s.mu.Unlock()
-	if released == 1 {
-		s.wake.Signal()
-	} else if released > 1 {
-		s.wake.Broadcast()
+	if deferred {
+		sh.queue(key).addUnmatched(a)
+	}
+	sh.unlock()
+}
+
+// resumePulls resumes the pulls that want an arrival and whose filter is not deferred. sh.mu is held.
+func (sh *shard) resumePulls(pulls *bucket, a *store.Arrival) {
+	if pulls.n == pulls.deferred {
+		return
+	}
+	for w := range pulls.all {
+		if !w.wantsAny(*a) {
+			continue
+		}
+		sh.unpark(w, Arrived)
+		if !a.Attended || !sh.service.leaveToWriter(w) {
+			sh.schedule(w)
+		}
 	}
 }
 
-// resumePulls returns the number of pulls that it left to the workers. s.mu is held.
-func (s *Service) resumePulls(a *store.Arrival) (released int) {
-	queue := s.queues[bucketKey{a.Topic, a.QueueID}]
-	if queue == nil {
-		return 0
-	}
-	for w := queue.head; w != nil; {
-		next := w.queueNext
-		switch {
-		case !s.wantsAny(w, *a):
-		case a.Attended && s.attending.Load() < maxAttended && (w.Filter == nil || !w.Filter.ByProperties()):
-			s.unpark(w, Arrived)
-			s.attended[s.attending.Add(1)-1] = w
-		default:
-			s.release(w, Arrived)
-			released++
+// resumePops resumes one pop and one notification of each group for each record, and reports whether any wait with a deferred filter.
+func (s *Service) resumePops(first *store.Arrival) (deferred bool) {
+	for _, pq := range s.popQueuesOf(first.Topic) {
+		deferred = deferred || pq.deferred.Load() > 0
+		if pq.immediate.Load() == 0 {
+			continue
 		}
-		w = next
+		pq.shard.mu.Lock()
+		for a, more := *first, true; more && pq.immediate.Load() > 0; more = a.Next() {
+			pq.offer(&a)
+		}
+		pq.shard.unlock()
 	}
-	return released
+	return deferred
 }
 
-func (s *Service) wantsAny(w *Waiter, a store.Arrival) bool {
-	for !w.wants(&a, s.opts.Records) {
-		if !a.Next() {
-			return false
+// leaveToWriter passes a waiter to the next call of Attend, and reports whether there was room for it.
+func (s *Service) leaveToWriter(w *Waiter) bool {
+	for i := range s.attended {
+		if slot := &s.attended[i]; slot.Load() == nil && slot.CompareAndSwap(nil, w) {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // Attend answers the pulls that attended arrivals have resumed. That is quicker than waking a worker for them.
 func (s *Service) Attend() {
-	if s.attending.Load() == 0 {
-		return
-	}
-	s.mu.Lock()
-	waiters, n := s.attended, s.attending.Swap(0)
-	clear(s.attended[:])
-	s.mu.Unlock()
-	for _, w := range waiters[:n] {
-		s.run(w)
+	for i := range s.attended {
+		if s.attended[i].Load() == nil {
+			continue
+		}
+		if w := s.attended[i].Swap(nil); w != nil {
+			s.run(w)
+		}
 	}
 }

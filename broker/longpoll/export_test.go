@@ -1,8 +1,10 @@
 package longpoll
 
-// PopQueues counts the remembered pairs of group and topic.
-func (s *Service) PopQueues() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.popQueues)
+// MaxUnmatched is exported for tests.
+const MaxUnmatched = maxUnmatched
+
+// Entries counts the queues and pop queues of the fullest shard.
+func (s *Service) Entries() (most int) {
+	s.eachShard(func(sh *shard) { most = max(most, len(sh.queues)+len(sh.popQueues)) })
+	return most
 }

@@ -14,10 +14,18 @@ func (s *Service) register() error {
 	}
 	return metrics.Register(s.opts.Metrics, "longpoll",
 		metrics.Gauge("wheelmq_longpoll_waiters", "Long polls waiting for a message.", s.Waiting),
-		metrics.Counter("wheelmq_longpoll_woken_total", "Long polls woken by a new message.", s.woken.Load),
-		metrics.Counter("wheelmq_longpoll_timed_out_total", "Long polls that timed out.", s.timedOut.Load),
-		metrics.Counter("wheelmq_longpoll_dropped_total", "Long polls whose connection closed.", s.dropped.Load),
+		metrics.Counter("wheelmq_longpoll_woken_total", "Long polls woken by a new message.", s.counterOf(Arrived)),
+		metrics.Counter("wheelmq_longpoll_timed_out_total", "Long polls that timed out.", s.counterOf(TimedOut)),
+		metrics.Counter("wheelmq_longpoll_dropped_total", "Long polls whose connection closed.", s.counterOf(Gone)),
 	)
+}
+
+// counterOf returns a function that counts the parked waiters that were resumed for a reason.
+func (s *Service) counterOf(reason Reason) func() int64 {
+	return func() (sum int64) {
+		s.eachShard(func(sh *shard) { sum += sh.resumed[reason] })
+		return sum
+	}
 }
 
 func (s *Service) check() health.Result {

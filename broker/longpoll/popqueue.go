@@ -1,7 +1,7 @@
 package longpoll
 
 import (
-	"slices"
+	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -33,147 +33,128 @@ type popQueueKey struct {
 	kind         Kind
 }
 
-// popQueue holds the pops, or the notifications, of one group and topic, by queue ID.
+// popQueue holds the pops, or the notifications, of one group and topic, by queue ID. Its methods require the lock of its shard.
 type popQueue struct {
-	key    popQueueKey
-	retry  []string // the group's retry topics for key.topic
-	queues map[int32]*bucket
-	held   int
+	key     popQueueKey
+	shard   *shard
+	topics  []string // key.topic, and the group's retry topics for it
+	buckets map[int32]*bucket
+	// The numbers of waiters, by who evaluates their filter. An arrival reads them without the lock.
+	immediate, deferred atomic.Int32
 }
 
 // ParkPop is like Park for a pop or notification that also reads the topics that retryTopics names. It returns false if
 // too many are held.
 func (s *Service) ParkPop(w *Waiter, retryTopics func(group, topic string) []string) bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.refuse(w) {
+	sh := s.shardOfGroup(w.Topic, w.Group)
+	sh.mu.Lock()
+	defer sh.unlock()
+	if sh.reject(w) {
 		return true
 	}
-	if s.newPopBuckets > s.heldPops+sweepAfter {
-		s.sweepPopBuckets()
-	}
-	pq := s.popQueues[popQueueKey{w.Topic, w.Group, w.Kind}]
-	if s.heldPops >= s.opts.MaxPops ||
-		(pq != nil && pq.queues[w.QueueID] != nil && pq.queues[w.QueueID].n > s.opts.MaxPopsPerQueue) {
+	b := sh.popBucket(w, retryTopics)
+	if int64(b.n) > s.maxPopsPerQueue.Load() {
 		return false
 	}
-	if pq == nil {
-		pq = s.addPopQueue(popQueueKey{w.Topic, w.Group, w.Kind}, retryTopics(w.Group, w.Topic))
+	if s.heldPops.Add(1) > s.maxPops.Load() {
+		s.heldPops.Add(-1)
+		return false
 	}
-	queue := pq.queues[w.QueueID]
-	if queue == nil {
-		queue = &bucket{key: bucketKey{w.Topic, w.QueueID}, pops: pq}
-		pq.queues[w.QueueID] = queue
-		s.newPopBuckets++
-	}
-	s.heldPops++
-	pq.held++
-	s.hold(w, queue)
+	sh.hold(w, b)
 	return true
+}
+
+// popBucket returns the bucket for a pop, and creates it if necessary. sh.mu is held.
+func (sh *shard) popBucket(w *Waiter, retryTopics func(group, topic string) []string) *bucket {
+	sh.sweep()
+	key := popQueueKey{w.Topic, w.Group, w.Kind}
+	pq := sh.popQueues[key]
+	if pq == nil {
+		topics := append([]string{w.Topic}, retryTopics(w.Group, w.Topic)...)
+		pq = &popQueue{key: key, shard: sh, topics: topics, buckets: make(map[int32]*bucket)}
+		sh.popQueues[key] = pq
+		sh.service.topics.add(pq)
+	}
+	b := pq.buckets[w.QueueID]
+	if b == nil {
+		b = &bucket{pops: pq}
+		pq.buckets[w.QueueID] = b
+		sh.newBuckets++
+	}
+	return b
 }
 
 // LimitPops changes Options.MaxPops and Options.MaxPopsPerQueue.
 func (s *Service) LimitPops(all, each int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.opts.MaxPops, s.opts.MaxPopsPerQueue = all, each
+	s.maxPops.Store(int64(all))
+	s.maxPopsPerQueue.Store(int64(each))
 }
 
-// addPopQueue creates a popQueue. s.mu is held.
-func (s *Service) addPopQueue(key popQueueKey, retry []string) *popQueue {
-	pq := &popQueue{key: key, retry: retry, queues: make(map[int32]*bucket)}
-	s.popQueues[key] = pq
-	s.byTopic[key.topic] = append(s.byTopic[key.topic], pq)
-	for _, topic := range pq.retry {
-		s.byTopic[topic] = append(s.byTopic[topic], pq)
+// popQueuesOf returns the pop queues that may have waiters for a stored topic.
+func (s *Service) popQueuesOf(topic string) []*popQueue {
+	if s.heldPops.Load() == 0 {
+		return nil
 	}
-	return pq
+	return s.topics.get(topic)
 }
 
-// sweepAfter is the least number of new buckets between two sweeps.
-const sweepAfter = 256
+// offer resumes the pops that a new record serves, among those whose filter is not deferred.
+func (pq *popQueue) offer(a *store.Arrival) {
+	wants := func(w *Waiter) bool { return (!w.deferred && a.Offset%forceEvery == 0) || w.wants(a) }
+	taken := pq.next(AnyQueue, wants)
+	if pq.key.topic == a.Topic {
+		pq.next(a.QueueID, wants)
+	} else if !taken {
+		pq.nextOfAny(wants)
+	}
+}
 
-// sweepPopBuckets removes the empty buckets. An arrival leaves them in place, because a consumer that keeps up is held
-// again for every message. s.mu is held.
-func (s *Service) sweepPopBuckets() {
-	s.newPopBuckets = 0
-	for _, pq := range s.popQueues {
-		for _, queue := range pq.queues {
-			if queue.head == nil {
-				s.removeBucket(queue)
-			}
+// appendReaders appends the buckets whose pops read a stored queue. All of them read the retry topics.
+func (pq *popQueue) appendReaders(list []*bucket, stored queueKey) []*bucket {
+	if pq.key.topic != stored.topic {
+		for _, b := range pq.buckets {
+			list = append(list, b)
+		}
+		return list
+	}
+	for _, id := range [...]int32{AnyQueue, stored.queueID} {
+		if b := pq.buckets[id]; b != nil {
+			list = append(list, b)
 		}
 	}
+	return list
 }
 
-// removeBucket removes an empty bucket, and its popQueue if that was the last. s.mu is held.
-func (s *Service) removeBucket(queue *bucket) {
-	pq := queue.pops
-	delete(pq.queues, queue.key.queueID)
-	if len(pq.queues) > 0 {
-		return
+// next resumes the first matching waiter for a queue ID, and reports whether there was one.
+func (pq *popQueue) next(queueID int32, wants func(*Waiter) bool) bool {
+	b := pq.buckets[queueID]
+	if b == nil {
+		return false
 	}
-	delete(s.popQueues, pq.key)
-	s.unlist(pq.key.topic, pq)
-	for _, topic := range pq.retry {
-		s.unlist(topic, pq)
-	}
-}
-
-func (s *Service) unlist(topic string, pq *popQueue) {
-	left := slices.DeleteFunc(s.byTopic[topic], func(other *popQueue) bool { return other == pq })
-	if s.byTopic[topic] = left; len(left) == 0 {
-		delete(s.byTopic, topic)
-	}
-}
-
-// resumePops resumes the pops that a new record serves and returns their number. s.mu is held.
-func (s *Service) resumePops(a store.Arrival) (released int) {
-	for _, pq := range s.byTopic[a.Topic] {
-		wants := func(w *Waiter) bool { return a.Offset%forceEvery == 0 || w.wants(&a, s.opts.Records) }
-		switch {
-		case pq.held == 0:
-		case pq.key.topic == a.Topic:
-			released += s.next(pq, AnyQueue, wants) + s.next(pq, a.QueueID, wants)
-		case s.next(pq, AnyQueue, wants) == 1:
-			released++
-		default:
-			released += s.nextOfAny(pq, wants)
-		}
-	}
-	return released
-}
-
-// next resumes the first matching waiter for a queue ID and returns 1, or 0 if there is none. s.mu is held.
-func (s *Service) next(pq *popQueue, queueID int32, wants func(*Waiter) bool) int {
-	queue := pq.queues[queueID]
-	if queue == nil {
-		return 0
-	}
-	for w := queue.head; w != nil; w = w.queueNext {
+	for w := range b.all {
 		if !w.Idle && wants(w) {
-			s.release(w, Arrived)
-			return 1
+			pq.shard.release(w, Arrived)
+			return true
 		}
 	}
-	return 0
+	return false
 }
 
-// nextOfAny is like next for an arbitrary queue ID. s.mu is held.
-func (s *Service) nextOfAny(pq *popQueue, wants func(*Waiter) bool) int {
-	for queueID := range pq.queues {
-		if s.next(pq, queueID, wants) == 1 {
-			return 1
+// nextOfAny is like next for an arbitrary queue ID.
+func (pq *popQueue) nextOfAny(wants func(*Waiter) bool) bool {
+	for queueID := range pq.buckets {
+		if pq.next(queueID, wants) {
+			return true
 		}
 	}
-	return 0
+	return false
 }
 
 // Wake resumes one pop and one notification of a group for a stored queue that has messages.
 func (s *Service) Wake(topic, group string, queueID int32) {
 	s.eachOfGroup(topic, group, func(pq *popQueue) {
-		if s.next(pq, AnyQueue, anyone) == 0 && s.next(pq, queueID, anyone) == 0 && pq.key.topic != topic {
-			s.nextOfAny(pq, anyone)
+		if !pq.next(AnyQueue, anyone) && !pq.next(queueID, anyone) && pq.key.topic != topic {
+			pq.nextOfAny(anyone)
 		}
 	})
 }
@@ -181,7 +162,7 @@ func (s *Service) Wake(topic, group string, queueID int32) {
 // WakeAll resumes all pops and notifications of a group that read a stored topic, and returns their number.
 func (s *Service) WakeAll(topic, group string) (woken int) {
 	s.eachOfGroup(topic, group, func(pq *popQueue) {
-		for s.nextOfAny(pq, anyone) == 1 {
+		for pq.nextOfAny(anyone) {
 			woken++
 		}
 	})
@@ -190,38 +171,35 @@ func (s *Service) WakeAll(topic, group string) (woken int) {
 
 // WakeTopic resumes one pop and one notification of each group that reads all queues of a topic.
 func (s *Service) WakeTopic(topic string) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, pq := range s.byTopic[topic] {
-		if pq.key.topic == topic && s.next(pq, AnyQueue, anyone) == 1 {
-			s.wake.Signal()
+	for _, pq := range s.popQueuesOf(topic) {
+		if pq.key.topic == topic {
+			pq.shard.mu.Lock()
+			pq.next(AnyQueue, anyone)
+			pq.shard.unlock()
 		}
 	}
 }
 
 func anyone(*Waiter) bool { return true }
 
-// eachOfGroup calls release, under s.mu, for the waiters of a group that read a stored topic.
-func (s *Service) eachOfGroup(topic, group string, release func(*popQueue)) {
-	if s.parked.Load() == 0 {
-		return
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, pq := range s.byTopic[topic] {
+// eachOfGroup calls visit, under the lock, for the pop queues of a group that read a stored topic.
+func (s *Service) eachOfGroup(topic, group string, visit func(*popQueue)) {
+	for _, pq := range s.popQueuesOf(topic) {
 		if pq.key.group == group {
-			release(pq)
-			s.wake.Broadcast()
+			pq.shard.mu.Lock()
+			visit(pq)
+			pq.shard.unlock()
 		}
 	}
 }
 
 // HeldPops counts a group's held pops for a queue ID or AnyQueue.
 func (s *Service) HeldPops(topic, group string, queueID int32) int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if pq := s.popQueues[popQueueKey{topic, group, Pop}]; pq != nil && pq.queues[queueID] != nil {
-		return pq.queues[queueID].n
+	sh := s.shardOfGroup(topic, group)
+	sh.mu.Lock()
+	defer sh.unlock()
+	if pq := sh.popQueues[popQueueKey{topic, group, Pop}]; pq != nil && pq.buckets[queueID] != nil {
+		return pq.buckets[queueID].n
 	}
 	return 0
 }

@@ -1,6 +1,7 @@
 package longpoll_test
 
 import (
+	"math/rand/v2"
 	"strconv"
 	"testing"
 
@@ -271,7 +272,7 @@ func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
 	t.Parallel()
 	s := start(t, clock.NewVirtual(0))
 	patient := pop(t, s, 3)
-	for i := range 2000 {
+	for i := range 5000 {
 		a := make(answer, 1)
 		w := waiter(0, 0, 1000, a)
 		w.Group, w.Kind = strconv.Itoa(i), longpoll.Pop
@@ -279,7 +280,29 @@ func TestParkPop_ForgetsGroupsThatDoNotReturn(t *testing.T) {
 		s.Arrived(store.Arrival{Topic: "T"})
 		a.want(t, longpoll.Arrived)
 	}
-	assert.AtMost(t, s.PopQueues(), 300, "groups are remembered")
+	assert.AtMost(t, s.Entries(), 70, "groups are remembered")
 	s.Arrived(store.Arrival{Topic: "T", QueueID: 3})
 	patient.want(t, longpoll.Arrived)
+}
+
+func TestDeadlines_SurviveRemovalsInAnyOrder(t *testing.T) {
+	t.Parallel()
+	wire := clock.NewVirtual(0)
+	s, answers := start(t, wire), make([]answer, 300)
+	for _, i := range rand.New(rand.NewPCG(1, 2)).Perm(len(answers)) {
+		answers[i] = make(answer, 1)
+		w := waiter(int32(i%2), 0, int64(i+1), answers[i])
+		w.ConnID = uint64(i%3) << 20 // these share one list
+		s.Park(w)
+	}
+	s.ConnClosed(0)
+	for i, a := range answers {
+		if i%3 == 0 {
+			a.want(t, longpoll.Gone)
+			continue
+		}
+		a.wantHeld(t)
+		wire.Set(int64(i + 1))
+		a.want(t, longpoll.TimedOut)
+	}
 }

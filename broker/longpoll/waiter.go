@@ -1,8 +1,6 @@
 package longpoll
 
 import (
-	"sync"
-
 	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -39,11 +37,14 @@ type Waiter struct {
 
 	state     state
 	reason    Reason
+	deferred  bool   // a matcher evaluates its filter
+	ticket    uint64 // ascending within a shard
 	heapIndex int
-	queue     *bucket
-	// Neighbours in the queue's and in the connection's list.
-	queuePrev, queueNext *Waiter
-	connPrev, connNext   *Waiter
+	shard     *shard // nil until it is parked
+	bucket    *bucket
+	// Its neighbors in the bucket or in a chain, and in the connection's list.
+	prev, next         *Waiter
+	connPrev, connNext *Waiter
 }
 
 type state uint8
@@ -61,78 +62,91 @@ type Held struct {
 	Offset int64
 }
 
-func (w *Waiter) wants(a *store.Arrival, records filter.Records) bool {
-	return a.Offset >= w.Offset && (w.Filter == nil || w.Filter.MatchStored(records, a.Unit))
+// wants reports whether an arrival resumes the waiter immediately.
+func (w *Waiter) wants(a *store.Arrival) bool {
+	return !w.deferred && a.Offset >= w.Offset && (w.Filter == nil || w.Filter.Match(a.Unit.TagsCode))
 }
 
-type bucketKey struct {
+// wantsAny is wants for all records of a batch.
+func (w *Waiter) wantsAny(a store.Arrival) bool {
+	for !w.wants(&a) {
+		if w.deferred || !a.Next() {
+			return false
+		}
+	}
+	return true
+}
+
+type queueKey struct {
 	topic   string
 	queueID int32
 }
 
-// bucket is the FIFO list of one queue's waiters.
-type bucket struct {
-	key        bucketKey
-	pops       *popQueue // nil for pulls
-	head, tail *Waiter
-	n          int
+// A queue is a shard's entry for one consume queue.
+type queue struct {
+	key       queueKey
+	shard     *shard
+	pulls     bucket
+	unmatched []record // for the deferred filters of pulls and of pops
+	matching  bool     // a task for unmatched is queued or running
 }
 
-// pullBuckets holds empty buckets, since a queue with one consumer empties its bucket at every message.
-var pullBuckets = sync.Pool{New: func() any { return new(bucket) }}
+// bucket is a FIFO list of waiters.
+type bucket struct {
+	pops        *popQueue // nil for pulls
+	head, tail  *Waiter
+	n, deferred int
+}
+
+// all iterates over the waiters. The loop may remove the current one.
+func (b *bucket) all(yield func(*Waiter) bool) {
+	for w := b.head; w != nil; {
+		next := w.next
+		if !yield(w) {
+			return
+		}
+		w = next
+	}
+}
 
 func (b *bucket) push(w *Waiter) {
-	w.queue = b
-	w.queuePrev = b.tail
-	w.queueNext = nil
+	w.bucket = b
+	w.prev, w.next = b.tail, nil
 	if b.tail != nil {
-		b.tail.queueNext = w
+		b.tail.next = w
 	} else {
 		b.head = w
 	}
 	b.tail = w
-	b.n++
+	b.count(w, 1)
 }
 
 func (b *bucket) remove(w *Waiter) {
-	if w.queuePrev != nil {
-		w.queuePrev.queueNext = w.queueNext
+	if w.prev != nil {
+		w.prev.next = w.next
 	} else {
-		b.head = w.queueNext
+		b.head = w.next
 	}
-	if w.queueNext != nil {
-		w.queueNext.queuePrev = w.queuePrev
+	if w.next != nil {
+		w.next.prev = w.prev
 	} else {
-		b.tail = w.queuePrev
+		b.tail = w.prev
 	}
-	w.queue = nil
-	w.queuePrev = nil
-	w.queueNext = nil
-	b.n--
+	w.bucket = nil
+	w.prev, w.next = nil, nil
+	b.count(w, -1)
 }
 
-// deadlines is a heap of waiters, the next due first.
-type deadlines []*Waiter
-
-func (d deadlines) Len() int           { return len(d) }
-func (d deadlines) Less(i, j int) bool { return d[i].Deadline < d[j].Deadline }
-func (d deadlines) Swap(i, j int) {
-	d[i], d[j] = d[j], d[i]
-	d[i].heapIndex, d[j].heapIndex = i, j
-}
-
-// Push implements heap.Interface.
-func (d *deadlines) Push(x any) {
-	w := x.(*Waiter)
-	w.heapIndex = len(*d)
-	*d = append(*d, w)
-}
-
-// Pop implements heap.Interface.
-func (d *deadlines) Pop() any {
-	old := *d
-	w := old[len(old)-1]
-	old[len(old)-1] = nil
-	*d = old[:len(old)-1]
-	return w
+func (b *bucket) count(w *Waiter, delta int) {
+	b.n += delta
+	if w.deferred {
+		b.deferred += delta
+	}
+	switch {
+	case b.pops == nil:
+	case w.deferred:
+		b.pops.deferred.Add(int32(delta))
+	default:
+		b.pops.immediate.Add(int32(delta))
+	}
 }

@@ -174,7 +174,7 @@ func (p *Pop) pop(ex *remoting.Exchange) error {
 	switch {
 	case r.cold != nil:
 		r.proceed(forDisk)
-	case r.filter.Slow() && r.available() > 0 && !r.polls.Full():
+	case r.filter.ByProperties() && r.filter.SlowFor(r.available()) && !r.polls.Full():
 		r.proceed(forWorker)
 	default:
 		r.attempt()

@@ -235,7 +235,7 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	switch {
 	case p.opts.Cold.Limits(r.at(r.queue, r.offset)):
 		return r.slowDown()
-	case r.filter.Slow() && checkBounds(r.queue, r.offset).status == "" && !r.polls.Full():
+	case r.filter.ByProperties() && r.queue != nil && r.filter.SlowFor(r.queue.Max()-r.offset) && !r.polls.Full():
 		r.proceed(forWorker)
 	default:
 		r.attempt()

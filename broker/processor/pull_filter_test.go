@@ -53,8 +53,13 @@ func TestPullBySQL_IsBounded(t *testing.T) {
 	for i := range 1000 {
 		l.putWith(strconv.Itoa(i/900), "x")
 	}
-	wantPulled(t, l.pull(&conn{}, 0, bySQL("a > 0")), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 800, 0, 1000)
-	reply := l.pull(&conn{}, 800, bySQL("a > 0"))
+	pull := func(offset int64) *remoting.Command {
+		c := &conn{id: 1}
+		require.Equal(t, l.pull(c, offset, bySQL("a > 0")), nil, "the event loop has examined a backlog")
+		return answered(t, c)
+	}
+	wantPulled(t, pull(0), remoting.PullRetryImmediately, "NO_MATCHED_MESSAGE", 800, 0, 1000)
+	reply := pull(800)
 	wantPulled(t, reply, remoting.Success, "FOUND", 932, 0, 1000, strings.Split(strings.Repeat("x", 32), "")...)
 }
 

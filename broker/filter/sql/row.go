@@ -10,7 +10,8 @@ import (
 type row struct {
 	expression *Expression
 	properties []byte
-	values     [][]byte // by slot, when they were all looked for at once
+	values     [][]byte    // by slot, when they were all looked for at once
+	parsed     *Properties // instead of properties
 }
 
 // fewNames is the number of properties up to which separate lookups beat one pass over all.
@@ -41,6 +42,9 @@ func (r *row) bind(values *[][]byte) {
 
 // property returns a property's value, nil when it is missing.
 func (r *row) property(slot int) []byte {
+	if r.parsed != nil {
+		return r.parsed.value(r.expression.names[slot])
+	}
 	if r.values != nil {
 		return r.values[slot]
 	}

@@ -68,7 +68,7 @@ func TestEvaluate(t *testing.T) {
 			continue
 		}
 		for i, props := range messages {
-			assert.Equal(t, compiled.Evaluate(props), tt.want[i], "%s over %q", tt.expression, props)
+			assert.Equal(t, evaluate(t, compiled, props), tt.want[i], "%s over %q", tt.expression, props)
 			assert.Equal(t, compiled.Match(props), tt.want[i] == sql.True, "%s over %q matches", tt.expression, props)
 		}
 	}
@@ -208,7 +208,7 @@ func FuzzCompile(f *testing.F) {
 			assert.NotEqual(t, err.Error(), "", "no reason")
 			return
 		}
-		got := e.Evaluate([]byte(props))
+		got := evaluate(t, e, []byte(props))
 		// A parenthesis of what follows the expression, and is not read, would be part of it.
 		if strings.ContainsAny(text, "()") {
 			return
@@ -220,4 +220,25 @@ func FuzzCompile(f *testing.F) {
 			assert.Equal(t, opposite.Evaluate([]byte(props)), want, "%q is %v, its opposite", text, got)
 		}
 	})
+}
+
+// evaluate returns a verdict, which must be the same for encoded and for parsed properties.
+func evaluate(t *testing.T, e *sql.Expression, encoded []byte) sql.Verdict {
+	t.Helper()
+	var parsed sql.Properties
+	parsed.Parse(encoded)
+	verdict := e.Evaluate(encoded)
+	assert.Equal(t, e.EvaluateParsed(&parsed), verdict, "the verdict for the parsed %q", encoded)
+	return verdict
+}
+
+func TestEvaluateParsed_UnusualProperties(t *testing.T) {
+	for _, text := range []string{"a = 1", "a IS NULL"} {
+		e := require.Value(sql.Compile(text))(t)
+		for _, encoded := range []string{
+			"", "a\x011", "a\x01\x02b\x011", "a\x011\x02a\x012\x02", "a\x011\x02a\x01\x02", strings.Repeat("b\x012\x02", 300) + "a\x011",
+		} {
+			evaluate(t, e, []byte(encoded))
+		}
+	}
 }
