@@ -4,10 +4,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"strconv"
+	"sync/atomic"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/base/rowmap"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
 
 func TestMap_ActsLikeAMap(t *testing.T) {
@@ -35,4 +37,22 @@ func TestMap_ActsLikeAMap(t *testing.T) {
 	assert.EqualSlices(t, m.Names(func(name string) bool { return name == "one" }), []string{"one"})
 	long := make([]byte, 200)
 	assert.AtMost(t, testing.AllocsPerRun(10, func() { m.Lookup(long) }), 0, "allocations")
+}
+
+func TestMap_KeepsARowVisibleWhileOthersChange(t *testing.T) {
+	var m rowmap.Map[int]
+	m.Set("kept", new(1))
+	var done atomic.Bool
+	go func() {
+		defer done.Store(true)
+		for _, row := range []*int{new(2), nil, new(3), nil} {
+			for i := range 5000 {
+				m.Set(strconv.Itoa(i), row)
+			}
+		}
+	}()
+	for !done.Load() {
+		require.True(t, m.Get("kept") != nil, "the row is missing")
+	}
+	assert.Equal(t, len(m.All()), 1, "rows")
 }
