@@ -30,6 +30,8 @@ type ConsumeQueue struct {
 	max   atomic.Int64            // next unit to be published
 	next  int64                   // next unit to be assigned; guarded by the append lock
 	dirty atomic.Bool             // the files have changed since their last sync; see markDirty
+	// listed says that the table finds the queue by its name; see Listed.
+	listed atomic.Bool
 	// tailStart is the offset of the first unit that is in tail and not in the files, or noTail. It changes under mu.
 	tailStart atomic.Int64
 	// oldest is a log offset below which no readable unit points.

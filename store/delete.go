@@ -175,7 +175,7 @@ func (t *queueTable) detach(topic string, queues []*ConsumeQueue) {
 	for _, q := range queues {
 		q.detach()
 		left[q.queueID] = q
-		delete(t.topics[topic], q.queueID)
+		t.unlist(q)
 		t.stale = true
 	}
 	if len(t.topics[topic]) == 0 {

@@ -38,7 +38,7 @@ func (s *Store) takeFiledLight() error {
 			continue
 		}
 		s.light.found.filed = append(s.light.found.filed, q)
-		delete(t.topics[q.topic], 0)
+		t.unlist(q)
 		if len(t.topics[q.topic]) == 0 {
 			delete(t.topics, q.topic)
 		}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/disk/queuedir"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -45,8 +46,31 @@ func newQueueTable(fs region.FS, b *mapBudget, fileSize int, letters letterCase)
 // find returns a queue that exists, or nil.
 func (t *queueTable) find(topic []byte, queueID int32) *ConsumeQueue {
 	t.mu.RLock()
-	defer t.mu.RUnlock()
-	return t.topics[string(topic)][queueID]
+	q := t.topics[string(topic)][queueID]
+	t.mu.RUnlock()
+	return q
+}
+
+// FindQueues is Queue for the IDs from first on, as many as fill dst.
+func (s *Store) FindQueues(topic []byte, first int32, dst []*ConsumeQueue) {
+	s.queues.mu.RLock()
+	queues := s.queues.topics[string(topic)]
+	for i := range dst {
+		dst[i] = queues[first+int32(i)]
+	}
+	s.queues.mu.RUnlock()
+	if lightname.Is(topic) && len(dst) > 0 {
+		dst[0] = s.Queue(topic, first)
+	}
+}
+
+// Listed reports whether Store.Queue would return q again. It is false for nil, for a deleted queue and for a light queue.
+func (q *ConsumeQueue) Listed() bool { return q != nil && q.listed.Load() }
+
+// unlist takes a queue out of its topic. Caller holds mu.
+func (t *queueTable) unlist(q *ConsumeQueue) {
+	q.listed.Store(false)
+	delete(t.topics[q.topic], q.queueID)
 }
 
 // lookUp is find for a string.
@@ -82,6 +106,7 @@ func (t *queueTable) add(topic string, queueID int32, topicDir, name string) *Co
 		t.dirs.use(topic, topicDir)
 		q = newConsumeQueue(t, ConsumeQueueDir+"/"+topicDir+"/"+name, topic, queueID)
 		q.earlier = t.detached[topic][queueID]
+		q.listed.Store(!lightname.Is(topic))
 		queues[queueID] = q
 		t.queues = append(t.queues, q)
 	}

@@ -4,18 +4,7 @@ import "github.com/wheelmq/wheelmq/broker/filter"
 
 // SetPuller records, in memory only, the connection from which a group pulls a queue.
 func (t *Table) SetPuller(group, topic []byte, queueID int32, connID uint64) {
-	if t.light(group, topic) {
-		return
-	}
-	r := t.row(group, topic)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p := r.queue(queueID)
-	p.pulls++
-	if p.puller != connID {
-		p.puller = connID
-		p.takeovers++
-	}
+	t.ref(group, topic, queueID).Pulling(connID, nil)
 }
 
 // PullCounts returns how often SetPuller was called for a queue, and how often that changed the connection. Both wrap around.

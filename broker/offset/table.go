@@ -81,9 +81,6 @@ type Table struct {
 	mu               sync.RWMutex // guards rows and their indexes, not their contents
 	rows             map[string]*row
 	byTopic, byGroup multimap.Map[string, *row]
-	// recent is the row that was found last, or nil: one request asks for its row many times. A change needs mu, in
-	// either mode.
-	recent atomic.Pointer[row]
 
 	guard   atomic.Pointer[guard] // nil unless JustRestored
 	rewound tasks.Signal          // wakes expireGuard
@@ -112,9 +109,11 @@ type row struct {
 	// firstAdded is the ID from which the topic's queues are newer than the row.
 	firstAdded int32
 	gaps       []Gap
+	removed    bool // the row has left the table
 }
 
 type progress struct {
+	row       *row
 	committed int64          // None before the first commit
 	pulled    int64          // next offset of the last pull, None before the first
 	start     int64          // lowest offset pulled before the first commit; None after it
@@ -132,27 +131,31 @@ type progress struct {
 // Commit sets a group's offset (request code 15), even backwards. A negative offset stores nothing.
 // The commit is ignored during a reset and refused for the broker's own group.
 func (t *Table) Commit(group, topic []byte, queueID int32, offset int64) CommitResult {
-	if t.opts.Own != "" && string(group) == t.opts.Own {
-		if t.opts.Differences != nil {
-			t.opts.Differences.Use(difference.OwnOffsets)
-		}
-		return Refused
-	}
-	if offset < 0 {
-		return Stored // the Go client commits -1 until it has consumed; 0 would replay the whole queue
-	}
-	if t.light(group, topic) {
-		return t.commitLight(group, topic, queueID, offset)
+	if result, done := t.commitWithoutRow(group, topic, queueID, offset); done {
+		return result
 	}
 	return t.commit(group, topic, queueID, offset, t.standby.Load())
 }
 
-// CommitPopped sets the cursor of a pop. In a light queue too it gets a row, which is saved and copied together with the
-// messages in flight.
-func (t *Table) CommitPopped(group, topic []byte, queueID int32, offset int64) {
-	if !t.Owned(string(group)) {
-		t.commit(group, topic, queueID, offset, false)
+// commitWithoutRow handles the commits of clients that change no row, and reports whether this is one.
+func (t *Table) commitWithoutRow(group, topic []byte, queueID int32, offset int64) (_ CommitResult, done bool) {
+	switch {
+	case owns(t, group):
+		if t.opts.Differences != nil {
+			t.opts.Differences.Use(difference.OwnOffsets)
+		}
+		return Refused, true
+	case offset < 0:
+		return Stored, true // the Go client commits -1 until it has consumed; 0 would replay the whole queue
+	case t.light(group, topic):
+		return t.commitLight(group, topic, queueID, offset), true
 	}
+	return Stored, false
+}
+
+// CommitPopped is Ref.CommitPopped.
+func (t *Table) CommitPopped(group, topic []byte, queueID int32, offset int64) {
+	t.ref(group, topic, queueID).CommitPopped(offset)
 }
 
 // CommitOwn sets an offset of the broker's own group.
@@ -164,18 +167,29 @@ func (t *Table) CommitOwn(topic []byte, queueID int32, offset int64) CommitResul
 func (t *Table) RelyOn(logEnd int64) { t.ownLogEnd.Store(logEnd) }
 
 // Owned reports whether a group is the broker's own, whose offsets clients cannot set.
-func (t *Table) Owned(group string) bool { return t.opts.Own != "" && group == t.opts.Own }
+func (t *Table) Owned(group string) bool { return owns(t, group) }
+
+func owns[S []byte | string](t *Table, group S) bool {
+	return t.opts.Own != "" && string(group) == t.opts.Own
+}
 
 // commit sets an offset. A local one comes from a replica's client, and the replica returns that offset to the master.
 func (t *Table) commit(group, topic []byte, queueID int32, offset int64, local bool) CommitResult {
-	offset = max(offset, 0)
-	if t.opts.Rewound != nil &&
-		(t.opts.Rewound.Has(string(group), string(topic), queueID) || offset > t.opts.End(string(topic), queueID)) {
+	if t.predatesRestore(group, topic, queueID, offset) {
 		return Ignored
 	}
-	r := t.row(group, topic)
-	r.mu.Lock()
-	p := r.queue(queueID)
+	return t.commitAndUnlock(t.lock(group, topic, queueID, true), offset, local)
+}
+
+// predatesRestore reports whether a commit refers to a store that a test has replaced.
+func (t *Table) predatesRestore(group, topic []byte, queueID int32, offset int64) bool {
+	return t.opts.Rewound != nil &&
+		(t.opts.Rewound.Has(string(group), string(topic), queueID) || offset > t.opts.End(string(topic), queueID))
+}
+
+func (t *Table) commitAndUnlock(p *progress, offset int64, local bool) CommitResult {
+	r := p.row
+	offset = max(offset, 0)
 	if result := p.admit(offset); result != Stored {
 		r.mu.Unlock()
 		return result
@@ -194,17 +208,9 @@ func (t *Table) commit(group, topic []byte, queueID int32, offset int64, local b
 	return Stored
 }
 
-// Pulled records, in memory only, where the group's next pull begins. It reports whether the group has committed.
+// Pulled is Ref.Pulled.
 func (t *Table) Pulled(group, topic []byte, queueID int32, next int64) (committed bool) {
-	if t.light(group, topic) {
-		return true // a read of a light queue creates nothing
-	}
-	r := t.row(group, topic)
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	p := r.queue(queueID)
-	p.pulled = next
-	return p.committed != None
+	return t.ref(group, topic, queueID).Pulled(next)
 }
 
 // RecordStart persists the lowest offset that a group pulls before its first commit.
@@ -354,18 +360,12 @@ func (t *Table) row(group, topic []byte) *row {
 
 // find returns the progress of a group in a topic, or nil. It does not allocate.
 func find[S []byte | string](t *Table, group, topic S) *row {
-	if r := t.recent.Load(); r != nil && r.topic == string(topic) && r.group == string(group) {
-		return r
-	}
 	var stack [288]byte // names of the largest legal lengths fit
 	key := append(stack[:0], topic...)
 	key = append(key, separator)
 	key = append(key, group...)
 	t.mu.RLock()
 	r := t.rows[string(key)]
-	if r != nil {
-		t.recent.Store(r)
-	}
 	t.mu.RUnlock()
 	return r
 }
@@ -383,13 +383,29 @@ func edit[S []byte | string](t *Table, group, topic S, queueID int32, change fun
 	}
 }
 
-func (t *Table) progress(group, topic []byte, queueID int32) progress {
-	if r := find(t, group, topic); r != nil {
+// lock returns a queue's progress with its row locked. Without create, it returns nil if there is none.
+func (t *Table) lock(group, topic []byte, queueID int32, create bool) *progress {
+	if create {
+		r := t.row(group, topic)
 		r.mu.Lock()
-		defer r.mu.Unlock()
-		if p := r.queues[queueID]; p != nil {
-			return *p
-		}
+		return r.queue(queueID)
+	}
+	r := find(t, group, topic)
+	if r == nil {
+		return nil
+	}
+	r.mu.Lock()
+	p := r.queues[queueID]
+	if p == nil {
+		r.mu.Unlock()
+	}
+	return p
+}
+
+func (t *Table) progress(group, topic []byte, queueID int32) progress {
+	if p := t.lock(group, topic, queueID, false); p != nil {
+		defer p.row.mu.Unlock()
+		return *p
 	}
 	return progress{committed: None, pulled: None, start: None}
 }
@@ -398,7 +414,7 @@ func (t *Table) progress(group, topic []byte, queueID int32) progress {
 func (r *row) queue(queueID int32) *progress {
 	p := r.queues[queueID]
 	if p == nil {
-		p = &progress{committed: None, pulled: None, start: None, master: None}
+		p = &progress{row: r, committed: None, pulled: None, start: None, master: None}
 		r.queues[queueID] = p
 	}
 	return p
@@ -444,7 +460,6 @@ func (t *Table) delete(index *multimap.Map[string, *row], key string) []*row {
 // remove takes a row out of the table. t.mu is held.
 func (t *Table) remove(r *row) {
 	delete(t.rows, r.key)
-	t.recent.Store(nil)
 	t.byTopic.Remove(r.topic, r)
 	t.byGroup.Remove(r.group, r)
 	r.mu.Lock()
@@ -452,6 +467,7 @@ func (t *Table) remove(r *row) {
 	for _, p := range r.queues {
 		t.forgetReset(p)
 	}
+	r.removed = true
 	t.setGaps(r, nil)
 	t.changed()
 }

@@ -84,7 +84,7 @@ func (k compactor) Idle(file uint32) bool { return k.s.live[file%ring].Load() ==
 // Size estimates the size of a compacted journal.
 func (k compactor) Size() int64 {
 	k.s.mu.RLock()
-	windows := len(k.s.windows)
+	windows := k.s.count
 	k.s.mu.RUnlock()
 	return k.s.inFlight.Load()*keptSize + int64(windows)*windowSize
 }

@@ -77,7 +77,7 @@
 // These callbacks can run under a lock. They must not call a method that needs this lock or an earlier one.
 //
 //	Options.Appender, Park, Topics, Groups, Shared, MessageTTL         Service.copying
-//	Options.Visible, Due, the Renewer, Acquire's begin, Handover.Put   Window.mu
+//	Options.Visible, Due, the Renewer, Visit.Begin, Handover.Put       Window.mu
 //	the done function of a pop, an acknowledgement or a change         Journal.syncMu
 //	the methods of compactor                                           Journal.compactMu
 //	compactor.Watermark, which therefore takes no lock                 also Journal.mu

@@ -21,7 +21,7 @@ func (s *Service) CheckInvariants() error {
 		// because no other code locks two windows.
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if w.deleted || int(w.id) != id || s.windows[w.key] != w {
+		if w.deleted || int(w.id) != id || s.windows[w.key.pair()][w.key.QueueID] != w {
 			return fmt.Errorf("window %d (%+v) is deleted, or not registered under its ID and key", id, w.key)
 		}
 		var entries int64
@@ -36,8 +36,12 @@ func (s *Service) CheckInvariants() error {
 		inFlight += entries
 		windows++
 	}
-	if windows != len(s.windows) {
-		return fmt.Errorf("there are %d windows by ID, but %d by key", windows, len(s.windows))
+	byKey := 0
+	for _, queues := range s.windows {
+		byKey += len(queues)
+	}
+	if windows != byKey || windows != s.count {
+		return fmt.Errorf("there are %d windows by ID, but %d by key and a count of %d", windows, byKey, s.count)
 	}
 	if got := s.inFlight.Load(); got != inFlight {
 		return fmt.Errorf("the service counts %d in-flight messages, but its windows have %d", got, inFlight)

@@ -138,6 +138,11 @@ func (w *Window) Acked() (offsets []int64, room int32) {
 func (w *Window) Blocked(attemptID string, now int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	return w.blocked(attemptID, now)
+}
+
+// blocked is Blocked with w.mu held.
+func (w *Window) blocked(attemptID string, now int64) bool {
 	w.renewBlock(now)
 	return w.block != nil && (attemptID == "" || w.block.attempt != attemptID) && w.block.until() > now
 }

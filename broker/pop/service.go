@@ -22,6 +22,7 @@ import (
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -97,8 +98,9 @@ type Service struct {
 	standby  atomic.Bool
 	changes  atomic.Int64 // records written
 
-	mu      sync.RWMutex // guards windows and byID
-	windows map[Key]*Window
+	mu      sync.RWMutex // guards windows, count and byID
+	windows map[groupTopic]map[int32]*Window
+	count   int       // of windows
 	byID    []*Window // nil for deleted windows
 
 	journal  *journal.Journal
@@ -117,7 +119,7 @@ type Service struct {
 // New returns a Service with the recovered state. It is ready once opts.Scan has run.
 func New(opts Options) (*Service, error) {
 	s := &Service{
-		opts: opts, windows: make(map[Key]*Window), resets: persist.NewBackground(opts.Offsets.Save),
+		opts: opts, windows: make(map[groupTopic]map[int32]*Window), resets: persist.NewBackground(opts.Offsets.Save),
 		loop: due.NewLoop(due.LoopOptions{
 			Name: "pop", Clock: opts.Clock, Stall: opts.Stall, Subject: "retries of popped messages", Log: opts.Log,
 		}),
@@ -196,7 +198,17 @@ func (s *Service) visible(k Key) {
 func (s *Service) find(k Key) *Window {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.windows[k]
+	return s.windows[k.pair()][k.QueueID]
+}
+
+// FindWindows fills dst with the windows of consecutive queues from first on. A queue that was never popped gets nil.
+func (s *Service) FindWindows(first Key, dst []*Window) {
+	s.mu.RLock()
+	defer s.mu.RUnlock()
+	windows := s.windows[first.pair()]
+	for i := range dst {
+		dst[i] = windows[first.QueueID+int32(i)]
+	}
 }
 
 func (s *Service) window(k Key) *Window {
@@ -205,7 +217,7 @@ func (s *Service) window(k Key) *Window {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	w := s.windows[k]
+	w := s.windows[k.pair()][k.QueueID]
 	if w == nil {
 		w = s.add(k, uint32(len(s.byID)))
 	}
@@ -218,11 +230,17 @@ func (s *Service) add(k Key, id uint32) *Window {
 		s: s, key: k, group: []byte(k.Group), topic: []byte(k.Topic), id: id,
 		cursor: offset.None, committed: offset.None,
 	}
+	w.progress.Bind(s.opts.Offsets, w.group, w.topic, k.QueueID)
 	s.declare(w)
 	for int(id) >= len(s.byID) {
 		s.byID = append(s.byID, nil)
 	}
-	s.windows[k], s.byID[id] = w, w
+	windows := s.windows[k.pair()]
+	if windows[k.QueueID] == nil { // a corrupt journal may declare a key twice
+		s.count++
+	}
+	collect.Put(&windows, k.QueueID, w)
+	s.windows[k.pair()], s.byID[id] = windows, w
 	return w
 }
 
@@ -230,7 +248,7 @@ func (s *Service) add(k Key, id uint32) *Window {
 func (s *Service) all() []*Window {
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	all := make([]*Window, 0, len(s.windows))
+	all := make([]*Window, 0, s.count)
 	for _, w := range s.byID {
 		if w != nil {
 			all = append(all, w)
@@ -265,9 +283,11 @@ func (s *Service) delete(match func(*Key) bool) {
 	defer s.copying.Unlock()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for k, w := range s.windows {
-		if match(&k) {
-			s.drop(w)
+	for _, windows := range s.windows {
+		for _, w := range windows {
+			if match(&w.key) {
+				s.drop(w)
+			}
 		}
 	}
 }
@@ -286,7 +306,14 @@ func (s *Service) drop(w *Window) {
 
 // forget removes a window from memory. s.mu and w.mu are held, except during recovery.
 func (s *Service) forget(w *Window) {
-	delete(s.windows, w.key)
+	pair := w.key.pair()
+	if s.windows[pair][w.key.QueueID] != nil {
+		s.count--
+	}
+	delete(s.windows[pair], w.key.QueueID)
+	if len(s.windows[pair]) == 0 {
+		delete(s.windows, pair)
+	}
 	s.byID[w.id] = nil
 	w.flights.each(0, math.MaxInt64, func(_ int64, e *entry) bool {
 		s.countInFile(e.file, -1)

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/broker/filter"
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/persist"
 	"github.com/wheelmq/wheelmq/broker/pop/journal"
@@ -16,6 +17,10 @@ type Key struct {
 	Topic   string // as stored: a retry topic has windows of its own
 	QueueID int32
 }
+
+type groupTopic struct{ group, topic string }
+
+func (k Key) pair() groupTopic { return groupTopic{k.Group, k.Topic} }
 
 // Pop describes the messages that one pop takes from a window.
 type Pop struct {
@@ -38,13 +43,14 @@ func (p *Pop) now() int64 { return p.PopTime - p.WallOffsetMs }
 // due returns the deadline of the messages on the message clock.
 func (p *Pop) due() int64 { return p.now() + p.InvisibleMs }
 
-// Window is one group's view of one stored queue. Between Acquire and Release the caller is the only one to pop from
+// Window is one group's view of one stored queue. Between Reserve and Release the caller is the only one to pop from
 // it; acknowledgements may run concurrently.
 type Window struct {
 	s            *Service
 	key          Key
 	group, topic []byte // of key
 	id           uint32
+	progress     offset.Ref
 	busy         atomic.Bool  // acquired by a pop
 	polledMs     atomic.Int64 // when that last happened
 
@@ -60,42 +66,69 @@ type Window struct {
 	file    uint32 // journal file with the latest cursor and block
 }
 
-// Acquire reserves a window for one pop. begin supplies the cursor of a new window. ok is false while another pop
-// holds the window; the caller skips the queue, as RocketMQ does.
+// A Visit is one pop's look at a window.
+type Visit struct {
+	Now       int64          // on the message clock
+	AttemptID string         // of an ordered pop, or ""
+	Filter    *filter.Filter // may be nil
+	Begin     func() int64   // supplies the cursor of a new window
+
+	// Reserve sets these to the results of the window's methods with the same names.
+	Cursor  int64
+	Blocked bool
+}
+
+// Acquire is Reserve for a caller that knows only the key. ok says whether it has got the window.
 func (s *Service) Acquire(k Key, begin func() int64) (w *Window, ok bool, err error) {
+	w, err = s.Reserve(&k, nil, &Visit{Now: s.opts.Clock.NowMillis(), Begin: begin})
+	return w, w != nil, err
+}
+
+// Reserve reserves a window for one pop. found is what FindWindows has returned for the key, or nil. Reserve returns nil while
+// another pop holds the window; the caller skips the queue, as RocketMQ does.
+func (s *Service) Reserve(k *Key, found *Window, v *Visit) (*Window, error) {
 	if s.standby.Load() {
-		return nil, false, nil
+		return nil, nil
 	}
-	for {
-		w = s.window(k)
-		if !w.busy.CompareAndSwap(false, true) {
-			return nil, false, nil
+	for w := found; ; w = nil {
+		if w == nil {
+			w = s.window(*k)
 		}
-		w.polledMs.Store(s.opts.Clock.NowMillis())
-		if err = w.syncCursor(begin); err == nil {
-			return w, true, nil
+		if !w.busy.CompareAndSwap(false, true) {
+			return nil, nil
+		}
+		err := w.visit(v)
+		if err == nil {
+			return w, nil
 		}
 		w.Release()
 		if !errors.Is(err, errDeleted) {
-			return nil, false, err
+			return nil, err
 		}
 	}
 }
 
-// syncCursor applies a reset (222) or a client's commit (15) that happened since the last pop.
-func (w *Window) syncCursor(begin func() int64) (err error) {
+// visit applies a reset (222) or a client's commit (15) that happened since the last pop, and completes v.
+func (w *Window) visit(v *Visit) (err error) {
 	offsets := w.s.opts.Offsets
+	w.polledMs.Store(v.Now)
 	w.mu.Lock()
+	if w.deleted {
+		w.mu.Unlock()
+		return errDeleted
+	}
 	reset := offsets.Resetting() && offsets.FollowReset(w.key.Group, w.key.Topic, w.key.QueueID)
 	if reset {
 		w.committed = offset.None // a reset drops the block even if the offset stays the same
 	}
-	switch committed := offsets.Query(w.group, w.topic, w.key.QueueID); {
-	case committed == offset.None:
-		err = w.move(begin())
-	case committed != w.committed:
-		err = w.move(committed)
+	if at := w.progress.Popping(v.Filter); at == offset.None || at != w.committed {
+		if at == offset.None {
+			at = v.Begin()
+		}
+		err = w.move(at)
+		w.progress.Popping(v.Filter) // the move may have created the progress
 	}
+	v.Cursor, v.Blocked = w.cursor, w.block != nil && w.blocked(v.AttemptID, v.Now)
 	w.mu.Unlock()
 	if reset {
 		// A crash must not repeat the reset. The table reports a failed save in its health check.
@@ -105,8 +138,11 @@ func (w *Window) syncCursor(begin func() int64) (err error) {
 }
 
 // UnsavedReset returns the write that records that a group's pop has followed an offset reset, or nil. The response of a
-// pop must wait for it after Acquire.
+// pop must wait for it after Reserve.
 func (s *Service) UnsavedReset(group string) *persist.Write { return s.resets.Unsaved(group) }
+
+// Committed returns the group's offset in the queue, or offset.None. The window need not be reserved.
+func (w *Window) Committed() int64 { return w.progress.Query() }
 
 // Cursor returns the next offset to deliver.
 func (w *Window) Cursor() int64 {
@@ -144,7 +180,7 @@ func (w *Window) move(to int64) error {
 // commit writes the cursor to the offset table. w.mu is held.
 func (w *Window) commit() {
 	if w.cursor != w.committed && !w.deleted {
-		w.s.opts.Offsets.CommitPopped(w.group, w.topic, w.key.QueueID, w.cursor)
+		w.progress.CommitPopped(w.cursor)
 		w.committed = w.cursor
 	}
 }
@@ -207,7 +243,7 @@ func (w *Window) handed(p *Pop) (end int64, err error) {
 	return end, nil
 }
 
-// Release ends the reservation of Acquire.
+// Release ends the reservation of a pop.
 func (w *Window) Release() { w.busy.Store(false) }
 
 func (w *Window) isDeleted() bool {

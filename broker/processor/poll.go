@@ -112,12 +112,13 @@ type poll struct {
 	reply   *remoting.Reply
 
 	// State of the current attempt.
-	most  int32 // maxNums, or less after admit
-	pass  pace.Pass
-	gate  *pace.Gate // if not nil, the gate has allowed no message
-	batch *batch
-	got   pulled
-	cold  []cold.Read // where the read needs the disk
+	wireMs int64 // when it began, or when it ended its read
+	most   int32 // maxNums, or less after admit
+	pass   pace.Pass
+	gate   *pace.Gate // if not nil, the gate has allowed no message
+	batch  *batch
+	got    pulled
+	cold   []cold.Read // where the read needs the disk
 
 	// State that is kept across waits.
 	handOver    sync.Mutex
@@ -134,6 +135,7 @@ type poll struct {
 // begin binds an empty poll to a request.
 func (p *poll) begin(d *driver, ex *remoting.Exchange, r reader) {
 	p.driver, p.reader = d, r
+	p.wireMs = d.wireClock.NowMillis()
 	p.ex, p.reply = ex, &ex.Reply
 	p.conn, p.connID = ex.Conn, ex.Conn.ID()
 	// The proxy in this process gives each poll a new connection, so no heartbeat identifies the client.
@@ -151,6 +153,13 @@ func (p *poll) attempt() {
 	p.pass.Done(p.got.msgs)
 	p.endBatch()
 	p.proceed(next)
+}
+
+// lap reads the wire clock, and returns the time since the last reading in ms.
+func (p *poll) lap() int64 {
+	before := p.wireMs
+	p.wireMs = p.wireClock.NowMillis()
+	return p.wireMs - before
 }
 
 // admit lowers p.most to the number of messages that the group may receive now, and reports whether the group is
@@ -192,7 +201,7 @@ func (p *poll) proceed(next wait) {
 // mayWait reports whether the poll has time left to wait, and the broker has capacity to hold it. Pops and notifications
 // that wait forMessage have their own limit, in ParkPop.
 func (p *poll) mayWait(next wait) bool {
-	now := p.wireClock.NowMillis()
+	now := p.wireMs
 	switch next {
 	case forTurn:
 		return !p.turn.Last() && !p.polls.Full()
@@ -288,6 +297,7 @@ func (p *poll) Resume(reason longpoll.Reason) {
 		if reason == longpoll.TimedOut {
 			p.differences.Use(difference.LongPollOnTime)
 		}
+		p.lap()
 		p.rejection = p.reader.recheck()
 		if p.rejection != nil {
 			p.reader.answer(rejected)

@@ -78,3 +78,13 @@ func TestHeldPop_ReadsAnAddedQueue(t *testing.T) {
 	l.put("T", 3, "", "m")
 	assert.EqualSlices(t, bodiesOf(t, answered(t, c)), []string{"m"})
 }
+
+func TestHeldPull_ReadsARecreatedQueue(t *testing.T) {
+	l, c := parallelLab(t), &conn{id: 1}
+	l.put("T", 0, "a", "old")
+	require.Equal(t, l.pull(c, 1, held(15, "a")), nil)
+	require.NoError(t, l.store.DeleteTopic("T"))
+	l.put("T", 0, "a", "first")
+	l.put("T", 0, "a", "second")
+	wantPulled(t, answered(t, c), remoting.Success, "FOUND", 2, 0, 2, "second")
+}

@@ -231,7 +231,7 @@ func (p *Pop) checkRequest(lateMs int64, maxNums int32) error {
 // setDeadline sets the deadline of a pop or a notification, which a fast client clock cannot extend. lateMs is the time
 // since the end of the client's poll.
 func (p *poll) setDeadline(bornTime, pollTime int64) (lateMs int64) {
-	now := p.wireClock.NowMillis()
+	now := p.wireMs
 	bornTime = cmp.Or(bornTime, now)
 	if until := min(bornTime, now) + pollTime - popEarlyMs; pollTime > 0 && until > now {
 		p.deadline = until

@@ -1,8 +1,7 @@
 package processor
 
 import (
-	"bytes"
-
+	"github.com/wheelmq/wheelmq/internal/base/decimal"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -23,45 +22,33 @@ func parseHandle(text []byte) (h handle, err error) {
 	var numbers [4]int64
 	rest := text
 	for i := range numbers {
-		field, behind, more := bytes.Cut(rest, []byte{' '})
-		n, ok := integer(field)
-		if !ok || !more {
+		n, behind, ok := decimal.Cut(rest)
+		if !ok || len(behind) == 0 || behind[0] != ' ' {
 			return h, remoting.Errorf(remoting.SystemError,
 				"the handle %q is malformed: field %d is not a number followed by a space", text, i+1)
 		}
-		numbers[i], rest = n, behind
+		numbers[i], rest = n, behind[1:]
 	}
-	retryFlag, rest, _ := bytes.Cut(rest, []byte{' '})
+	retryFlag, rest := cutField(rest)
 	if len(rest) == 0 {
 		return h, remoting.Errorf(remoting.SystemError, "the handle %q is malformed: the broker name is missing", text)
 	}
 	h = handle{popTime: numbers[1], reviveQid: int32(numbers[3]), retryV2: string(retryFlag) == "2", logOffset: -1}
 	for range 3 {
-		_, rest, _ = bytes.Cut(rest, []byte{' '})
+		_, rest = cutField(rest)
 	}
-	if logOffset, ok := integer(rest); ok {
+	if logOffset, ok := decimal.Parse(rest); ok {
 		h.logOffset = logOffset
 	}
 	return h, nil
 }
 
-// integer reads a decimal number of at most 18 digits, without an allocation.
-func integer(text []byte) (n int64, ok bool) {
-	digits, negative := text, false
-	if len(digits) > 0 && digits[0] == '-' {
-		digits, negative = digits[1:], true
-	}
-	if len(digits) == 0 || len(digits) > 18 {
-		return 0, false
-	}
-	for _, c := range digits {
-		if c < '0' || c > '9' {
-			return 0, false
+// cutField cuts a text at its first space. The fields are too short for bytes.Cut to pay off.
+func cutField(text []byte) (field, rest []byte) {
+	for i, c := range text {
+		if c == ' ' {
+			return text[:i], text[i+1:]
 		}
-		n = n*10 + int64(c-'0')
 	}
-	if negative {
-		n = -n
-	}
-	return n, true
+	return text, nil
 }

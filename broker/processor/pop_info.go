@@ -1,21 +1,21 @@
 package processor
 
-import "strconv"
+import "github.com/wheelmq/wheelmq/internal/base/decimal"
 
 // appendStart adds a queue's start offset to startOffsetInfo.
 func appendStart(dst []byte, retry byte, queueID int32, offset int64) []byte {
 	dst = appendQueue(dst, retry)
-	dst = strconv.AppendInt(dst, int64(queueID), 10)
-	return strconv.AppendInt(append(dst, ' '), offset, 10)
+	dst = decimal.Append(dst, int64(queueID))
+	return decimal.Append(append(dst, ' '), offset)
 }
 
 // appendOffsets adds the offsets of a queue's messages to msgOffsetInfo.
 func appendOffsets(dst []byte, retry byte, queueID int32, offsets []int64) []byte {
 	dst = appendQueue(dst, retry)
-	dst = strconv.AppendInt(dst, int64(queueID), 10)
+	dst = decimal.Append(dst, int64(queueID))
 	separator := byte(' ')
 	for _, offset := range offsets {
-		dst = strconv.AppendInt(append(dst, separator), offset, 10)
+		dst = decimal.Append(append(dst, separator), offset)
 		separator = ','
 	}
 	return dst
@@ -30,12 +30,12 @@ func appendTimes(dst []byte, retry byte, queueID int32, offsets []int64, times [
 			continue
 		}
 		dst = append(appendQueue(dst, retry), "qo"...)
-		dst = strconv.AppendInt(dst, int64(queueID), 10)
-		dst = strconv.AppendInt(append(dst, '%'), offset, 10)
-		dst = strconv.AppendInt(append(dst, ' '), int64(times[i]), 10)
+		dst = decimal.Append(dst, int64(queueID))
+		dst = decimal.Append(append(dst, '%'), offset)
+		dst = decimal.Append(append(dst, ' '), int64(times[i]))
 	}
-	dst = strconv.AppendInt(appendQueue(dst, retry), int64(queueID), 10)
-	return strconv.AppendInt(append(dst, ' '), int64(least), 10)
+	dst = decimal.Append(appendQueue(dst, retry), int64(queueID))
+	return decimal.Append(append(dst, ' '), int64(least))
 }
 
 func appendQueue(dst []byte, retry byte) []byte {

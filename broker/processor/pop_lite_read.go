@@ -17,7 +17,7 @@ const maxClaims = 4 * maxPop
 
 // readTopics reads the lite topics for which the poll has waited, or else the ready lite topics.
 func (r *litePoll) readTopics() {
-	started, wallOffset := r.wireClock.NowMillis(), clock.WallOffsetMillis(r.p.opts.Clock)
+	wallOffset := clock.WallOffsetMillis(r.p.opts.Clock)
 	r.now = r.p.opts.Clock.NowMillis()
 	r.popTime = r.now + wallOffset
 	for _, loaded := range r.loaded[:len(r.claims)] {
@@ -32,7 +32,7 @@ func (r *litePoll) readTopics() {
 	if r.got.msgs == 0 {
 		r.readReady()
 	}
-	r.p.opts.Stats.GotTook(r.wireClock.NowMillis() - started)
+	r.p.opts.Stats.GotTook(r.lap())
 }
 
 // readReady reads lite topics in the order of the ready list. If the first needs the disk, readReady only claims enough

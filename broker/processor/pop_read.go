@@ -44,6 +44,7 @@ type popPoll struct {
 	failed     error     // the last error of the journal or the log
 	incomplete bool      // a window was busy, or the filter reached the scan limit
 	source     popSource // the queue that is being read
+	visit      pop.Visit // of its window
 
 	// Under SYNC_FLUSH the reply waits for the journal write of each window.
 	unsaved   atomic.Int32 // these writes, plus 1 until answer has run
@@ -76,7 +77,9 @@ func (p *Pop) newPoll(ex *remoting.Exchange, queueID, maxNums int32) *popPoll {
 // finish sends the reply and recycles the poll.
 func (r *popPoll) finish() {
 	r.send()
-	*r = popPoll{popBuffers: r.popBuffers}
+	buffers := r.popBuffers
+	*r = popPoll{}
+	r.popBuffers = buffers
 	popPolls.Put(r)
 }
 
@@ -127,7 +130,7 @@ func (r *popPoll) passOn() { r.polls.Wake(r.topic.TopicName, r.group.GroupName, 
 
 // readAll fills the reply from the topic and its retry topics. shift rotates the queues.
 func (r *popPoll) readAll(shift int) {
-	started := r.p.opts.WireClock.NowMillis()
+	r.visit = pop.Visit{Now: r.now, AttemptID: r.attemptID, Filter: r.filter, Begin: r.initial}
 	dice := r.dice
 	byPriority := r.byPriority(dice)
 	percent := r.p.settings.Load().RetryPercent
@@ -141,37 +144,30 @@ func (r *popPoll) readAll(shift int) {
 	if retryFirst && r.readsRetries() {
 		r.readRetries(shift)
 	}
-	if r.queueID >= 0 {
-		r.name = append(r.name[:0], r.topic.TopicName...)
-		r.readQueue(r.name, r.topic.TopicName, r.queueID)
-	} else {
-		r.readTopic(r.topic, shift)
-	}
+	r.readTopic(r.topic, shift)
 	if !retryFirst {
 		r.readRetries(shift)
 	}
-	r.p.opts.Stats.GotTook(r.p.opts.WireClock.NowMillis() - started)
+	r.p.opts.Stats.GotTook(r.lap())
 }
 
-// readTopic reads all queues of a topic in priority order, rotated by shift.
+// readTopic reads the pop's queues of a topic in priority order, rotated by shift.
 func (r *popPoll) readTopic(config *topic.Config, shift int) {
-	n := int(config.ReadQueueNums)
-	r.name = append(r.name[:0], config.TopicName...)
+	var found popSources
+	from, to := r.enterTopic(config, &found)
+	n, lowFirst := int(to-from), r.p.settings.Load().LowQueuesFirst
 	for i := range n {
-		if !r.p.settings.Load().LowQueuesFirst {
+		if !lowFirst {
 			i = n - 1 - i
 		}
-		r.readQueue(r.name, config.TopicName, int32((shift+i)%n))
+		r.enterQueue(from+int32((shift+i)%n), &found)
+		r.readQueue()
 	}
 }
 
-// readQueue adds messages of one queue to the reply.
-func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
-	r.source = popSource{
-		key: pop.Key{Group: r.group.GroupName, Topic: topicName, QueueID: queueID}, name: name,
-		queue: r.p.opts.Store.Queue(name, queueID),
-	}
-	if r.source.queue == nil && lightname.Is(name) {
+// readQueue adds messages of the source to the reply.
+func (r *popPoll) readQueue() {
+	if r.source.queue == nil && lightname.Is(r.source.name) {
 		return // a read of a light queue creates nothing
 	}
 	r.got.min, r.got.max = 0, 0
@@ -185,7 +181,7 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 			return
 		}
 	}
-	w, ok, err := r.p.opts.Windows.Acquire(r.source.key, r.initial)
+	w, err := r.p.opts.Windows.Reserve(&r.source.key, r.source.window, &r.visit)
 	if write := r.p.opts.Windows.UnsavedReset(r.source.key.Group); write != nil {
 		write.Hold(r.holder())
 	}
@@ -193,7 +189,7 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 		r.fail(err)
 		return
 	}
-	if !ok {
+	if w == nil {
 		// Another pop holds the window. An ordered pop will block the remaining messages.
 		r.incomplete = true
 		if !r.order {
@@ -203,13 +199,12 @@ func (r *popPoll) readQueue(name []byte, topicName string, queueID int32) {
 		return
 	}
 	defer w.Release()
-	r.p.opts.Offsets.SetFilter(r.groupName, name, queueID, r.filter)
 	r.take(w)
 }
 
 // waiting counts the queue's unpopped messages and reports whether the group has an offset in the queue.
 func (r *popPoll) waiting() (n int64, begun bool) {
-	at := r.p.opts.Offsets.Query(r.groupName, r.source.name, r.source.key.QueueID)
+	at := r.p.committed(&r.source)
 	if begun = at != offset.None; !begun {
 		at = r.initialOffset()
 	}
@@ -242,10 +237,10 @@ func (r *popPoll) initialOffset() int64 {
 
 // take reads from an acquired window unless an ordered pop blocks the queue or a limit is reached.
 func (r *popPoll) take(w *pop.Window) {
-	if w.Blocked(r.attemptID, r.now) && (r.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
+	if r.visit.Blocked && (r.order || r.p.opts.Differences.Use(difference.PopBesideOrder)) {
 		return
 	}
-	cursor := w.Cursor()
+	cursor := r.visit.Cursor
 	if r.source.queue == nil || cursor == r.got.max {
 		return
 	}

@@ -378,3 +378,19 @@ func TestPop_ABrokenFilterIsLoggedOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestPop_ReadsEachOfManyQueuesOnce(t *testing.T) {
+	const queues = 37
+	l := parallelPopLab(t)
+	l.topics["T"] = plain("T", queues)
+	for id := range int32(queues) {
+		l.put("T", id, "", fmt.Sprint(id))
+	}
+	assert.Equal(t, popped(t, l.pop(ext{"queueId": "20"})), "20 | 0 20 0 | 0 20 0", "the pop of one queue")
+	for left := queues - 2; left >= 0; left-- {
+		reply := l.pop(ext{"maxMsgNums": "1"})
+		require.Len(t, bodiesOf(t, reply), 1)
+		assert.Equal(t, field(reply, "msgOffsetInfo"), "0 "+bodiesOf(t, reply)[0]+" 0")
+		assert.Equal(t, field(reply, "restNum"), strconv.Itoa(left))
+	}
+}

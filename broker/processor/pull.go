@@ -168,6 +168,7 @@ type pullPoll struct {
 	poll
 	p            *Pull
 	queue        *store.ConsumeQueue // may be nil
+	progress     offset.Ref
 	counters     *stats.Group
 	subscription *client.Subscription // the source of filter, if that is a heartbeat
 	subVersion   int64                // of the request
@@ -204,7 +205,7 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	if err := p.check(ex, &req, r); err != nil {
 		return err
 	}
-	r.queue = p.opts.Store.Queue(req.Topic, req.QueueID)
+	r.findQueue()
 	if r.byHeartbeat && req.SysFlag&remoting.PullFlagCommitOffset == 0 { // as from a broadcasting push consumer
 		at, decided := p.opts.Broadcasts.PullFrom(r.connID, r.group.GroupName, r.queue, r.offset)
 		if !decided {
@@ -221,13 +222,12 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	if req.SysFlag&remoting.PullFlagCommitOffset != 0 {
 		at := p.opts.Lanes.Raise(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
-		p.opts.Offsets.Commit(req.ConsumerGroup, req.Topic, req.QueueID, at)
+		r.progress.Commit(at)
 	}
 	if p.opts.InFlight != nil {
 		p.opts.InFlight.Asked(r.place(), r.connID, r.offset)
 	}
-	p.opts.Offsets.SetPuller(req.ConsumerGroup, req.Topic, req.QueueID, r.connID)
-	p.opts.Offsets.SetFilter(req.ConsumerGroup, req.Topic, req.QueueID, r.filter)
+	r.progress.Pulling(r.connID, r.filter)
 	p.opts.Lanes.Reading(r.group.GroupName, r.topic.TopicName)
 	if p.opts.PullingRetries != nil && r.ownRetries() {
 		p.opts.PullingRetries(r.group.GroupName)
@@ -250,6 +250,7 @@ func (p *Pull) newPoll(ex *remoting.Exchange, req *remoting.PullMessageRequest) 
 	r.kind, r.how = longpoll.Pull, decide.Pull
 	r.groupName, r.topicName = append(r.groupName, req.ConsumerGroup...), append(r.topicName, req.Topic...)
 	r.queueID, r.offset = req.QueueID, req.QueueOffset
+	r.progress.Bind(p.opts.Offsets, r.groupName, r.topicName, r.queueID)
 	r.litePull, r.byHeartbeat = ex.Req.Code == remoting.LitePullMessage, req.SysFlag&remoting.PullFlagSubscription == 0
 	r.maxNums = max(req.MaxMsgNums, 1)
 	r.subVersion = req.SubVersion
@@ -280,7 +281,7 @@ func (r *pullPoll) recordPull(next int64) {
 	if r.p.opts.Offsets.JustRestored() && r.got.code != remoting.PullOffsetMoved {
 		r.p.opts.Offsets.Give(r.asReader(), next)
 	}
-	if r.p.opts.Offsets.Pulled(r.groupName, r.topicName, r.queueID, next) || r.group.GroupName == subscription.ToolsGroup {
+	if r.progress.Pulled(next) || r.group.GroupName == subscription.ToolsGroup {
 		return
 	}
 	if online := r.p.opts.Clients.Group(r.groupName); online == nil || !online.Broadcast() {

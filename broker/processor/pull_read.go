@@ -19,20 +19,22 @@ import (
 const passingMs = 500
 
 func (r *pullPoll) read() wait {
-	started, got := r.wireClock.NowMillis(), &r.got
+	got := &r.got
 	if r.deadline == 0 && r.holdMs > 0 {
-		r.deadline = started + r.holdMs
+		r.deadline = r.wireMs + r.holdMs
 	}
 	if r.resumed {
 		if err := r.refreshFilter(); err != nil {
 			got.code, got.status = remoting.SubscriptionNotLatest, err.Error()
 			return forNothing
 		}
-		r.queue = r.p.opts.Store.Queue(r.topicName, r.queueID)
+		r.findQueue()
 	}
 	r.checkOffset()
+	var tookMs int64
 	if got.status == "" {
 		r.take()
+		tookMs = r.lap()
 	}
 	switch {
 	case got.cold && got.msgs == 0 && r.loaded == nil && !got.leftOut: // a pull waits only once for the same offset
@@ -48,7 +50,7 @@ func (r *pullPoll) read() wait {
 	if r.gate != nil && r.mayWait(forTurn) {
 		return forTurn
 	}
-	r.count(started)
+	r.count(tookMs)
 	switch {
 	case got.code != remoting.PullNotFound:
 	case got.stopped && (r.holdMs > 0 || r.p.opts.Lanes.Decider(r.group.GroupName, r.topic.TopicName) != nil):
@@ -65,13 +67,12 @@ func (r *pullPoll) goesOn() bool {
 	if r.got.msgs > 0 || r.got.stopped || r.got.next >= r.got.max || r.polls.Full() {
 		return false
 	}
-	now := r.wireClock.NowMillis()
-	r.passingUntil = cmp.Or(r.passingUntil, now+passingMs)
-	return now < r.passingUntil
+	r.passingUntil = cmp.Or(r.passingUntil, r.wireMs+passingMs)
+	return r.wireMs < r.passingUntil
 }
 
 // count adds a read to the statistics. InFlight must know of the messages before the gate learns that the read is done.
-func (r *pullPoll) count(started int64) {
+func (r *pullPoll) count(tookMs int64) {
 	if r.got.code == remoting.Success {
 		r.counters.Got(int64(r.got.msgs), r.got.bytes)
 		if r.p.opts.InFlight != nil {
@@ -81,7 +82,7 @@ func (r *pullPoll) count(started int64) {
 		r.p.opts.Stats.Missed()
 	}
 	r.countFiltered()
-	r.counters.GotTook(r.queueID, r.wireClock.NowMillis()-started)
+	r.counters.GotTook(r.queueID, tookMs)
 }
 
 func (r *pullPoll) countFiltered() {
@@ -90,9 +91,16 @@ func (r *pullPoll) countFiltered() {
 	}
 }
 
+// findQueue sets r.queue. A queue may be created or deleted while a pull is held.
+func (r *pullPoll) findQueue() {
+	if !r.queue.Listed() {
+		r.queue = r.p.opts.Store.Queue(r.topicName, r.queueID)
+	}
+}
+
 func (r *pullPoll) missed() bool {
-	queue := r.p.opts.Store.Queue(r.topicName, r.queueID)
-	return (queue != nil && queue.Max() > r.offset) || r.p.opts.Offsets.ResetPending(r.group.GroupName, r.topic.TopicName, r.queueID)
+	r.findQueue()
+	return (r.queue != nil && r.queue.Max() > r.offset) || r.p.opts.Offsets.ResetPending(r.group.GroupName, r.topic.TopicName, r.queueID)
 }
 
 // passOn does nothing, because an arrival wakes all pulls of a queue.

@@ -118,15 +118,15 @@ func (r *RuntimeInfo) addLegacyKeys(t map[string]string) {
 	if d := r.Differences; d != nil && !d.Use(difference.OlderRuntimeKeys) {
 		return
 	}
-	t["brokerVersion"] = decimal(int64(remoting.Version))
+	t["brokerVersion"] = decimalText(int64(remoting.Version))
 	t["getTransferedTps"] = t["getTransferredTps"]
 }
 
 func (r *RuntimeInfo) addTotals(t map[string]string) {
 	s := r.Stats.Totals()
-	t["bootTimestamp"] = decimal(s.BootMs)
+	t["bootTimestamp"] = decimalText(s.BootMs)
 	if offset := clock.WallOffsetMillis(r.Clock); offset != 0 {
-		t["wallOffsetMs"] = decimal(offset)
+		t["wallOffsetMs"] = decimalText(offset)
 	}
 	t["runtime"] = formatUptime(r.WireClock.NowMillis() - s.BootMs)
 	for key, value := range map[string]int64{
@@ -135,7 +135,7 @@ func (r *RuntimeInfo) addTotals(t map[string]string) {
 		"putMessageTimesTotal": s.Puts, "putMessageSizeTotal": s.PutBytes, "putMessageFailedTimes": s.PutFailed,
 		"putMessageEntireTimeMax": s.PutTookMax, "getMessageEntireTimeMax": s.GotTookMax,
 	} {
-		t[key] = decimal(value)
+		t[key] = decimalText(value)
 	}
 	for key, value := range map[string][3]float64{
 		"putTps": s.PutTPS, "getFoundTps": s.FoundTPS, "getMissTps": s.MissTPS,
@@ -158,9 +158,9 @@ func (r *RuntimeInfo) addStore(t map[string]string) {
 	if first == end {
 		first = -1
 	}
-	t["commitLogMinOffset"], t["commitLogMaxOffset"] = decimal(first), decimal(end)
-	t["earliestMessageTimeStamp"] = decimal(r.earliest(first))
-	t["dispatchBehindBytes"] = decimal(call(r.DispatchBehind))
+	t["commitLogMinOffset"], t["commitLogMaxOffset"] = decimalText(first), decimalText(end)
+	t["earliestMessageTimeStamp"] = decimalText(r.earliest(first))
+	t["dispatchBehindBytes"] = decimalText(call(r.DispatchBehind))
 	t["remainHowManyDataToFlush"] = diskuse.Bytes(call(r.Unflushed))
 
 	space := r.space()
@@ -213,7 +213,7 @@ func (r *RuntimeInfo) addPools(t map[string]string) {
 		}
 		t[pool+"ThreadPoolQueueSize"] = strconv.Itoa(queue.Size)
 		t[pool+"ThreadPoolQueueCapacity"] = strconv.Itoa(queue.Capacity)
-		t[pool+"ThreadPoolQueueHeadWaitTimeMills"] = decimal(waited)
+		t[pool+"ThreadPoolQueueHeadWaitTimeMills"] = decimalText(waited)
 	}
 }
 
@@ -224,7 +224,7 @@ func call(f func() int64) int64 {
 	return f()
 }
 
-func decimal(n int64) string { return strconv.FormatInt(n, 10) }
+func decimalText(n int64) string { return strconv.FormatInt(n, 10) }
 
 // javaDouble returns a number as Java prints a double.
 func javaDouble(v float64) string {

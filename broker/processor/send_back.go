@@ -159,7 +159,7 @@ func (s *SendBack) put(
 		timed := *rec
 		props := copies.Properties(nil, rec.Properties, property.Timer, message.PropertyDelay)
 		delay := policy.Delay(rec.ReconsumeTimes - 1).Milliseconds()
-		timed.Properties, timed.TimedRetry = message.PropertyAppend(props, message.PropertyTimerDelayMs, decimal(delay)), true
+		timed.Properties, timed.TimedRetry = message.PropertyAppend(props, message.PropertyTimerDelayMs, decimalText(delay)), true
 		res, pending, err := s.Appender.Put(&timed, appender.FromBroker, done)
 		if err == nil {
 			*rec = timed

@@ -107,8 +107,8 @@ func (r *RuntimeInfo) addTimers(t map[string]string) {
 		s = r.Timers()
 		behind = max(0, r.Clock.NowMillis()-s.ReadMs) / 1000
 	}
-	t["timerReadBehind"], t["timerOffsetBehind"] = decimal(behind), decimal(max(0, s.Queued-s.TakenIn))
-	t["timerCongestNum"] = decimal(s.Pending)
+	t["timerReadBehind"], t["timerOffsetBehind"] = decimalText(behind), decimalText(max(0, s.Queued-s.TakenIn))
+	t["timerCongestNum"] = decimalText(s.Pending)
 	t["timerEnqueueTps"], t["timerDequeueTps"] = tps(s.EnqueuedTPS), tps(s.DueTPS)
 }
 
