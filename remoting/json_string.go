@@ -48,7 +48,7 @@ func AppendJSONString[T string | []byte](dst []byte, s T) []byte {
 	return append(dst, '"')
 }
 
-// plainPrefix returns the length of a prefix of s that needs no escapes, a multiple of eight.
+// plainPrefix returns the length of a prefix of s that needs no escapes.
 func plainPrefix[T string | []byte](s T) int {
 	i := 0
 	for ; len(s)-i >= 8; i += 8 {
@@ -59,6 +59,9 @@ func plainPrefix[T string | []byte](s T) int {
 		if (w|(w-0x20*word.EachByte)|borrows(w))&word.HighBits != 0 {
 			break
 		}
+	}
+	for i < len(s) && s[i]-0x20 < 0x60 && s[i] != '"' && s[i] != '\\' {
+		i++
 	}
 	return i
 }

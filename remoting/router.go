@@ -67,12 +67,14 @@ type Step func(ex *Exchange, route *Route) error
 // Router dispatches each request to one handler. It is immutable.
 type Router struct {
 	routes     map[int32]*Route
-	small      [512]*Route // codes below 512, the hot ones, without a map lookup
+	slots      [routeSlots]*Route // by the low bits of the code; routes has those that lost their slot
 	before     []Step
 	fallback   Handler
 	unobserved bool
 	log        logrus.FieldLogger
 }
+
+const routeSlots = 512
 
 // RouterOptions configures a Router.
 type RouterOptions struct {
@@ -106,8 +108,9 @@ func NewRouter(routes []Route, opts RouterOptions) *Router {
 
 func (r *Router) add(route *Route) {
 	r.routes[route.Code] = route
-	if route.Code >= 0 && int(route.Code) < len(r.small) {
-		r.small[route.Code] = route
+	// Of two codes that share a slot, the lower is the more common one.
+	if slot := &r.slots[uint32(route.Code)%routeSlots]; *slot == nil || route.Code <= (*slot).Code {
+		*slot = route
 	}
 }
 
@@ -136,8 +139,8 @@ func (r *Router) Routes() []*Route {
 
 // Route returns the row of a code, or nil.
 func (r *Router) Route(code int32) *Route {
-	if code >= 0 && int(code) < len(r.small) {
-		return r.small[code]
+	if route := r.slots[uint32(code)%routeSlots]; route != nil && route.Code == code {
+		return route
 	}
 	return r.routes[code]
 }

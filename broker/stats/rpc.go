@@ -22,7 +22,17 @@ var outcomeNames = [remoting.NumOutcomes]string{"success", "oneway", "cancelled"
 var rpcDesc = prometheus.NewDesc("rocketmq_rpc_latency_milliseconds", "Time from receiving a request to responding.",
 	[]string{"protocol_type", "request_code", "response_code", "is_long_polling", "result"}, nil)
 
-// served is the key of one latency histogram.
+// codes are those of a request and its response.
+type codes struct{ request, response int32 }
+
+// latencies are the histograms of one pair of codes.
+type latencies struct {
+	route            *remoting.Route
+	creation         prometheus.Observer // nil unless the requests create topics or groups
+	direct, deferred [remoting.NumOutcomes]latency
+}
+
+// served names one latency histogram.
 type served struct {
 	route    *remoting.Route
 	code     int32
@@ -32,9 +42,8 @@ type served struct {
 
 // latency is how long requests took.
 type latency struct {
-	creation prometheus.Observer // nil unless the requests create topics or groups
-	sum      atomic.Int64        // ms
-	buckets  [len(rpcBounds) + 1]atomic.Int64
+	sum     atomic.Int64 // ms
+	buckets [len(rpcBounds) + 1]atomic.Int64
 }
 
 func (l *latency) add(ms int64) {
@@ -48,6 +57,15 @@ func (l *latency) add(ms int64) {
 	}
 }
 
+func (l *latency) empty() bool {
+	for i := range l.buckets {
+		if l.buckets[i].Load() > 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // RPC measures request latency. It implements remoting.Observer and prometheus.Collector.
 type RPC struct {
 	wireClock clock.Clock
@@ -55,7 +73,7 @@ type RPC struct {
 	creation map[int32]*prometheus.HistogramVec
 
 	mu    sync.Mutex // held while known is replaced
-	known atomic.Pointer[map[served]*latency]
+	known atomic.Pointer[map[codes]*latencies]
 }
 
 // NewRPC returns an RPC that is registered; registry may be nil.
@@ -66,7 +84,7 @@ func NewRPC(wire clock.Clock, registry prometheus.Registerer) (*RPC, error) {
 		remoting.UpdateAndCreateSubscriptionGroup: newCreation("rocketmq_consumer_group_create_execution_time_milliseconds",
 			"Time that a request took to create or change a consumer group."),
 	}}
-	r.known.Store(&map[served]*latency{})
+	r.known.Store(&map[codes]*latencies{})
 	list := []prometheus.Collector{r}
 	for _, c := range r.creation {
 		list = append(list, c)
@@ -90,18 +108,22 @@ func (r *RPC) NowMillis() int64 { return r.wireClock.NowMillis() }
 
 // Served implements remoting.Observer. It allocates only for a new key.
 func (r *RPC) Served(route *remoting.Route, code int32, tookMs int64, deferred bool, outcome remoting.Outcome) {
-	key := served{route, code, deferred, outcome}
+	key := codes{route.Code, code}
 	l := (*r.known.Load())[key]
 	if l == nil {
-		l = r.learn(key)
+		l = r.learn(key, route)
 	}
-	l.add(tookMs)
+	if deferred {
+		l.deferred[outcome].add(tookMs)
+	} else {
+		l.direct[outcome].add(tookMs)
+	}
 	if l.creation != nil {
 		l.creation.Observe(float64(tookMs))
 	}
 }
 
-func (r *RPC) learn(key served) *latency {
+func (r *RPC) learn(key codes, route *remoting.Route) *latencies {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	known := *r.known.Load()
@@ -109,10 +131,10 @@ func (r *RPC) learn(key served) *latency {
 		return l
 	}
 	more := maps.Clone(known)
-	l := new(latency)
-	if c := r.creation[key.route.Code]; c != nil {
+	l := &latencies{route: route}
+	if c := r.creation[key.request]; c != nil {
 		status := "success"
-		if key.code != remoting.Success {
+		if key.response != remoting.Success {
 			status = "failure"
 		}
 		l.creation = c.WithLabelValues(status)
@@ -120,6 +142,19 @@ func (r *RPC) learn(key served) *latency {
 	more[key] = l
 	r.known.Store(&more)
 	return l
+}
+
+// used returns the histograms that have counted a request.
+func (r *RPC) used() map[served]*latency {
+	all := make(map[served]*latency)
+	for key, l := range *r.known.Load() {
+		for outcome := range remoting.NumOutcomes {
+			all[served{l.route, key.response, false, outcome}] = &l.direct[outcome]
+			all[served{l.route, key.response, true, outcome}] = &l.deferred[outcome]
+		}
+	}
+	maps.DeleteFunc(all, func(_ served, l *latency) bool { return l.empty() })
+	return all
 }
 
 // Describe implements prometheus.Collector.
@@ -133,7 +168,7 @@ func (r *RPC) Collect(ch chan<- prometheus.Metric) {
 		buckets    map[float64]uint64
 	}
 	all := make(map[[4]string]*shown)
-	for key, l := range *r.known.Load() {
+	for key, l := range r.used() {
 		labels := key.labels()
 		s := all[labels]
 		if s == nil {

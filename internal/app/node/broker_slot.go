@@ -135,6 +135,5 @@ func (s *brokerSlot) NowMillis() int64 { return clock.Real{}.NowMillis() }
 
 // Served implements remoting.Observer.
 func (s *brokerSlot) Served(route *remoting.Route, code int32, tookMs int64, deferred bool, outcome remoting.Outcome) {
-	b := s.last()
-	b.Observer().Served(b.Router().Route(route.Code), code, tookMs, deferred, outcome)
+	s.last().Observer().Served(route, code, tookMs, deferred, outcome)
 }
