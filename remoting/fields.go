@@ -15,11 +15,19 @@ type Field struct {
 type Fields struct {
 	list    []Field
 	scratch []byte // unescaped values
-	// ends tells, by the length of a key, after which field the list has no such key. Most searches then look at one field or none.
-	ends [keyLengths]int32
+	// ends tells, by the class of a key, after which field the list has no such key. Most searches then look at one field or none.
+	ends [keyClasses]int32
 }
 
-const keyLengths = 32
+const keyClasses = 64
+
+// classOf is a hash that costs next to nothing, and nothing for a constant key.
+func classOf[T string | []byte](key T) byte {
+	if len(key) == 0 {
+		return 0
+	}
+	return (byte(len(key))*8 + key[0]) % keyClasses
+}
 
 // All returns the fields. The slice aliases f, and the caller must not change it.
 func (f *Fields) All() []Field { return f.list }
@@ -45,7 +53,7 @@ func (f *Fields) Add(key, value []byte) {
 	// Writing in place avoids a copy of the struct.
 	last := &f.list[len(f.list)-1]
 	last.Key, last.Value = key, value
-	f.ends[len(key)%keyLengths] = int32(len(f.list))
+	f.ends[classOf(key)] = int32(len(f.list))
 }
 
 // take is Add for a decoder. It keeps one field beyond the limit, by which Decode knows.
@@ -60,7 +68,7 @@ func (f *Fields) Set(key, value string) { f.Add([]byte(key), []byte(value)) }
 
 // Get returns the value of the last field named key.
 func (f *Fields) Get(key string) ([]byte, bool) {
-	for i := int(f.ends[len(key)%keyLengths]) - 1; i >= 0; i-- {
+	for i := int(f.ends[classOf(key)]) - 1; i >= 0; i-- {
 		if string(f.list[i].Key) == key {
 			return f.list[i].Value, true
 		}

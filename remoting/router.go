@@ -74,7 +74,8 @@ type Router struct {
 	log        logrus.FieldLogger
 }
 
-const routeSlots = 512
+// routeSlots keeps the codes of pops, which lie above 200,000, apart from the low codes.
+const routeSlots = 2048
 
 // RouterOptions configures a Router.
 type RouterOptions struct {

@@ -3,7 +3,7 @@
 // assertions about timing.
 //
 // TestCounts is the regression check, and runs in make ci. It counts instructions and system calls for each message under valgrind.
-// Give it a free core: the server's periodic work adds to the counts of a slow run. It fails 3 % above testdata/budgets.txt, and 9 %
+// It leaves out the server's periodic loops, which periodic_test.go lists by name. It fails 3 % above testdata/budgets.txt, and 9 %
 // below. WHEELMQ_BENCH_ROWS selects its rows, and -v -functions 40 prints where the instructions go.
 //
 // To judge how a change affects speed, run TestCompare: it alternates two builds in short rounds, so that the machine's drift cancels
