@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
@@ -83,4 +84,60 @@ func TestClientFindings_AProducerForEachMessage(t *testing.T) {
 			l.wantFirstFinding("")
 		})
 	}
+}
+
+// lockQueue requests a queue of T for the group G.
+func (m *member) lockQueue(queueID int32) {
+	m.do(remoting.LockBatchMQ, nil, fmt.Appendf(nil,
+		`{"consumerGroup":"G","clientId":%q,"mqSet":[{"topic":"T","brokerName":"broker-a","queueId":%d}]}`, m.clientID, queueID))
+}
+
+func TestBacklog_WhileQueueLocksMove(t *testing.T) {
+	t.Parallel()
+	const never = 1000
+	for name, c := range map[string]struct {
+		// Each is a round of ten seconds. The second member locks and pulls queue 1, and the first one competes for it.
+		locks, pulls, competes, ends int64
+		want                         string
+	}{
+		"a new owner has not pulled yet":    {6, never, never, 9, ""},
+		"a new owner has not committed yet": {6, 8, never, 9, ""},
+		"a member waits for the lock":       {0, 0, 6, 9, ""},
+		"a settled owner is slow":           {0, 0, never, 9, "slow-member"},
+		"a new owner stays slow":            {6, 8, never, 14, "slow-member"},
+		"the group never settles":           {0, 0, 1, 20, "queue locks are moving"},
+		"it neither settles nor pulls":      {0, never, 1, 20, "queue-unread"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openHistoryLab(t)
+			l.setQueues("T", 2, 2)
+			first, second := l.passively("G", "T"), l.passively("G", "T")
+			for round := range c.ends {
+				for i := range int32(10) {
+					l.sendTo("T", i%2, "x")
+				}
+				first.lockAndPoll(0)
+				l.commitIn("G", "T", 0, 5*(round+1))
+				if round >= c.locks {
+					second.lockQueue(1)
+				}
+				if round >= c.pulls {
+					second.poll(1, 0)
+					l.commitIn("G", "T", 1, (round-c.pulls)/5)
+				}
+				if round >= c.competes {
+					first.lockQueue(1)
+				}
+				l.passSample()
+			}
+			l.wantFirstFinding(c.want)
+		})
+	}
+}
+
+// passSample advances both clocks by ten seconds, and takes a sample.
+func (l *lab) passSample() {
+	l.turnWireClock(10_000)
+	l.advance(10 * time.Second)
+	l.broker.SampleHistory(10_000)
 }

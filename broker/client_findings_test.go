@@ -35,8 +35,7 @@ func (m *member) poll(queueID int32, offset int64) {
 }
 
 func (m *member) lockAndPoll(queueID int32) {
-	m.do(remoting.LockBatchMQ, nil, fmt.Appendf(nil,
-		`{"consumerGroup":"G","clientId":%q,"mqSet":[{"topic":"T","brokerName":"broker-a","queueId":%d}]}`, m.clientID, queueID))
+	m.lockQueue(queueID)
 	m.poll(queueID, 0)
 }
 

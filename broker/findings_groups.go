@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/wheelmq/wheelmq/broker/internal/consume/outcome"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
@@ -75,9 +76,12 @@ func (b *Broker) pauseFindings(config *remoting.SubscriptionGroupConfig) (list [
 func (b *Broker) lagFindings(group string) []finding.Finding {
 	standing, reading := b.judge(group, "")
 	word := plaintext.ShellWord(group)
+	handingOver := b.locks.HandingOver(group)
 	var f finding.Finding
 	switch outlook, _ := standing.Outlook(reading.Lag); {
 	case outlook == history.KeepsUp, outlook == history.Paused, !reading.Owes:
+		return nil
+	case handingOver && outlook != history.StandsStill && b.NowMillis()-standing.SinceMs < outcome.HandoverMs:
 		return nil
 	case outlook == history.NoConsumer && subscription.ExpectedOffline(b.groups.Get(group)):
 		return nil
@@ -98,6 +102,10 @@ func (b *Broker) lagFindings(group string) []finding.Finding {
 		return nil
 	case outlook == history.Unknown && subscription.ExpectedOffline(b.groups.Get(group)): // it has just started on its backlog
 		return nil
+	case handingOver:
+		f = finding.FallsBehind.Found(
+			fmt.Sprintf("consumer group %s is behind, and its queue locks are moving between members, which pauses ordered consumption", group),
+			"after a deploy, check again in two minutes; otherwise look for members that keep restarting or compete for the same queues")
 	default:
 		if cause, found := b.explainBacklog(group); found {
 			return []finding.Finding{cause}

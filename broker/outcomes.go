@@ -41,6 +41,7 @@ func (b *Broker) userTopics() (names []string) {
 // outcomeGroup adds the operator's intent to a sample of a group.
 func (g *groupMeter) outcomeGroup(name string, r history.Reading, progress outcome.Progress) outcome.Group {
 	group := outcome.Group{Name: name, Progress: progress, Connected: r.Connected, Paused: r.Paused, Limited: g.pace.Status(name) != nil}
+	group.HandingOver = g.locks.HandingOver(name)
 	if config := g.groups.Get(name); config != nil {
 		group.Lane = lane.Of(config.Attributes).Base != ""
 		group.ExpectedOffline = subscription.ExpectedOffline(config)

@@ -11,6 +11,10 @@ const departedMillis = 35_000
 // renewalGapMillis is longer than one round of renewals, and shorter than the 20 s between two rounds.
 const renewalGapMillis = 15_000
 
+// handoverMillis is how long a new owner may take to show progress. The Go client pulls a queue only after its next round of
+// renewals, up to 23 s after the grant. It must then consume the backlog, and it commits every 5 s.
+const handoverMillis = 60_000
+
 // A member names a client of a group.
 type member struct{ group, clientID string }
 
@@ -35,6 +39,8 @@ type held struct {
 	owner
 	renewed int64 // ms
 	wanted  bool  // a request was rejected since the last renewal
+	// settles is when the last handover should be over, in ms. See Table.HandingOver.
+	settles int64
 	// contested is set once a second member with the owner's client ID has requested the lock. rival is its newest
 	// connection, if that is known.
 	contested bool
@@ -57,8 +63,8 @@ func (h *held) ownedBy(o owner) bool {
 }
 
 // reject notes a request that was not granted.
-func (h *held) reject(o owner) {
-	h.wanted = true
+func (h *held) reject(o owner, now int64) {
+	h.wanted, h.settles = true, now+handoverMillis
 	// A connection without a heartbeat may be the owner's reconnect, which has overtaken the close of its old connection.
 	if o.clientID == h.clientID && o.process != 0 && (h.rival == nil || h.rival.ID() < o.conn.ID()) {
 		h.contested, h.rival = true, o.conn

@@ -76,9 +76,9 @@ func (t *Table) LockFrom(conn remoting.Conn, group, clientID string, queues []Qu
 		switch {
 		case h.ownedBy(requester):
 		case !locked, abandoned, t.expired(group, h, now):
-			h = held{}
+			h = held{settles: now + handoverMillis}
 		default:
-			h.reject(requester)
+			h.reject(requester, now)
 			locks[queue] = h
 			continue
 		}
@@ -148,6 +148,20 @@ func (t *Table) AnyHeld(group string) bool {
 	defer t.mu.Unlock()
 	for _, holder := range t.groups[group] {
 		if !t.expired(group, holder, now) {
+			return true
+		}
+	}
+	return false
+}
+
+// HandingOver reports whether a member of the group has recently waited for a lock or acquired one. Nobody consumes a queue
+// while its lock moves, so the age of its messages says nothing about the listeners.
+func (t *Table) HandingOver(group string) bool {
+	now := t.wireClock.NowMillis()
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, holder := range t.groups[group] {
+		if now < holder.settles {
 			return true
 		}
 	}

@@ -20,19 +20,9 @@ func (s *scenario) assertNoFindings() {
 	ofMachine := func(f finding.Finding) bool {
 		return f.Kind == finding.DiskFilling || f.Kind == finding.Sandbox || f.Kind == finding.Unchecked
 	}
-	// A known gap: the ordered Go consumer pauses for half a minute or more at each rebalance. Its committed offset can then be
-	// a minute old, which the broker attributes to a slow listener.
-	knownGap := func(f finding.Finding) bool {
-		lags := slices.Contains([]finding.Kind{finding.FallsBehind, finding.SlowMember, finding.HotQueue, finding.QueueUnread}, f.Kind)
-		if lags && f.Group == "go-ordered" {
-			s.t.Log("known gap: " + f.Text())
-			return true
-		}
-		return false
-	}
 	for _, master := range s.masters {
 		response := wire.Dial(s.t, master.Addr).MustCall(s.t, getFindings, nil, nil)
 		list := slices.DeleteFunc(require.JSON[[]finding.Finding](s.t, response.Body), ofMachine)
-		assert.Len(s.t, slices.DeleteFunc(list, knownGap), 0, "findings of %s", master.Addr)
+		assert.Len(s.t, list, 0, "findings of %s", master.Addr)
 	}
 }

@@ -20,6 +20,10 @@ const (
 	maxListed = 8
 )
 
+// HandoverMs is how long messages may wait while queue locks move. In a rolling deploy, a queue can move twice in succession,
+// and each time the Go client takes up to a minute. The limit exposes a group that never settles.
+const HandoverMs = 3 * minuteMs
+
 // checkUnreachable reports messages in queues that no consumer can read.
 func (c check) checkUnreachable() {
 	name, word := c.now.Topic, plaintext.ShellWord(c.now.Topic)
@@ -87,7 +91,9 @@ func (c check) checkUnreadQueues() {
 		}
 		// A busy member may take long to return to a queue that it has pulled before.
 		patience := int64(unreadMs)
-		if online.ClientID(c.Offsets.Puller(group, []byte(c.now.Topic), id)) != "" {
+		if c.group.HandingOver {
+			patience = HandoverMs
+		} else if online.ClientID(c.Offsets.Puller(group, []byte(c.now.Topic), id)) != "" {
 			patience *= 2
 		}
 		if unread.since.lasts(true, c.nowMs, patience) {

@@ -66,6 +66,7 @@ type Group struct {
 	Connected       bool
 	Paused          bool
 	Limited         bool // a rate limit or a paused member may leave queues unread
+	HandingOver     bool // queue locks are moving between its members
 	Lane            bool // it receives only a share of its topics
 	ExpectedOffline bool
 }
