@@ -141,3 +141,46 @@ func (l *lab) passSample() {
 	l.advance(10 * time.Second)
 	l.broker.SampleHistory(10_000)
 }
+
+func TestBacklog_OfABroadcastingMember(t *testing.T) {
+	t.Parallel()
+	const push, pull = client.ConsumePassively, client.ConsumeActively
+	const backlog, sent = 200, 4
+	for name, c := range map[string]struct {
+		consumeType, attribute string
+		from, step             int64 // of the member's offset
+		reported               bool
+	}{
+		"keeps up":        {push, "", backlog, sent, false},
+		"catches up":      {push, "", 0, 2 * sent, false},
+		"is slow":         {push, "", 0, 1, true},
+		"hangs":           {push, "", backlog, 0, true},
+		"a pull consumer": {pull, "", 0, 1, false},
+		"is rate limited": {push, "+max.receive.tps=1000", 0, 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openHistoryLab(t)
+			l.setQueues("T", 1, 1)
+			l.mustEditGroup("G", strings.Fields(c.attribute)...)
+			fast, m := l.join("G", push, client.Broadcasting, "*", "T"), l.join("G", c.consumeType, client.Broadcasting, "*", "T")
+			for range backlog {
+				l.sendTo("T", 0, "x")
+			}
+			for round := range int64(10) {
+				if round == 0 || c.step > 0 {
+					m.poll(0, c.from+round*c.step)
+				}
+				fast.poll(0, backlog+round*sent)
+				for range sent {
+					l.sendTo("T", 0, "x")
+				}
+				l.broker.SampleHistory(10_000)
+			}
+			if c.reported {
+				l.wantFirstFinding(m.clientID + `"; make its listener faster`)
+				m.poll(0, backlog+10*sent)
+			}
+			l.wantFirstFinding("")
+		})
+	}
+}

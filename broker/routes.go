@@ -72,7 +72,8 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Readable:    b.flag(func(c *config.Config) bool { return c.BrokerPermission&4 != 0 }), BrokerName: c.BrokerName,
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Deciders: b.deciders, Cold: b.cold,
-		HiddenAsTold: b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights, Skipped: b.skipped, Broadcasts: b.broadcasts,
+		PulledBroadcast: b.clientCheck.PulledBroadcast,
+		HiddenAsTold:    b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights, Skipped: b.skipped, Broadcasts: b.broadcasts,
 	})
 	b.resets = &processor.OffsetReset{
 		BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,

@@ -85,6 +85,8 @@ type PullOptions struct {
 
 	// PullingRetries, if not nil, is told each group that pulls its own retry topic. It must be quick.
 	PullingRetries func(group string)
+	// PulledBroadcast, if not nil, is told where the next pull of a broadcasting member begins. It must be quick.
+	PulledBroadcast func(group string, connID uint64, q *store.ConsumeQueue, next int64)
 	// Readable reports whether brokerPermission allows reading. nil means true.
 	Readable func() bool
 	// PropertyFilter reports enablePropertyFilter. nil means false.
@@ -294,6 +296,9 @@ func (r *pullPoll) recordPull(next int64) {
 		r.p.opts.Offsets.RecordStart(r.groupName, r.topicName, r.queueID, min(r.offset, next))
 	} else {
 		r.p.opts.Offsets.ForgetStart(r.groupName, r.topicName, r.queueID) // a pull before its heartbeat may have recorded one
+		if r.p.opts.PulledBroadcast != nil {
+			r.p.opts.PulledBroadcast(r.group.GroupName, r.connID, r.queue, next)
+		}
 	}
 }
 

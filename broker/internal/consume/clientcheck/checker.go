@@ -39,8 +39,11 @@ type Checker struct {
 	PropertyFilter func() bool
 	// Route queries the name servers, and may block. If it is nil, there is no other broker group.
 	Route func(topic string) remoting.TopicRouteData
+	// Withholds reports whether a pause, a rate limit or a permission keeps messages of a topic from a group.
+	Withholds func(group, topic string) bool
 
-	routes routeCache
+	routes    routeCache
+	positions positions
 
 	mu       sync.Mutex
 	observed map[string]observation // by online group; each sample replaces it
@@ -48,8 +51,9 @@ type Checker struct {
 
 // An observation is what the samples have seen of a group. It is immutable once it is stored.
 type observation struct {
-	lastedMs map[condition]int64
-	pulls    map[string]pullActivity // by topic
+	lastedMs   map[condition]int64
+	pulls      map[string]pullActivity // by topic
+	broadcasts map[memberTopic]broadcastTrend
 }
 
 type condition struct {
@@ -95,7 +99,7 @@ func (c *Checker) Sample(spanMs int64) {
 			continue
 		}
 		before := g.seen.lastedMs
-		g.seen = observation{pulls: g.samplePulls(spanMs)}
+		g.seen = observation{pulls: g.samplePulls(spanMs), broadcasts: g.sampleBroadcasts(spanMs)}
 		for _, f := range g.suspicions() {
 			key := condition{f.Kind, f.Topic}
 			ms, known := before[key]
@@ -106,6 +110,7 @@ func (c *Checker) Sample(spanMs int64) {
 		}
 		observed[name] = g.seen
 	}
+	c.positions.retain(observed)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.observed = observed
@@ -120,7 +125,7 @@ func (g *group) suspicions() []finding.Finding {
 func (c *Checker) Findings(name string) []finding.Finding {
 	list := c.frequentRebalances(name)
 	if g := c.group(name); g != nil {
-		list = slices.Concat(list, g.duplicateIDs(), g.invalidFilters(), g.forbiddenBroadcast(), g.leakedConsumers(), g.confirmed())
+		list = slices.Concat(list, g.duplicateIDs(), g.invalidFilters(), g.forbiddenBroadcast(), g.leakedConsumers(), g.confirmed(), g.slowBroadcasts())
 	}
 	for i := range list {
 		list[i].Group = name
