@@ -184,3 +184,32 @@ func TestBacklog_OfABroadcastingMember(t *testing.T) {
 		})
 	}
 }
+
+func TestClientFindings_AGRPCProducerForEachMessage(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		id        string
+		proxied   bool
+		producers int
+		want      string
+	}{
+		"one process":               {"shop@77@%d@x", true, 20, "producer-churn"},
+		"each producer counts once": {"shop@77@%d@x", true, 19, ""},
+		"a rolling deploy":          {"shop%d@1@0@x", true, 20, ""},
+		"remoting disconnects":      {"shop@77#%d", false, 20, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openHistoryLab(t)
+			for i := range c.producers {
+				l.turnWireClock(5000)
+				p, ext := l.connect("T", 1), new(remoting.ExtWriter)
+				if c.proxied {
+					ext.Bool(remoting.FieldProxied, true)
+				}
+				p.do(remoting.HeartBeat, ext, fmt.Appendf(nil, `{"clientID":"`+c.id+`","producerDataSet":[{"groupName":"T"},{"groupName":"U"}]}`, i))
+				p.leave()
+			}
+			l.wantFirstFinding(c.want)
+		})
+	}
+}

@@ -24,7 +24,7 @@ func IsInnerProducer(group string) bool {
 	return group == "CLIENT_INNER_PRODUCER" || strings.HasPrefix(group, "_INNER_TRACE_PRODUCER")
 }
 
-// noteShutdown counts an unregistration, because a short-lived producer may never send a heartbeat. r.mu is held.
+// noteShutdown counts a shutdown. Starts cannot be counted, because a short-lived producer may never send a heartbeat. r.mu is held.
 func (r *Registry) noteShutdown(conn remoting.Conn, group, clientID string) {
 	if IsInnerProducer(group) {
 		return

@@ -12,7 +12,8 @@ type producerChannel struct {
 }
 
 // addProducer adds or refreshes a client in a producer group. r.mu is held.
-func (r *Registry) addProducer(group string, member Member) {
+func (r *Registry) addProducer(group string, member Member, proxied bool) {
+	member.proxied = proxied
 	members := collect.Inner(r.producers, group)
 	r.identifySender(member.Conn, group, member.ClientID)
 	known := members[member.Conn.ID()]

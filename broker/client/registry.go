@@ -143,7 +143,7 @@ func (r *Registry) Heartbeat(conn remoting.Conn, beat *Beat) (subChanged bool) {
 	var conflicts []conflict
 	r.mu.Lock()
 	for _, group := range beat.Producers {
-		r.addProducer(group, member)
+		r.addProducer(group, member, beat.Proxied)
 	}
 	for i := range beat.Consumers {
 		group, changed, differs := r.addConsumer(member, beat, &beat.Consumers[i], &conflicts)
@@ -240,7 +240,11 @@ func (r *Registry) ConnClosed(conn remoting.Conn) {
 	r.requesters.remove(conn)
 	var changes []change
 	r.mu.Lock()
-	for _, group := range r.producing.Of(conn.ID()) {
+	for i, group := range r.producing.Of(conn.ID()) {
+		// A gRPC producer has a group for each topic, and never unregisters: the proxy closes its connection instead.
+		if m := r.producers[group][conn.ID()]; i == 0 && m.proxied {
+			r.noteShutdown(conn, group, m.ClientID)
+		}
 		r.leaveProducers(group, conn.ID())
 	}
 	for _, group := range r.consuming.Of(conn.ID()) {
