@@ -21,7 +21,7 @@ func (c *Client) Survey(ctx context.Context) (*Topology, error) { return c.topol
 
 // BestInformed returns a client of the name server that knows the most brokers, or c if none answers.
 func (c *Client) BestInformed(ctx context.Context) *Client {
-	counts, _ := askAll(c.opts.NameServers, func(addr string) (brokers int, _ error) {
+	counts, errs := askAll(c.opts.NameServers, func(addr string) (brokers int, _ error) {
 		groups, err := c.Via([]string{addr}).Registered(ctx)
 		for _, g := range groups {
 			brokers += len(g.BrokerAddrs)
@@ -32,13 +32,21 @@ func (c *Client) BestInformed(ctx context.Context) *Client {
 		best := c.Via([]string{c.opts.NameServers[slices.Index(counts, most)]})
 		best.peers = nil
 		for i, addr := range c.opts.NameServers {
-			if counts[i] > 0 {
+			if errs[i] == nil {
 				best.peers = append(best.peers, addr)
 			}
 		}
 		return best
 	}
 	return c
+}
+
+// allNameServers includes the responding name servers that BestInformed has not chosen.
+func (c *Client) allNameServers() []string {
+	if c.peers != nil {
+		return c.peers
+	}
+	return c.opts.NameServers
 }
 
 // Covers reports whether the broker at an address has answered.
@@ -91,14 +99,10 @@ func (c *Client) nameServerFindings(ctx context.Context, t *Topology) []finding.
 	if t.Refusal() != nil { // brokers do not show such findings to this user either
 		return nil
 	}
-	addrs := c.peers
-	if addrs == nil {
-		addrs = c.opts.NameServers
-	}
 	ctx, cancel := limitNameServerWait(ctx)
 	defer cancel()
 	// Errors are expected: older name servers lack this request, and brokers report unreachable ones.
-	lists, _ := askAll(addrs, func(addr string) (list []finding.Finding, err error) {
+	lists, _ := askAll(c.allNameServers(), func(addr string) (list []finding.Finding, err error) {
 		err = c.read(ctx, addr, remoting.GetFindings, nil, &list)
 		return list, err
 	})

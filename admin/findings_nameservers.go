@@ -25,7 +25,7 @@ type nameServerView struct {
 // nameServerDifferences compares the name servers of the client and of the masters. Each client uses only one at a time, so
 // producers and consumers may see different queues.
 func (c *Client) nameServerDifferences(ctx context.Context, t *Topology) []finding.Finding {
-	addrs := slices.Clone(c.opts.NameServers)
+	addrs := slices.Clone(c.allNameServers())
 	for _, r := range t.routedMasters() {
 		own, _ := ParseNameServers(r.settings["namesrvAddr"]) // empty with a built-in name server
 		addrs = append(addrs, own...)
@@ -46,7 +46,7 @@ func (c *Client) nameServerViews(ctx context.Context, t *Topology, addrs []strin
 	all, errs := askAll(addrs, func(addr string) (nameServerView, error) { return c.viewOf(ctx, addr) })
 	for i, v := range all {
 		// A broker's address for its name server, such as localhost, may lead to an unrelated one from here.
-		related := slices.Contains(c.opts.NameServers, v.addr) || slices.ContainsFunc(t.routedMasters(), func(r *Replica) bool {
+		related := slices.Contains(c.allNameServers(), v.addr) || slices.ContainsFunc(t.routedMasters(), func(r *Replica) bool {
 			return v.brokers[r.BrokerName].BrokerAddrs[masterID] == r.Address
 		})
 		if errs[i] == nil && related {

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 )
@@ -83,4 +84,15 @@ func TestWithholds_TakesNoSilenceForANo(t *testing.T) {
 	c := New(Options{})
 	defer c.Close()
 	assert.ErrorContains(t, rig.Err(c.Withholds(t.Context(), Broker{Addr: "no port"})), "cannot determine whether")
+}
+
+func TestAssess_ADuplicateMasterIsAProblemOfTheCluster(t *testing.T) {
+	for kind, problems := range map[finding.Kind]int{finding.NoMaster: 1, finding.Parked: 0} {
+		f := kind.Found("reported by a server that is both broker and name server", "")
+		f.Severity = finding.Degraded
+		master := &Replica{Status: replica.Status{Role: replica.Master}, routed: true, findings: []finding.Finding{f}}
+		topology := Topology{Groups: []*ReplicaGroup{{Name: "g", Replicas: []*Replica{master}}}}
+		topology.assess()
+		assert.Len(t, topology.Problems, problems, "with %s", kind)
+	}
 }

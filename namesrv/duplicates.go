@@ -16,6 +16,8 @@ import (
 const (
 	// duplicateAfterMs is how long two claims must overlap. It allows for registrations that are in flight during a handover.
 	duplicateAfterMs = 10_000
+	// stepDownMs replaces duplicateAfterMs for a master with an older epoch, which needs time to learn of a failover.
+	stepDownMs = 60_000
 	// claimTimeoutMs ends the claim of a server that vanished without closing its connection.
 	claimTimeoutMs = 120_000
 	// maxClaims bounds the addresses that are tracked for one broker name.
@@ -40,12 +42,21 @@ func (c *claim) aliveMs(nowMs int64) int64 {
 	return c.lastMs
 }
 
+// mayHaveFailedOver reports whether one of two claims could be from before a failover. Its older epoch keeps it out of the route.
+func (c *claim) mayHaveFailedOver(other *claim) bool {
+	return c.version.StateVersion != other.version.StateVersion && c.ClusterName == other.ClusterName
+}
+
 func (c *claim) conflictsWith(other *claim, nowMs int64) bool {
-	// An isolated master keeps registering after a failover, but its older epoch keeps it out of the route.
-	failedOver := c.version.StateVersion != other.version.StateVersion && c.ClusterName == other.ClusterName
 	bothAliveMs := min(c.aliveMs(nowMs), other.aliveMs(nowMs))
-	return c != other && c.BrokerID == other.BrokerID && !failedOver &&
-		nowMs-bothAliveMs < claimTimeoutMs && bothAliveMs-max(c.firstMs, other.firstMs) >= duplicateAfterMs
+	if c == other || c.BrokerID != other.BrokerID || nowMs-bothAliveMs >= claimTimeoutMs {
+		return false
+	}
+	overlapMs := bothAliveMs - max(c.firstMs, other.firstMs)
+	if c.mayHaveFailedOver(other) {
+		return c.BrokerID == 0 && overlapMs >= stepDownMs
+	}
+	return overlapMs >= duplicateAfterMs
 }
 
 // noteClaim records a registration and logs a new conflict. The caller holds mu.
@@ -109,6 +120,16 @@ func duplicateFinding(a, b *claim) finding.Finding {
 		f = finding.NoMaster.Found(evidence,
 			"stop one and keep its store, which may hold unread messages; each broker group needs its own brokerName, even across clusters")
 		f.Severity = finding.Degraded // the name server that reports it is not down
+	}
+	if a.mayHaveFailedOver(b) {
+		older := a
+		if b.version.StateVersion < a.version.StateVersion {
+			older = b
+		}
+		f.Evidence = fmt.Sprintf("two running masters register as %s with different epochs, and clients cannot reach the one at %s",
+			plaintext.Line(a.BrokerName), plaintext.Line(older.BrokerAddr))
+		f.Cure = "if a failover has replaced it, reconnect it to its controllers or restart it as a slave; " +
+			"otherwise stop one and keep its store, because each broker group needs its own brokerName"
 	}
 	return f.Quoting(plaintext.Line(fmt.Sprintf("%s (%s), %s (%s)", a.BrokerAddr, a.ClusterName, b.BrokerAddr, b.ClusterName)))
 }

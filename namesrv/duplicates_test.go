@@ -34,6 +34,8 @@ func TestTable_ReportsDuplicateBrokers(t *testing.T) {
 		"a master and its slave":     {"A slaveB A slaveB", 0},
 		"one broker, two addresses":  {"local advertised advertised", 0},
 		"a failover":                 {"A elected A elected A", 0},
+		"two epochs for a minute":    {"A elected A elected A elected A", 1},
+		"a late step-down":           {"A elected A elected A slaveA elected elected", 0},
 		"a handover and back":        {"A slaveB B slaveA B A slaveB A", 0},
 		"a restart on a new address": {"A A B B B", 0},
 	} {

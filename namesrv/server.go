@@ -41,6 +41,8 @@ type Options struct {
 	TracksMessage func(remoting.Conn) bool
 	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
+	// Restricted, if set, reports whether the sender of a request has limited permissions.
+	Restricted func(ex *remoting.Exchange) bool
 	// CreateTopic, if set, creates a missing topic on the local broker before a client's lookup is answered. It may block.
 	CreateTopic func(topic string) error
 	Memory      *memory.Budget        // may be nil

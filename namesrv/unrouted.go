@@ -47,6 +47,12 @@ func isApplicationTopic(topic string) bool {
 	return len(topic) <= int(bounded.Name) && topicname.Is(topic, topicname.User) && topic != message.TopicAutoCreateKey
 }
 
+// fromOwnClient recognizes the commands and brokers of older releases, which do not mark their lookups. RocketMQ's Go client
+// announces a much lower version.
+func fromOwnClient(request *remoting.Command) bool {
+	return request.Language == remoting.LanguageGo && request.Version == remoting.Version
+}
+
 // note records a lookup that returned no writable queue.
 func (u *unrouted) note(conn uint64, topic string, nowMs int64) {
 	if !isApplicationTopic(topic) {
@@ -116,6 +122,14 @@ func (s *Server) Findings() (list []finding.Finding) {
 
 // findings serves GET_FINDINGS.
 func (s *Server) findings(ex *remoting.Exchange) (err error) {
-	ex.Reply.Body, err = json.Marshal(finding.Shorten(s.Findings(), finding.MaxOfKind))
+	list := s.Findings()
+	restricted := s.opts.Restricted != nil && s.opts.Restricted(ex)
+	for i := range list {
+		// As on brokers, such a user does not see what other clients have sent. The remaining quotes only name brokers.
+		if restricted && list[i].Kind == finding.NoRoute {
+			list[i].Quote = ""
+		}
+	}
+	ex.Reply.Body, err = json.Marshal(finding.Shorten(list, finding.MaxOfKind))
 	return err
 }

@@ -52,27 +52,37 @@ func TestFindings_OfProducersWithoutARoute(t *testing.T) {
 }
 
 func TestFindings_OfClientsInACrashLoop(t *testing.T) {
+	const goClient = 317
 	for name, c := range map[string]struct {
 		starts, want    int
 		lifeMs, pauseMs int64
+		version         int32
 	}{
-		"quick restarts":      {3, 1, 100, 20_000},
-		"slow restarts":       {3, 1, 100, 300_000},
-		"two attempts":        {2, 0, 100, 20_000},
-		"a burst":             {9, 0, 100, 100},
-		"consumers that wait": {3, 0, 60_000, 100},
+		"quick restarts":      {3, 1, 100, 20_000, goClient},
+		"slow restarts":       {3, 1, 100, 300_000, goClient},
+		"an older command":    {3, 0, 100, 20_000, remoting.Version},
+		"two attempts":        {2, 0, 100, 20_000, goClient},
+		"a burst":             {9, 0, 100, 100, goClient},
+		"consumers that wait": {3, 0, 60_000, 100, goClient},
 	} {
 		t.Run(name, func(t *testing.T) {
 			wire, conn := clock.NewVirtual(1000), new(notifiedConn)
 			s := New(Options{WireClock: wire, Log: testlog.Quiet(), Differences: require.Value(difference.NewSet(""))(t)})
 			s.RegisterLocal(localBroker(1))
+			request := remoting.Command{Language: remoting.LanguageGo, Version: c.version}
 			for range c.starts {
 				wire.Set(wire.NowMillis() + c.pauseMs)
-				_ = s.route(&remoting.Exchange{Conn: conn}, &remoting.GetRouteInfoRequest{Topic: "missing"}) // fails
+				_ = s.route(&remoting.Exchange{Conn: conn, Req: request}, &remoting.GetRouteInfoRequest{Topic: "missing"}) // fails
 				wire.Set(wire.NowMillis() + c.lifeMs)
 				s.ConnClosed(conn)
 			}
 			assert.Len(t, s.Findings(), c.want)
+			for _, restricted := range []bool{false, true} {
+				s.opts.Restricted = func(*remoting.Exchange) bool { return restricted }
+				var ex remoting.Exchange
+				require.NoError(t, s.findings(&ex))
+				assert.Equal(t, strings.Contains(string(ex.Reply.Body), `"quote":"missing"`), c.want > 0 && !restricted)
+			}
 			s.table.AddQueues("missing", []remoting.QueueData{{BrokerName: "local"}})
 			assert.Len(t, s.Findings(), 0, "after the topic was created")
 		})

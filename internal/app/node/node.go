@@ -197,7 +197,8 @@ func (n *node) storeFS() region.FS {
 func (n *node) startNameServer() error {
 	opts := namesrv.Options{
 		MayConsume: n.access.MayConsume, TracksMessage: n.tracks.compares,
-		WireClock: clock.Real{}, Log: n.log.WithField("part", "namesrv"), Differences: n.differences, Health: n.health, Metrics: n.metrics,
+		Restricted: func(ex *remoting.Exchange) bool { return n.access.Restricted(ex) != nil },
+		WireClock:  clock.Real{}, Log: n.log.WithField("part", "namesrv"), Differences: n.differences, Health: n.health, Metrics: n.metrics,
 	}
 	opts.Settings = n.cfg.NameServerSettings()
 	opts.Settings["listenPort"] = fmt.Sprint(n.ports.namesrv)
