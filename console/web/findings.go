@@ -62,9 +62,10 @@ type findingPanel struct {
 
 // survey asks all servers. If it is interrupted, it returns the recent findings.
 func (r *request) survey(ctx context.Context) []finding.Finding {
+	number := r.surveys.begin()
 	list := r.cluster().Findings(ctx, r.view)
 	if r.ctx.Err() == nil { // a visitor who leaves says nothing about the servers
-		r.surveys.record(list, ctx.Err() != nil, clock.Real{}.NowMillis())
+		r.surveys.record(number, list, ctx.Err() != nil, clock.Real{}.NowMillis())
 	}
 	return r.recentSurvey()
 }

@@ -62,16 +62,31 @@ func TestSurveyCache(t *testing.T) {
 	found := []finding.Finding{finding.Parked.Found("parked", "")}
 	t.Run("is fresh for a while or until a change", func(t *testing.T) {
 		var c surveyCache
-		c.record(found, false, 0)
+		c.record(c.begin(), found, false, 0)
 		assert.True(t, c.isFresh(surveyFreshMs-1))
 		assert.False(t, c.isFresh(surveyFreshMs))
 		c.expire()
 		assert.False(t, c.isFresh(1))
 	})
+	t.Run("a survey from before a change is not shared", func(t *testing.T) {
+		var c surveyCache
+		before := c.begin()
+		c.expire()
+		c.record(before, found, false, 0)
+		assert.False(t, c.isFresh(1))
+		assert.Len(t, c.recent(1), 1)
+	})
+	t.Run("a slow survey does not replace a newer one", func(t *testing.T) {
+		var c surveyCache
+		slow := c.begin()
+		c.record(c.begin(), nil, false, 0)
+		c.record(slow, found, false, 1)
+		assert.Len(t, c.recent(1), 0)
+	})
 	t.Run("a timeout is shared and shown on every page", func(t *testing.T) {
 		var c surveyCache
-		c.record(found, false, 0)
-		c.record([]finding.Finding{finding.ServerDown.Found("interrupted", "")}, true, surveyReuseMs-1)
+		c.record(c.begin(), found, false, 0)
+		c.record(c.begin(), []finding.Finding{finding.ServerDown.Found("interrupted", "")}, true, surveyReuseMs-1)
 		assert.True(t, c.isFresh(surveyReuseMs))
 		assert.Len(t, c.recent(surveyReuseMs-1), 2)
 		left := c.recent(surveyReuseMs)

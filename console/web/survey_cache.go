@@ -22,21 +22,37 @@ type surveyCache struct {
 	list                        []finding.Finding
 	timedOut                    bool
 	freshUntilMs, usableUntilMs int64
+	// Surveys overlap with each other and with changes, so they are numbered in the order in which they begin.
+	begun, completed, expired uint64
 }
 
-func (c *surveyCache) record(list []finding.Finding, timedOut bool, nowMs int64) {
+// begin returns the number with which a new survey must be recorded.
+func (c *surveyCache) begin() uint64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.timedOut, c.freshUntilMs = timedOut, nowMs+surveyFreshMs
+	c.begun++
+	return c.begun
+}
+
+func (c *surveyCache) record(number uint64, list []finding.Finding, timedOut bool, nowMs int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if number < c.completed {
+		return
+	}
+	if number > c.expired { // otherwise it may have missed a change, and the next page must survey again
+		c.timedOut, c.freshUntilMs = timedOut, nowMs+surveyFreshMs
+	}
 	if !timedOut { // an interrupted survey reports healthy servers as unreachable
 		c.list, c.usableUntilMs = list, nowMs+surveyReuseMs
+		c.completed = number
 	}
 }
 
 func (c *surveyCache) expire() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.freshUntilMs = 0
+	c.freshUntilMs, c.expired = 0, c.begun
 }
 
 func (c *surveyCache) isFresh(nowMs int64) bool {
