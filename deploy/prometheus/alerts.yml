@@ -320,7 +320,7 @@ groups:
           description: 'wheelmq lanes shows the remaining in-flight messages and retries. GET /health reports any failure.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/consumers-behind.md
       - alert: WheelMQ_ConsumerFails
-        expr: 'wheelmq_consumer_failure_ratio >= 0.2 and increase(wheelmq_consumer_failures_total[5m]) >= 20'
+        expr: 'wheelmq_consumer_failure_ratio and wheelmq_consumer_failing == 1 and increase(wheelmq_consumer_failures_total[5m]) >= 20'
         for: 2m
         labels:
           severity: warning

@@ -746,6 +746,8 @@ tests:
   - name: WheelMQ_ConsumerFails fires
     interval: 1m
     input_series:
+      - series: 'wheelmq_consumer_failing{cluster="c",node_id="b",topic="t",consumer_group="g"}'
+        values: '1x20'
       - series: 'wheelmq_consumer_failure_ratio{cluster="c",node_id="b",topic="t",consumer_group="g"}'
         values: '1x20'
       - series: 'wheelmq_consumer_failures_total{cluster="c",node_id="b",topic="t",consumer_group="g"}'
@@ -759,10 +761,18 @@ tests:
   - name: WheelMQ_ConsumerFails does not fire
     interval: 1m
     input_series:
+      - series: 'wheelmq_consumer_failing{cluster="c",node_id="b",topic="t",consumer_group="g"}'
+        values: '1x20'
       - series: 'wheelmq_consumer_failure_ratio{cluster="c",node_id="b",topic="t",consumer_group="g"}'
         values: '1x20'
       - series: 'wheelmq_consumer_failures_total{cluster="c",node_id="b",topic="t",consumer_group="g"}'
         values: '0+1x20'
+      - series: 'wheelmq_consumer_failing{cluster="c",node_id="b",topic="t",consumer_group="transient"}'
+        values: '0x20'
+      - series: 'wheelmq_consumer_failure_ratio{cluster="c",node_id="b",topic="t",consumer_group="transient"}'
+        values: '0.3x20'
+      - series: 'wheelmq_consumer_failures_total{cluster="c",node_id="b",topic="t",consumer_group="transient"}'
+        values: '0+60x20'
     promql_expr_test:
       - expr: 'count(ALERTS{alertname="WheelMQ_ConsumerFails",alertstate="firing"})'
         eval_time: 18m

@@ -3,6 +3,7 @@ package outcome
 import (
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
@@ -45,6 +46,9 @@ func (c check) checkFailures() {
 	fails := t.failing.lasts(c.group.active() && widespread && !transient && isLargeShare(recent.failed, recent.consumed), c.nowMs, minuteMs)
 	stuck := t.unacked.lasts(c.group.active() && now.unacked > 0 && now.Consumed == t.last.Consumed, c.nowMs, unackedMs)
 	t.hasFailed = fails || (t.hasFailed && retrying > 0 && (retrying > 2*recent.firstFailed || isLargeShare(recent.failed, recent.consumed)))
+	if fails {
+		collect.Put(&c.failing, pair{c.group.Name, now.Topic}, true)
+	}
 
 	group, word := c.group.Name, plaintext.ShellWord(c.group.Name)
 	switch {

@@ -45,3 +45,30 @@ func TestWindow(t *testing.T) {
 		assert.Len(t, w, 0)
 	})
 }
+
+func TestCheckFailures_IgnoresTransientFailures(t *testing.T) {
+	for name, c := range map[string]struct {
+		outcomes tally
+		retrying int64
+		reported bool
+	}{
+		"every first retry succeeds": {tally{consumed: 70, failed: 30, firstFailed: 30}, 5, false},
+		"retries fail too":           {tally{consumed: 70, failed: 30, firstFailed: 20}, 5, true},
+		"retries accumulate":         {tally{consumed: 70, failed: 30, firstFailed: 30}, 15, true},
+		"deliveries time out":        {tally{consumed: 70, failed: 30, firstFailed: 30, timedOut: 30}, 5, true},
+		"every message fails once":   {tally{consumed: 50, failed: 50, firstFailed: 50}, 5, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := check{Sample: &Sample{Watcher: new(Watcher)}, group: &Group{Name: "G", Connected: true}, trend: new(trend), now: new(reading)}
+			k.now.Topic, k.now.Retrying = "T", c.retrying
+			for range 2 {
+				k.nowMs += minuteMs
+				c.outcomes.atMs = k.nowMs
+				k.trend.recent.add(c.outcomes)
+				k.checkFailures()
+			}
+			assert.Equal(t, len(k.reports) > 0, c.reported, "finding")
+			assert.Equal(t, k.failing[pair{"G", "T"}], c.reported, "metric")
+		})
+	}
+}

@@ -36,6 +36,7 @@ type pair struct{ group, topic string }
 // A result is what one sample has found.
 type result struct {
 	rows    map[pair]breakdown.Row
+	failing map[pair]bool // has a finding about its failure rate
 	reports []report
 	cleared int64
 }
