@@ -2,11 +2,13 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"net/url"
 
 	"github.com/spf13/cobra"
 
 	"github.com/wheelmq/wheelmq/internal/app/operations"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 )
 
@@ -19,7 +21,7 @@ func transactionsCommand() *cobra.Command {
 	}
 	t := newAdminClient(cmd)
 	cmd.PersistentFlags().Var(new(onceFlag), "producer", "only the transactions of this producer group")
-	list := &cobra.Command{Use: "list", Short: "List discarded transactions", Args: noArgs}
+	list := &cobra.Command{Use: "list", Short: "List discarded transactions", Args: suggestTopicFlag}
 	for _, c := range []*cobra.Command{cmd, list} {
 		c.Flags().Var(new(onceFlag), "topic", "only the transactions of this topic")
 		addPaging(c)
@@ -51,6 +53,14 @@ func transactionsCommand() *cobra.Command {
 	}
 	cmd.AddCommand(list, recheck, dismiss)
 	return cmd
+}
+
+// suggestTopicFlag rejects arguments. Users expect to pass a topic, because recheck and dismiss take one.
+func suggestTopicFlag(_ *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return fmt.Errorf("unexpected %q: to select a topic, use --topic %s", args[0], plaintext.ShellWord(args[0]))
+	}
+	return nil
 }
 
 func (t *adminClient) dismissDiscarded(cmd *cobra.Command, args []string) error {

@@ -35,12 +35,29 @@ func Label(name string) string { return Line(strings.ReplaceAll(name, `\`, `\\`)
 
 var bareWord = regexp.MustCompile(`^[\w%@+:,./-]+$`)
 
-// ShellWord quotes text as one argument of a POSIX shell command.
+// ShellWord quotes text as one argument of a POSIX shell command. Characters that Line would replace are escaped within $'...',
+// so that the command is safe to print and still works when it is copied.
 func ShellWord(text string) string {
 	if bareWord.MatchString(text) {
 		return text
 	}
+	if Line(text) != text {
+		return dollarQuote(text)
+	}
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
+}
+
+// dollarQuote also writes quotes in octal, so that a shell without $'...' still reads a single, inert word.
+func dollarQuote(text string) string {
+	quoted := []byte("$'")
+	for _, c := range []byte(text) {
+		if c < ' ' || c > '~' || c == '\'' || c == '\\' {
+			quoted = fmt.Appendf(quoted, `\%03o`, c)
+		} else {
+			quoted = append(quoted, c)
+		}
+	}
+	return string(quoted) + "'"
 }
 
 // JSON returns a writer that escapes the invisible characters that encoding/json leaves alone. Each write must

@@ -33,8 +33,19 @@ func TestLine(t *testing.T) {
 }
 
 func TestShellWord(t *testing.T) {
-	for _, text := range []string{"", "orders", "a|true", "it's $(echo x) `echo y`", "a b\n*", "~", "#a", "*", "$a", "a;"} {
+	for _, text := range []string{"", "orders", "a|true", "it's $(echo x) `echo y`", "a b *", "~", "#a", "*", "$a", "a;"} {
 		got := require.Value(exec.Command("sh", "-c", "printf %s "+ShellWord(text)).Output())(t)
 		assert.Equal(t, string(got), text)
+	}
+}
+
+func TestShellWord_EscapesControlCharacters(t *testing.T) {
+	if _, err := exec.LookPath("bash"); err != nil {
+		t.Skip("needs bash, because older versions of sh lack $'...'")
+	}
+	for _, text := range []string{"a b\n*", "a\n", "\x1b[2J", "\t7'; echo \\n", "订单\u202e", "\xff"} {
+		quoted := ShellWord(text)
+		assert.Equal(t, Line(quoted), quoted)
+		assert.Equal(t, string(require.Value(exec.Command("bash", "-c", "printf %s "+quoted).Output())(t)), text)
 	}
 }
