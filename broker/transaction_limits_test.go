@@ -215,6 +215,18 @@ func TestTransaction_ChecksGoToTheSender(t *testing.T) {
 	}
 }
 
+func TestTransaction_ASenderWithoutAHeartbeatGetsOnlyHalfOfTheChecks(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	l.wireClock = clock.NewVirtual(startMs)
+	l.config.TransactionCheckMax = 4
+	l.openUntilTheEnd()
+	other, sender := l.connect("P", 1).join("other"), l.connect("P", 2).sendHalf()
+	l.advance(96 * time.Second)
+	assert.Len(t, sender.questions(), 2)
+	assert.Len(t, other.questions(), 2)
+}
+
 // transactions is how many TestTransaction_Many makes; make crash makes 100,000.
 var transactions = flag.Int("transactions", 3000, "transactions of TestTransaction_Many")
 

@@ -134,7 +134,10 @@ func (t *Tracker) appendRetries(work []Work, name string, group *client.Consumer
 	t.mu.Lock()
 	pops := t.pops[name] != nil
 	t.mu.Unlock()
-	if _, earlier := t.poppedEarlier(name); !pops && !earlier {
+	if !pops {
+		_, pops = t.poppedEarlier(name) // this scans the pop windows
+	}
+	if !pops {
 		return work
 	}
 	for _, s := range group.Subscriptions() {

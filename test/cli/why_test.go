@@ -304,11 +304,12 @@ func sendOld(t *testing.T, nameServer string) (s sent) {
 
 func TestDoctor(t *testing.T) {
 	t.Parallel()
-	// Other tests leave findings on the shared server, so package doctor tests the verdict.
-	o := run(t, "doctor")
-	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "broker-a responds"), "%+v", o)
-	o = run(t, "doctor", "SELF_TEST_TOPIC")
-	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "SELF_TEST_TOPIC"), "%+v", o)
+	// Other tests leave findings on the shared server, and the disk of this machine may be nearly full.
+	own := peer.StartTarget(t, map[string]string{"diskSpaceCleanForciblyRatio": "100", "diskSpaceWarningLevelRatio": "100"})
+	o := runOn(t, own.NameServerAddr, "", "doctor")
+	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "all checks passed"), "%+v", o)
+	o = runOn(t, own.NameServerAddr, "", "doctor", "SELF_TEST_TOPIC")
+	assert.True(t, o.Code == 0 && strings.Contains(o.Stdout, "clients can use SELF_TEST_TOPIC"), "%+v", o)
 	fails(t, exitNotFound, "does not exist", "doctor", suite.Name(t, "none"))
 	fails(t, exitNotFound, "does not exist", "doctor", "--topic", suite.Name(t, "none"))
 	o = runOn(t, suite.Server().BrokerAddr, "", "doctor")

@@ -52,8 +52,11 @@ until wheelmq timers list; do sleep 0.2; done
 `
 )
 
-// healthy is what doctor prints for a new server, whose disk is that of the machine.
-const healthy = `all checks passed|runbooks/disk-full\.md`
+// healthy expects doctor to find nothing. It raises the disk limits, because the disk of this machine may be nearly full.
+func healthy(before string) example {
+	const tolerantServer = "wheelmq serve diskSpaceCleanForciblyRatio=100 diskSpaceWarningLevelRatio=100\n"
+	return example{before: strings.Replace(before, server, tolerantServer, 1), prints: "all checks passed"}
+}
 
 var examples = map[string]example{
 	"README.md":             {before: server, prints: "hello"},
@@ -111,14 +114,14 @@ var examples = map[string]example{
 	"docs/run/sizing.md":  {prints: "477 GB"},
 	"docs/run/upgrade.md": {before: withOrders, after: "wheelmq tail orders", prints: "an earlier order"},
 
-	"docs/runbooks/backup-behind.md":    {before: server, prints: healthy},
-	"docs/runbooks/cannot-connect.md":   {before: withOrders, prints: healthy},
+	"docs/runbooks/backup-behind.md":    healthy(server),
+	"docs/runbooks/cannot-connect.md":   healthy(withOrders),
 	"docs/runbooks/consumers-behind.md": {before: withOrders + "wheelmq groups create billing --topic orders --start earliest", prints: "LAG"},
 	"docs/runbooks/damage.md":           {before: withOrders},
 	"docs/runbooks/disk-full.md":        {before: server, prints: "commitlog"},
 	"docs/runbooks/message-missing.md":  {before: withOrders + "wheelmq send orders later --key order-4711 --in 1h", prints: "story:"},
 	"docs/runbooks/no-master.md":        {before: server, prints: "master"},
-	"docs/runbooks/sends-fail.md":       {before: server, prints: healthy},
+	"docs/runbooks/sends-fail.md":       healthy(server),
 	"docs/runbooks/site-lost.md":        {before: server, prints: "master"},
 	"docs/runbooks/server-down.md":      {before: withOrders + "stop"},
 
@@ -130,7 +133,7 @@ curl -X POST 'localhost:9878/test/clock/advance?duration=61m'
 until wheelmq why order-4711 | grep givenUp; do sleep 0.1; done >/dev/null`,
 		prints: `were discarded.*order-4711.*restarted the checks of 1 transaction.*dismissed 0 transactions`,
 	},
-	"docs/runbooks/client-configuration.md":  {before: withOrders + "wheelmq groups create billing", prints: healthy},
+	"docs/runbooks/client-configuration.md":  healthy(withOrders + "wheelmq groups create billing"),
 	"docs/runbooks/duplicate-consumption.md": {before: withOrders, prints: `an earlier order.*duplicate: +nothing was stored`},
 	"docs/runbooks/hot-queue.md": {
 		before: server + `
