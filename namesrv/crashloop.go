@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/wheelmq/wheelmq/internal/base/collect"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 const (
@@ -32,6 +33,10 @@ type exitSeries struct {
 	lookupSeries
 	count int
 }
+
+// mayExitWithoutTopic is false for Java, whose consumers wait for their topics. Short Java connections usually come from mqadmin,
+// or from the commands and brokers of older WheelMQ releases, which announce Java and do not mark their lookups.
+func mayExitWithoutTopic(language remoting.Language) bool { return language != remoting.LanguageJava }
 
 // note records a lookup of a missing topic.
 func (l *crashLoops) note(conn uint64, topic string, nowMs int64) {

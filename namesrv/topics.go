@@ -75,7 +75,7 @@ func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest)
 		if ex.Conn != nil && !hasWritableQueue(&route) {
 			s.unrouted.note(ex.Conn.ID(), req.Topic, s.opts.WireClock.NowMillis())
 		}
-		if ex.Conn != nil && !ok && !fromOwnClient(&ex.Req) {
+		if ex.Conn != nil && !ok && mayExitWithoutTopic(ex.Req.Language) {
 			s.loops.note(ex.Conn.ID(), req.Topic, s.opts.WireClock.NowMillis())
 		}
 	}

@@ -47,12 +47,6 @@ func isApplicationTopic(topic string) bool {
 	return len(topic) <= int(bounded.Name) && topicname.Is(topic, topicname.User) && topic != message.TopicAutoCreateKey
 }
 
-// fromOwnClient recognizes the commands and brokers of older releases, which do not mark their lookups. RocketMQ's Go client
-// announces a much lower version.
-func fromOwnClient(request *remoting.Command) bool {
-	return request.Language == remoting.LanguageGo && request.Version == remoting.Version
-}
-
 // note records a lookup that returned no writable queue.
 func (u *unrouted) note(conn uint64, topic string, nowMs int64) {
 	if !isApplicationTopic(topic) {

@@ -52,15 +52,15 @@ func TestFindings_OfProducersWithoutARoute(t *testing.T) {
 }
 
 func TestFindings_OfClientsInACrashLoop(t *testing.T) {
-	const goClient = 317
+	const goClient = remoting.LanguageGo
 	for name, c := range map[string]struct {
 		starts, want    int
 		lifeMs, pauseMs int64
-		version         int32
+		language        remoting.Language
 	}{
 		"quick restarts":      {3, 1, 100, 20_000, goClient},
 		"slow restarts":       {3, 1, 100, 300_000, goClient},
-		"an older command":    {3, 0, 100, 20_000, remoting.Version},
+		"an older command":    {3, 0, 100, 20_000, remoting.LanguageJava},
 		"two attempts":        {2, 0, 100, 20_000, goClient},
 		"a burst":             {9, 0, 100, 100, goClient},
 		"consumers that wait": {3, 0, 60_000, 100, goClient},
@@ -69,7 +69,7 @@ func TestFindings_OfClientsInACrashLoop(t *testing.T) {
 			wire, conn := clock.NewVirtual(1000), new(notifiedConn)
 			s := New(Options{WireClock: wire, Log: testlog.Quiet(), Differences: require.Value(difference.NewSet(""))(t)})
 			s.RegisterLocal(localBroker(1))
-			request := remoting.Command{Language: remoting.LanguageGo, Version: c.version}
+			request := remoting.Command{Language: c.language}
 			for range c.starts {
 				wire.Set(wire.NowMillis() + c.pauseMs)
 				_ = s.route(&remoting.Exchange{Conn: conn, Req: request}, &remoting.GetRouteInfoRequest{Topic: "missing"}) // fails
