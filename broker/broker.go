@@ -218,7 +218,7 @@ type Broker struct {
 	retries         *retries.Service
 	syncServer      *slavesync.Server
 	syncClient      *slavesync.Client   // nil unless opened as a standby
-	producerMissing atomic.Bool         // see awaitedProducers
+	reconnectsEnded atomic.Bool         // see awaitedProducers
 	clearedBelow    atomic.Int64        // the end of the log at the last Clear
 	cleared         *staleoffsets.Table // the consumers that Clear makes rejoin; nil without inFlight
 	inFlight        *inflight.Tracker   // may be nil

@@ -57,11 +57,11 @@ func (b *Broker) awaitedProducers() (waiting, timedOut []string) {
 	if b.formerGroups() == nil {
 		return waiting, timedOut
 	}
-	missing := b.halves.ProducerMissing()
-	switch {
-	case missing && b.formerGroups().ProducersReturning():
+	// ProducerMissing reads every open transaction, so it runs only once more after the time to reconnect has passed.
+	switch returning := b.formerGroups().ProducersReturning(); {
+	case returning && b.halves.ProducerMissing():
 		waiting = append(waiting, "the producer of an open transaction has not reconnected yet")
-	case !b.producerMissing.Swap(missing) && missing: // warn once for each absence
+	case !returning && !b.reconnectsEnded.Swap(true) && b.halves.ProducerMissing():
 		timedOut = append(timedOut, "no producer of an open transaction has reconnected since the server was restarted")
 	}
 	return waiting, timedOut
