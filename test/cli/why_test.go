@@ -302,6 +302,12 @@ func sendOld(t *testing.T, nameServer string) (s sent) {
 	return s
 }
 
+func TestTransactions_ListSuggestsTheTopicFlag(t *testing.T) {
+	t.Parallel()
+	o := run(t, "transactions", "list", "orders")
+	assert.True(t, o.Code != 0 && strings.Contains(o.Stderr, "use --topic orders"), "%+v", o)
+}
+
 func TestDoctor(t *testing.T) {
 	t.Parallel()
 	// Other tests leave findings on the shared server, and the disk of this machine may be nearly full.
