@@ -110,6 +110,7 @@ func TestBacklog_WhileQueueLocksMove(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := openHistoryLab(t)
+			l.mustConfigure("channelExpiredTimeout=3600000") // these members send only one heartbeat
 			l.setQueues("T", 2, 2)
 			first, second := l.passively("G", "T"), l.passively("G", "T")
 			for round := range c.ends {
@@ -156,7 +157,7 @@ func TestBacklog_OfABroadcastingMember(t *testing.T) {
 		"is slow":         {push, "", 0, 1, true},
 		"hangs":           {push, "", backlog, 0, true},
 		"a pull consumer": {pull, "", 0, 1, false},
-		"is rate limited": {push, "+max.receive.tps=1000", 0, 1, false},
+		"is rate limited": {push, "+max.receive.tps=1000", backlog, 0, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := openHistoryLab(t)
@@ -174,7 +175,7 @@ func TestBacklog_OfABroadcastingMember(t *testing.T) {
 				for range sent {
 					l.sendTo("T", 0, "x")
 				}
-				l.broker.SampleHistory(10_000)
+				l.passSample()
 			}
 			if c.reported {
 				l.wantFirstFinding(m.clientID + `"; make its listener faster`)
