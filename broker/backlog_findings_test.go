@@ -106,7 +106,6 @@ func TestBacklog_WhileQueueLocksMove(t *testing.T) {
 		"a settled owner is slow":           {0, 0, never, 9, "slow-member"},
 		"a new owner stays slow":            {6, 8, never, 14, "slow-member"},
 		"the group never settles":           {0, 0, 1, 20, "queue locks are moving"},
-		"it neither settles nor pulls":      {0, never, 1, 20, "queue-unread"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := openHistoryLab(t)
@@ -134,6 +133,21 @@ func TestBacklog_WhileQueueLocksMove(t *testing.T) {
 			l.wantFirstFinding(c.want)
 		})
 	}
+}
+
+func TestBacklog_OfAGroupThatOnlyRebalances(t *testing.T) {
+	l := parallelHistoryLab(t)
+	l.mustConfigure("channelExpiredTimeout=3600000")
+	l.setQueues("T", 1, 1)
+	l.leaveUnread("innocent")
+	members := []*member{l.passively("G", "T"), l.passively("G", "T")}
+	for round := range 6 {
+		l.turnWireClock(61_000) // the previous lock expires
+		members[round%2].lockQueue(0)
+		l.passMinutes(1)
+	}
+	l.wantFirstFinding("stands-still")
+	assert.False(t, strings.Contains(fmt.Sprint(l.broker.Findings()), "groups skip"))
 }
 
 // passSample advances both clocks by ten seconds, and takes a sample.

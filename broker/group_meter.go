@@ -125,6 +125,7 @@ type holder struct {
 	skipped  bool   // the member is still processing a skipped message
 	doubtful bool   // the member may do so, unless it was restarted after the skip
 	http     bool
+	lockOnly bool // the member holds the lock, but is not known to have pulled
 }
 
 // holderOf reports false if no member keeps the group from the rest of a queue.
@@ -149,7 +150,7 @@ func (g *groupMeter) holderOf(k pop.Key, q *lag.Queue) (h holder, held bool) {
 	// A client with a full buffer does not pull, so after a restart only its lock tells of it.
 	if h.clientID == "" && len(online.Members) > 0 {
 		h.clientID = g.locks.Holder(k.Group, lock.Queue{Topic: k.Topic, BrokerName: g.brokerName, QueueID: k.QueueID})
-		h.end = q.Stored.Max()
+		h.end, h.lockOnly = q.Stored.Max(), true
 	}
 	return h, h.clientID != "" && !online.Broadcast()
 }

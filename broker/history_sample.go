@@ -220,7 +220,10 @@ func (s *sampler) sampleGroup(r *historyRound, group string) *history.Progress {
 }
 
 // A hold says for how long samples have seen a member hold messages of a queue, while the offset stayed the same.
-type hold struct{ committed, ms int64 }
+type hold struct {
+	committed, ms int64
+	clientID      string
+}
 
 // sampleHold follows a queue in which a group lags.
 func (s *sampler) sampleHold(r *historyRound, group string, q *lag.Queue) {
@@ -229,8 +232,10 @@ func (s *sampler) sampleHold(r *historyRound, group string, q *lag.Queue) {
 	if !held {
 		return
 	}
-	now := hold{committed: position(s.meter.offsets, k)}
-	if before, known := s.marks.holds[k]; known && before.committed == now.committed {
+	now := hold{committed: position(s.meter.offsets, k), clientID: h.clientID}
+	before, known := s.marks.holds[k]
+	unseen := h.lockOnly && h.clientID != before.clientID // a lock that only moves is no evidence against the message
+	if known && before.committed == now.committed && !unseen {
 		h.from = s.left().FirstWanted(group, q.Stored, h.from)
 		if h.from >= h.end {
 			return
