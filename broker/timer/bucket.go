@@ -3,6 +3,7 @@ package timer
 import (
 	"cmp"
 	"hash/maphash"
+	"iter"
 	"slices"
 	"unsafe"
 
@@ -19,9 +20,10 @@ const noEntry = int32(-1)
 type entry struct {
 	record    *byte // start of a far record of size bytes; nil if the record is in the commit log
 	logOffset int64
-	size      int32 // of the record, bytes
-	next      int32 // next message of the same millisecond, or next cancel with the same hash
-	ms        int16 // due time from the start of the second
+	size      int32     // of the record, bytes
+	next      int32     // next message of the same millisecond, or next cancel with the same hash
+	topic     topicHash // set only in a large bucket; see peaks.go
+	ms        int16     // due time from the start of the second
 }
 
 // bytes returns the record of a far entry, or nil.
@@ -38,14 +40,22 @@ type chains struct {
 	unsorted   [chainCount]bool // the chain is not in arrival order
 }
 
-// bucket holds the loaded entries of one second.
-type bucket struct {
-	second     int64
-	entries    []entry
-	chains     *chains // nil when left is 0
+// dueQueue holds waiting messages of a bucket, by due time and then arrival.
+type dueQueue struct {
+	chains     *chains // may be nil when left is 0
 	firstChain int     // all lower chains are empty
 	left       int     // entries in chains
-	reader     *wheel.Reader
+}
+
+// bucket holds the loaded entries of one second.
+type bucket struct {
+	second  int64
+	entries []entry
+	queues  []dueQueue        // the first is for all topics that are not peaks
+	left    int               // entries in queues
+	peaks   map[topicHash]int // indexes in queues; nil until the census is complete
+	census  census
+	reader  *wheel.Reader
 	// cancels maps the hash of a cancelled key to a list of cancel entries.
 	cancels map[uint64]int32
 	refs    offsetSet // the messages removed by ID
@@ -66,7 +76,7 @@ type bucket struct {
 
 func (e *entry) chain() int { return min(max(int(e.ms), 0), chainCount-1) }
 
-func newBucket(second int64) *bucket { return &bucket{second: second} }
+func newBucket(second int64) *bucket { return &bucket{second: second, queues: make([]dueQueue, 1)} }
 
 func (b *bucket) beginMs() int64 { return b.second * 1000 }
 
@@ -75,11 +85,14 @@ func (b *bucket) endMs() int64 { return (b.second + 1) * 1000 }
 
 func (b *bucket) dueOf(e *entry) int64 { return b.beginMs() + int64(e.ms) }
 
-// add adds a message.
-func (b *bucket) add(item *wheel.Item) {
+// add adds a message to a bucket.
+func (r *records) add(b *bucket, item *wheel.Item) {
 	e := entry{logOffset: item.LogOffset, size: item.Size, ms: int16(item.Due - b.beginMs())}
 	if len(item.Record) > 0 {
 		e.record = unsafe.SliceData(item.Record)
+	}
+	if len(b.peaks) > 0 {
+		e.topic = r.topicHashOf(&e)
 	}
 	b.entries = append(b.entries, e)
 	b.link(int32(len(b.entries) - 1))
@@ -87,13 +100,14 @@ func (b *bucket) add(item *wheel.Item) {
 
 // link appends entry i to the chain of its millisecond.
 func (b *bucket) link(i int32) {
-	if b.chains == nil {
-		b.chains, b.firstChain = &chains{}, chainCount
-		for ms := range b.chains.head {
-			b.chains.head[ms], b.chains.tail[ms] = noEntry, noEntry
+	q := b.queueOf(&b.entries[i])
+	if q.chains == nil {
+		q.chains, q.firstChain = &chains{}, chainCount
+		for ms := range q.chains.head {
+			q.chains.head[ms], q.chains.tail[ms] = noEntry, noEntry
 		}
 	}
-	c, e := b.chains, &b.entries[i]
+	c, e := q.chains, &b.entries[i]
 	ms := e.chain()
 	e.next = noEntry
 	if c.head[ms] == noEntry {
@@ -104,43 +118,45 @@ func (b *bucket) link(i int32) {
 		c.unsorted[ms] = c.unsorted[ms] || last.logOffset > e.logOffset
 	}
 	c.tail[ms] = i
-	b.firstChain = min(b.firstChain, ms)
+	q.firstChain = min(q.firstChain, ms)
+	q.left++
 	b.left++
 }
 
-// first returns the next message by due time and then arrival, or nil.
-func (b *bucket) first() *entry {
-	if b.left == 0 {
+// first returns the next message of a queue, or nil.
+func (b *bucket) first(q *dueQueue) *entry {
+	if q.left == 0 {
 		return nil
 	}
-	c := b.chains
-	for c.head[b.firstChain] == noEntry {
-		b.firstChain++
+	c := q.chains
+	for c.head[q.firstChain] == noEntry {
+		q.firstChain++
 	}
-	if c.unsorted[b.firstChain] {
-		b.sort(b.firstChain)
+	if c.unsorted[q.firstChain] {
+		b.sort(q, q.firstChain)
 	}
-	return &b.entries[c.head[b.firstChain]]
+	return &b.entries[c.head[q.firstChain]]
 }
 
 // pop unlinks the entry that first returned and returns its index.
-func (b *bucket) pop() int32 {
-	c := b.chains
-	i := c.head[b.firstChain]
-	if c.head[b.firstChain] = b.entries[i].next; c.head[b.firstChain] == noEntry {
-		c.tail[b.firstChain] = noEntry
+func (b *bucket) pop(q *dueQueue) int32 {
+	c := q.chains
+	i := c.head[q.firstChain]
+	if c.head[q.firstChain] = b.entries[i].next; c.head[q.firstChain] == noEntry {
+		c.tail[q.firstChain] = noEntry
 	}
+	q.left--
 	b.left--
-	if b.left == 0 {
-		b.chains = nil
+	if q.left == 0 {
+		q.chains = nil
 	}
 	return i
 }
 
 // sort restores the arrival order of a chain.
-func (b *bucket) sort(ms int) {
+func (b *bucket) sort(q *dueQueue, ms int) {
 	var list []int32
-	for i := b.chains.head[ms]; i != noEntry; i = b.entries[i].next {
+	for i := q.chains.head[ms]; i != noEntry; i = b.entries[i].next {
 		list = append(list, i)
 	}
 	slices.SortFunc(list, func(i, j int32) int { return cmp.Compare(b.entries[i].logOffset, b.entries[j].logOffset) })
@@ -148,16 +164,35 @@ func (b *bucket) sort(ms int) {
 		b.entries[list[n]].next = i
 	}
 	b.entries[list[len(list)-1]].next = noEntry
-	b.chains.head[ms], b.chains.tail[ms] = list[0], list[len(list)-1]
-	b.chains.unsorted[ms] = false
+	q.chains.head[ms], q.chains.tail[ms] = list[0], list[len(list)-1]
+	q.chains.unsorted[ms] = false
 }
 
 // due returns the due time of the next message, or never.
 func (b *bucket) due() int64 {
-	if e := b.first(); e != nil {
-		return b.dueOf(e)
+	first := never
+	for n := range b.queues {
+		if e := b.first(&b.queues[n]); e != nil {
+			first = min(first, b.dueOf(e))
+		}
 	}
-	return never
+	return first
+}
+
+// waiting returns the indexes of the messages in one chain of all queues.
+func (b *bucket) waiting(ms int) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for _, q := range b.queues {
+			if q.left == 0 {
+				continue
+			}
+			for i := q.chains.head[ms]; i != noEntry; i = b.entries[i].next {
+				if !yield(i) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // finished reports whether every message of the bucket has been handled.
@@ -177,7 +212,7 @@ func (b *bucket) hasCancels() bool { return len(b.cancels) > 0 || len(b.refs) > 
 // trim frees the entries of a finished bucket that waits for an earlier one.
 func (b *bucket) trim() {
 	if len(b.cancels) == 0 {
-		b.entries = nil
+		b.entries, b.census = nil, census{}
 	}
 }
 

@@ -328,11 +328,9 @@ func (c *changes) locateLoaded(f *located, b *bucket, id ID) error {
 
 // waits reports whether entry i of a bucket is still undelivered.
 func (c *changes) waits(b *bucket, i int32) bool {
-	if b.chains != nil {
-		for at := b.chains.head[b.entries[i].chain()]; at != noEntry; at = b.entries[at].next {
-			if at == i {
-				return true
-			}
+	for at := range b.waiting(b.entries[i].chain()) {
+		if at == i {
+			return true
 		}
 	}
 	return c.blocked.has(b, i)

@@ -3,6 +3,7 @@ package timer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -61,11 +62,8 @@ func (s *Service) recount() (err error) {
 }
 
 func (b *bucket) countChained() (n int) {
-	if b.chains == nil {
-		return 0
-	}
-	for _, head := range b.chains.head[b.firstChain:] {
-		for i := head; i != noEntry; i = b.entries[i].next {
+	for ms := 0; ms < chainCount && slices.ContainsFunc(b.queues, func(q dueQueue) bool { return q.left > 0 }); ms++ {
+		for range b.waiting(ms) {
 			n++
 		}
 	}

@@ -15,9 +15,10 @@ import (
 )
 
 const (
-	// deliverBatchSize is the number of messages that one bucket delivers in a pass.
+	// deliverBatchSize is the number of messages that one queue of a bucket delivers in a pass.
 	deliverBatchSize = 512
-	// maxInFlight bounds the copies that are appended but not yet confirmed.
+	// No pass delivers while maxInFlight copies are appended but not yet confirmed. A pass that has begun may reach twice as
+	// many, because its first queue would otherwise take all the room that a confirmation has freed.
 	maxInFlight = 8192
 )
 
@@ -74,16 +75,19 @@ func (d *delivery) deliverAll(now int64) (next int64) {
 	return d.blocked.nextTry(now)
 }
 
-// deliverRoundRobin delivers one batch of every due bucket, so that a second with many messages does not delay the next.
+// deliverRoundRobin delivers one batch of every due queue, so that a peak delays neither other topics nor the next second.
 func (d *delivery) deliverRoundRobin(now int64) error {
 	for _, tl := range d.state.timelines {
 		tlNow := tl.now(now)
 		for _, b := range tl.loaded {
-			if b.left == 0 || b.due() > tlNow || b.awaitsRepair(tlNow) {
-				continue
-			}
-			if err := d.deliverDue(tl, b, tlNow); err != nil {
-				return err
+			for n := range b.queues {
+				q := &b.queues[n]
+				if e := b.first(q); e == nil || b.dueOf(e) > tlNow || b.awaitsRepair(tlNow) {
+					continue
+				}
+				if err := d.deliverDue(tl, b, q, tlNow); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -106,7 +110,7 @@ func (d *delivery) deliverEarliest(now int64) error {
 	tlNow := earliest.now(now)
 	for _, b := range earliest.loaded {
 		if b.left > 0 && toMessageTime(b.due(), tlNow, now) == first {
-			return d.deliverDue(earliest, b, b.due())
+			return d.deliverDue(earliest, b, &b.queues[0], b.due()) // InOrder splits no bucket
 		}
 	}
 	return nil
@@ -115,7 +119,7 @@ func (d *delivery) deliverEarliest(now int64) error {
 // nextDue returns a bucket's next due time. With InOrder it first drops cancelled messages, so the time is exact.
 func (d *delivery) nextDue(b *bucket) int64 {
 	for d.opts.InOrder && b.hasCancels() && b.left > 0 {
-		e := b.first()
+		e := b.first(&b.queues[0])
 		removed := false
 		err := d.records.withRecord(e.logOffset, e.size, e.bytes(), func(v *message.View) error {
 			removed = d.records.isCancelled(b, e, v)
@@ -130,7 +134,7 @@ func (d *delivery) nextDue(b *bucket) int64 {
 		}
 		d.cancelled.Add(1)
 		d.state.loaded--
-		b.pop()
+		b.pop(&b.queues[0])
 	}
 	return b.due()
 }
@@ -146,20 +150,20 @@ const (
 )
 
 // deliverDue delivers up to one batch of the messages due by until. An error means that the store rejects all appends.
-func (d *delivery) deliverDue(tl *timeline, b *bucket, until int64) error {
+func (d *delivery) deliverDue(tl *timeline, b *bucket, q *dueQueue, until int64) error {
 	d.copier.WallOffsetMs = clock.WallOffsetMillis(d.clock)
 	d.copier.PrecisionMs = d.opts.PrecisionMs
 	f := d.begin(tl, b)
 	defer d.launch(f)
-	err := d.collectDue(tl, b, until, f)
+	err := d.collectDue(tl, b, q, until, f)
 	_, failed := d.putGroup(f)
 	return errors.Join(err, failed)
 }
 
 // collectDue builds the copies of a flight and puts each full group.
-func (d *delivery) collectDue(tl *timeline, b *bucket, until int64, f *flight) error {
-	for range min(deliverBatchSize, maxInFlight-d.inFlight) {
-		e := b.first()
+func (d *delivery) collectDue(tl *timeline, b *bucket, q *dueQueue, until int64, f *flight) error {
+	for range min(deliverBatchSize, 2*maxInFlight-d.inFlight) {
+		e := b.first(q)
 		if e == nil || b.dueOf(e) > until {
 			break
 		}
@@ -176,7 +180,7 @@ func (d *delivery) collectDue(tl *timeline, b *bucket, until int64, f *flight) e
 				continue
 			}
 		}
-		i := b.pop()
+		i := b.pop(q)
 		d.state.loaded--
 		switch out {
 		case sent:

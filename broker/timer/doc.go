@@ -8,6 +8,7 @@
 //	enqueue.go  the record becomes an entry in a timeline (timeline.go)
 //	load.go     three seconds ahead, the entries of its second are read into a bucket (bucket.go)
 //	            without the messages of a large one that were moved or cancelled by ID (load_survey.go)
+//	peaks.go    in a large bucket, topics with many messages get queues of their own, so that they delay no others
 //	deliver.go  at its millisecond, a copy is appended to the real topic
 //
 // The timer queue is queue 0 of rmq_sys_wheel_timer. Its records carry TIMER_OUT_MS, REAL_TOPIC and REAL_QID as in
@@ -19,7 +20,7 @@
 // the wall clock. A virtual clock has no wall clock, so there an absolute time becomes the delay the client meant.
 //
 // One goroutine enqueues, loads and delivers in passes under one lock (loop.go, service.go). A pass delivers one
-// batch of each due bucket, by due time and then arrival, in groups of up to 128 copies per append. Other
+// batch of each due queue, by due time and then arrival, in groups of up to 128 copies per append. Other
 // goroutines prefetch cold records, sort far files and save checkpoints. Sharing a batch with a second goroutine, to
 // build or to append its copies, is no faster on two cores.
 //

@@ -357,7 +357,7 @@ func (eq *enqueuer) addMessage(tl *timeline, slot int64, item *wheel.Item) error
 	case b.loading:
 		b.arrivals = append(b.arrivals, clampDue(item.Entry, b))
 	default:
-		b.add(&wheel.Item{Entry: clampDue(item.Entry, b)})
+		eq.records.add(b, &wheel.Item{Entry: clampDue(item.Entry, b)})
 		eq.state.loaded++
 	}
 	return nil

@@ -74,3 +74,10 @@ func (m *Swept) Remembered() (removals int) {
 	}
 	return removals
 }
+
+// LoadAtMost lowers the number of loaded messages at which loading pauses.
+func (s *Service) LoadAtMost(messages int) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.loader.maxLoaded = messages
+}

@@ -379,13 +379,13 @@ func (r *lister) newPage(c *cursor, limit int) *page {
 func (p *page) takeLoaded(b *bucket) {
 	defer p.catchFault()
 	p.lister.blocked.each(b, func(e *entry) { p.takeEntry(b, e) })
-	if b.chains != nil {
+	if b.left > 0 {
 		ms := 0
 		if p.after.second == b.second {
 			ms = min(max(int(p.after.Due-b.beginMs()), 0), chainCount-1)
 		}
 		for ; ms < chainCount && !p.full; ms++ {
-			for i := b.chains.head[ms]; i != noEntry; i = b.entries[i].next {
+			for i := range b.waiting(ms) {
 				p.takeEntry(b, &b.entries[i])
 			}
 			// Later chains are due later, and blocked messages were added above, so a full page ends the loop.

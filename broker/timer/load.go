@@ -16,7 +16,7 @@ import (
 const (
 	// aheadSeconds is how far ahead seconds are loaded.
 	aheadSeconds = 3
-	// Loading pauses at maxLoaded entries in memory, but a timeline may always have minBuckets buckets.
+	// Loading pauses at maxLoaded entries in memory, but a timeline may always have minBuckets unfinished buckets.
 	maxLoaded  = 1 << 20
 	minBuckets = 4
 	// maxLateMs bounds how long before its bucket a message may be due.
@@ -32,6 +32,7 @@ type loader struct {
 	cancelled *atomic.Int64 // counts the messages that a survey leaves out
 
 	surveyFrom int64 // the fewest entries of a second that is surveyed
+	maxLoaded  int   // see the constant
 	repairs    int   // running farRepairs
 }
 
@@ -54,7 +55,7 @@ func (ld *loader) load(tl *timeline, tlNow int64) {
 			tl.loadedTo = second
 			continue
 		}
-		if ld.state.loaded >= maxLoaded && len(tl.loaded) >= minBuckets && ld.state.copies.len() <= maxCopies {
+		if ld.state.loaded >= ld.maxLoaded && tl.unfinished() >= minBuckets && ld.state.copies.len() <= maxCopies {
 			return
 		}
 		// The earlier seconds are empty. Mark these seconds loaded, so that a message which arrives for one gets a bucket.
@@ -85,6 +86,19 @@ func (tl *timeline) idle() bool {
 	}
 	return true
 }
+
+// unfinished counts the loaded buckets, except for those that only wait for an earlier one to finish.
+func (tl *timeline) unfinished() (n int) {
+	for _, b := range tl.loaded {
+		if !b.finished() {
+			n++
+		}
+	}
+	return n
+}
+
+// withHeadroom returns the capacity for n entries. Without spare room, the first arrival would make the loop copy them all.
+func withHeadroom(n int64) int { return int(n + n/32) }
 
 func (ld *loader) cannotRead(tl *timeline, second int64, err error) {
 	tl.notReady = true
@@ -130,7 +144,7 @@ func (ld *loader) beginLoad(tl *timeline, second int64) error {
 	if n := tl.wheel.Count(second); n >= ld.surveyFrom && second != tl.damagedSecond {
 		tl.loading.survey.browser = tl.wheel.Browse(second, second+1)
 	} else if n > 0 {
-		b.entries = make([]entry, 0, n)
+		b.entries = make([]entry, 0, withHeadroom(n))
 	}
 	return nil
 }
@@ -273,7 +287,7 @@ func (ld *loader) endLoad(tl *timeline) (loaded bool) {
 func (ld *loader) publish(tl *timeline, b *bucket) {
 	b.loading = false
 	for i := range b.arrivals {
-		b.add(&wheel.Item{Entry: b.arrivals[i]})
+		ld.records.add(b, &wheel.Item{Entry: b.arrivals[i]})
 	}
 	b.arrivals = nil
 	for offset, id := range ld.state.superseding { // removals that are stored but not yet enqueued
@@ -323,10 +337,22 @@ const (
 	fetchBytes = 1 << 20
 )
 
-// logRef locates a record in the commit log.
+// logRef locates a record, or several close ones, in the commit log.
 type logRef struct {
 	logOffset int64
 	size      int32
+}
+
+// appendRef extends the last element if the record follows it closely, so that the list of a peak stays short.
+func appendRef(list []logRef, r logRef) []logRef {
+	if len(list) > 0 {
+		last := &list[len(list)-1]
+		if at := r.logOffset - last.logOffset; at >= 0 && at <= int64(last.size)+closeBytes && last.size < fetchBytes {
+			last.size = max(last.size, int32(at)+r.size)
+			return list
+		}
+	}
+	return append(list, r)
 }
 
 // prefetcher brings cold commit log records into the page cache before they are due. It requests exactly their pages
@@ -345,7 +371,7 @@ func (p *prefetcher) prefetch(b *bucket) {
 	var list []logRef
 	for i := range b.entries {
 		if e := &b.entries[i]; e.record == nil && (e.logOffset < cold || !probe.Holds(e.logOffset, e.size)) {
-			list = append(list, logRef{e.logOffset, e.size})
+			list = appendRef(list, logRef{e.logOffset, e.size})
 		}
 	}
 	if len(list) == 0 {
@@ -375,13 +401,15 @@ func (p *prefetcher) run() {
 
 // fetch prefetches sorted records, merging close ones. Delivery reports any read error later.
 func (p *prefetcher) fetch(list []logRef) {
-	for len(list) > 0 && !p.stopped() {
-		from, to, n := list[0].logOffset, int64(0), 0
-		for ; n < len(list) && (n == 0 || (list[n].logOffset <= to+closeBytes && to-from < fetchBytes)); n++ {
-			to = list[n].logOffset + int64(list[n].size)
+	merged := list[:0]
+	for _, r := range list {
+		merged = appendRef(merged, r)
+	}
+	for _, r := range merged {
+		if p.stopped() {
+			return
 		}
-		list = list[n:]
-		p.store.Fetch(from, to)
+		p.store.Fetch(r.logOffset, r.logOffset+int64(r.size))
 	}
 }
 

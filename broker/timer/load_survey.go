@@ -25,7 +25,7 @@ func (s *survey) step(r *records, b *bucket) {
 	case !more:
 		s.browser.Close()
 		s.browser, s.ended = nil, true
-		b.entries = slices.Grow(b.entries, int(max(0, s.kept)))
+		b.entries = slices.Grow(b.entries, withHeadroom(max(0, s.kept)))
 	case item.Flags&wheel.CancelRef == 0:
 		s.kept++
 	case r.addToBucket(b, &item) == nil:

@@ -52,10 +52,11 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	// 4. Load the upcoming seconds into memory. Only loaded buckets are delivered, so an overdue second needs this first.
 	for _, tl := range s.state.timelines {
 		s.loader.load(tl, tl.now(now))
+		s.loader.findPeaks(tl, now, p)
 	}
 
 	// 5. Deliver, unless a fault rule stalls delivery, the store has just rejected an append, or too many copies are
-	// unconfirmed. The limit of one batch per bucket bounds the time for which the lock is held.
+	// unconfirmed. The limit of one batch per queue bounds the time for which the lock is held.
 	switch {
 	case p.Stalled:
 		first, _ := s.state.timelines.firstLoaded(now)

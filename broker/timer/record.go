@@ -240,7 +240,7 @@ func (r *records) addToBucket(b *bucket, item *wheel.Item) error {
 		b.addCancel(item, hash)
 	default:
 		item.Entry = clampDue(item.Entry, b)
-		b.add(item)
+		r.add(b, item)
 	}
 	return nil
 }

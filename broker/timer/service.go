@@ -177,7 +177,9 @@ func (s *Service) assemble() {
 	s.sorter = sorter{env: e, enqueuer: &s.enqueuer, jobs: make(chan job, maxJobs)}
 	s.prefetcher = prefetcher{env: e, names: &s.names,
 		lists: make(chan []logRef, maxPrefetches), seconds: make(chan ID, maxPrefetches)}
-	s.loader = loader{env: e, sorter: &s.sorter, prefetcher: &s.prefetcher, cancelled: &s.delivery.cancelled, surveyFrom: surveyFrom}
+	s.loader = loader{
+		env: e, sorter: &s.sorter, prefetcher: &s.prefetcher, cancelled: &s.delivery.cancelled, surveyFrom: surveyFrom, maxLoaded: maxLoaded,
+	}
 	s.delivery = delivery{env: e, copier: copier(), names: &s.names, series: &s.series,
 		blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
 	s.standby = standby{env: e, enqueuer: &s.enqueuer, delivery: &s.delivery, names: &s.names}

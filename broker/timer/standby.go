@@ -91,6 +91,7 @@ func (s *Service) follow(now int64, p *due.Plan) {
 func (s *Service) followTimeline(tl *timeline, p *due.Plan) {
 	tlNow, low := s.standby.now(tl), tl.wheel.LowWatermark()
 	s.loader.load(tl, max(tlNow, low*1000))
+	s.loader.findPeaks(tl, s.clock.NowMillis(), p)
 	loaded := s.state.loaded
 	for _, b := range tl.loaded {
 		s.standby.sift(tl, b, tlNow)
@@ -99,7 +100,7 @@ func (s *Service) followTimeline(tl *timeline, p *due.Plan) {
 	if tl.wheel.LowWatermark() != low && tl.notReady {
 		tl.preparedAt, p.Again = -1, true // a finished hour makes room for the next sort
 	}
-	p.Again = p.Again || tl.loading != nil || (loaded >= maxLoaded && s.state.loaded < loaded)
+	p.Again = p.Again || tl.loading != nil || (loaded >= s.loader.maxLoaded && s.state.loaded < loaded)
 	p.Busy = p.Busy || tl.awaitsSort()
 }
 
@@ -153,16 +154,20 @@ func (sb *standby) visit(v *message.View) {
 // blocked topic or a RocketMQ master they are not, so an overdue bucket is searched as a whole, ever more rarely.
 func (sb *standby) sift(tl *timeline, b *bucket, tlNow int64) {
 	before := b.left
-	for b.left > 0 && sb.handled(tl, b, b.first()) {
-		b.pop()
+	for n := range b.queues {
+		for q := &b.queues[n]; q.left > 0 && sb.handled(tl, b, b.first(q)); {
+			b.pop(q)
+		}
 	}
 	if b.left > 1 && tlNow >= max(b.endMs(), b.siftAt) {
 		b.siftAt = tlNow + max(siftMs, (tlNow-b.endMs())/2)
 		var kept []int32
-		for b.left > 0 {
-			handled := sb.handled(tl, b, b.first())
-			if i := b.pop(); !handled {
-				kept = append(kept, i)
+		for n := range b.queues {
+			for q := &b.queues[n]; q.left > 0; {
+				handled := sb.handled(tl, b, b.first(q))
+				if i := b.pop(q); !handled {
+					kept = append(kept, i)
+				}
 			}
 		}
 		for _, i := range kept {

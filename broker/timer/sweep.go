@@ -145,8 +145,8 @@ func (c *changes) openStretch(tl *timeline, from, to int64) (*stretch, error) {
 func (c *changes) waitingIn(b *bucket) []int64 {
 	offsets := make([]int64, 0, b.left+b.blocked)
 	c.blocked.each(b, func(e *entry) { offsets = append(offsets, e.logOffset) })
-	for ms := 0; b.chains != nil && ms < chainCount; ms++ {
-		for i := b.chains.head[ms]; i != noEntry; i = b.entries[i].next {
+	for ms := 0; b.left > 0 && ms < chainCount; ms++ {
+		for i := range b.waiting(ms) {
 			offsets = append(offsets, b.entries[i].logOffset)
 		}
 	}
