@@ -130,8 +130,8 @@ func (a *Acceptor) Upgrade(ctx context.Context, raw net.Conn, p Preface, first [
 func (a *Acceptor) handshake(ctx context.Context, plain net.Conn) (net.Conn, *Acceptor, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	secured := tls.Server(plain, cmp.Or(a.portTLS, a.TLS))
-	if err := secured.HandshakeContext(ctx); err != nil {
+	secured, err := handshakeSlots().secure(ctx, plain, cmp.Or(a.portTLS, a.TLS))
+	if err != nil {
 		return nil, nil, fmt.Errorf("TLS handshake: %w", err)
 	}
 	return a.identifySecured(secured)
