@@ -244,6 +244,12 @@ BENCH = cd test && WHEELMQ_BENCH=1 WHEELMQ_BENCH_QUICK=$(QUICK) WHEELMQ_BIN=$(BI
 bench: deps build ## the table of docs/internals/benchmarks.md, beside a warmed-up RocketMQ; QUICK=1 for a rough one
 	$(BENCH) -run '^TestTable$$'
 
+bench-rate: deps build ## the highest rate with an end-to-end p99 under 10 ms, for one server and for a production setup
+	$(BENCH) -run '^TestSustainedRate$$'
+
+bench-neighbors: deps build ## the latency of sends and timers beside eight noisy neighbors
+	$(BENCH) -run '^TestNeighbors$$'
+
 budgets: deps build ## count the instructions and system calls for each message, and make them the budgets
 	$(BENCH) -run ^TestCounts -write-budgets
 
@@ -252,7 +258,7 @@ profile: build ## renew cmd/wheelmq/default.pgo, the CPU profile that guides the
 
 bench-more: deps build ## all other benchmarks
 	go test -run xxx -bench . -benchmem ./remoting ./store/... ./broker/... ./server
-	$(BENCH) -v -skip '^Test(Table|Counts)$$'
+	$(BENCH) -v -skip '^Test(Table|Counts|SustainedRate|Neighbors)$$'
 
 soak-timer: build ## 100 million pending timers: memory, disk, restarts; an hour and 40 GB of disk (see docs/internals/benchmarks.md)
 	cd test && WHEELMQ_SOAK=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 12h -v -run TestSoakTimer ./bench
@@ -273,4 +279,4 @@ clean: ## remove build output and the default store directory
 .PHONY: help run build deps lint reports test units clients ci other-suites serial-suites counts explorer race race-binary skips
 .PHONY: lint-platforms staticcheck wine
 .PHONY: test-all $(NIGHTLY) test-short test-lifecycle test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64
-.PHONY: crash chaos abuse pace simulate bench budgets profile bench-more soak-timer fuzz docs clean release image bench-image test-release
+.PHONY: crash chaos abuse pace simulate bench budgets profile bench-rate bench-neighbors bench-more soak-timer fuzz docs clean release image bench-image test-release

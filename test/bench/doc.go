@@ -10,6 +10,9 @@
 // out. While a rate of one queue or a burst is measured, the other server is frozen, because an idle RocketMQ takes a tenth of a core.
 // Each round first touches its memory, because a virtual machine's first touch of a page costs up to 17 µs.
 //
+// TestNeighbors (make bench-neighbors) measures how much one client delays another. TestSustainedRate (make bench-rate) finds the
+// highest rate with an end-to-end p99 under 10 ms. Their comments describe the methods.
+//
 // The benchmarks are tests that run only with WHEELMQ_BENCH=1 (make bench, make bench-more), since they need both cores of
 // the machine for minutes. To run a subset:
 //
@@ -17,12 +20,13 @@
 //	WHEELMQ_BENCH_FLOOR=0            without the null server of remoting
 //	WHEELMQ_BENCH_QUICK=1            one short round
 //	WHEELMQ_BENCH_ROWS=batches       these rows of TestTable/remoting or /steady, TestCompare, TestPop and the like only
-//	WHEELMQ_BENCH_BEFORE=path        the build that TestCompare measures against
+//	WHEELMQ_BENCH_BEFORE=path        an older build for TestCompare, TestNeighbors and TestSustainedRate
 //	WHEELMQ_BENCH_MESSAGES, WHEELMQ_BENCH_PEER_MESSAGES,
 //	WHEELMQ_BENCH_GRPC_MESSAGES,
 //	WHEELMQ_BENCH_HTTP_MESSAGES,
 //	WHEELMQ_BENCH_BURST              how many messages
 //	WHEELMQ_BENCH_WARM_MIB=768       memory that is touched before each round
+//	WHEELMQ_BENCH_SHRINK=5           smaller neighbors, for a trial of TestNeighbors
 //	WHEELMQ_BENCH_TIMERS             the timers of TestTimerPrecision
 //	WHEELMQ_BENCH_PENDING,
 //	WHEELMQ_BENCH_OVER_HOURS         the timers of TestTimerScale and TestDrain, and the span of the former

@@ -128,5 +128,5 @@ func printCosts(t *testing.T, subjects []subject, loads ...workload) {
 
 // of returns the figure of one kind of server.
 func (r *row) of(kind string) *float64 {
-	return map[string]*float64{peer.Ours: &r.ours, peer.Real: &r.peer, nullKind: &r.null}[kind]
+	return map[string]*float64{peer.Ours: &r.ours, peer.Real: &r.peer, nullKind: &r.null, beforeKind: &r.before}[kind]
 }

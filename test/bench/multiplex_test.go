@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bufio"
+	"crypto/tls"
 	"fmt"
 	"net"
 	"sync"
@@ -22,12 +23,16 @@ type multiplexer struct {
 	answered map[int]func(header, body []byte)
 	frame    []byte
 	closed   bool
+	signer   *signer // nil unless the server is secured
 }
 
 // dialMultiplexer connects until close is called. A refused request fails the test.
 func dialMultiplexer(t *testing.T, s subject) *multiplexer {
 	nc := require.Value(net.Dial("tcp", s.broker))(t)
 	m := &multiplexer{nc: nc, answered: make(map[int]func(header, body []byte))}
+	if s.secured {
+		m.nc, m.signer = tls.Client(nc, clientTLS), newSigner()
+	}
 	m.reading.Go(func() {
 		err := m.read()
 		m.mu.Lock()
@@ -57,6 +62,9 @@ func (m *multiplexer) requestAndProbe(code int, fields []byte, answered func(hea
 func (m *multiplexer) appendRequest(dst []byte, code int, fields, body []byte, answered func(header, body []byte)) []byte {
 	m.opaque++
 	m.answered[m.opaque] = answered
+	if m.signer != nil {
+		fields = m.signer.sign(fields, body)
+	}
 	start := len(dst)
 	dst = fmt.Appendf(dst,
 		`LENGTHS.{"code":%d,"extFields":{%s},"flag":0,"language":"JAVA","opaque":%d,"serializeTypeCurrentRPC":"JSON","version":513}`,

@@ -107,8 +107,10 @@ type peakMemory struct {
 	end func()       // may be called again
 }
 
-func watchMemory(target *peer.Target) *peakMemory {
-	p, pids := new(peakMemory), target.PIDs()
+func watchMemory(target *peer.Target) *peakMemory { return watchMemoryOf(target.PIDs()) }
+
+func watchMemoryOf(pids []int) *peakMemory {
+	p := new(peakMemory)
 	p.end = every(200*time.Millisecond, func(time.Time) { p.max.Store(max(p.max.Load(), anonOf(pids))) })
 	return p
 }
@@ -124,3 +126,9 @@ func anonOf(pids []int) (total int64) {
 }
 
 func mib(bytes int64) float64 { return float64(bytes) / (1 << 20) }
+
+// watchCores returns a function that reports how many cores the processes have used on average since this call.
+func watchCores(tb testing.TB, pids ...int) func() float64 {
+	began, before := time.Now(), cpuTime(tb, pids)
+	return func() float64 { return (cpuTime(tb, pids) - before).Seconds() / time.Since(began).Seconds() }
+}

@@ -75,8 +75,12 @@ func (c startCost) check(t *testing.T, tenth startCost) {
 	}
 }
 
-// newManyQueues writes the topics into the table, because each request to create one would wait for the disk.
 func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
+	return &manyQueues{t: t, target: peer.StartIn(t, peer.Ours, homeWithTopics(t, topics, queues), nil), topics: topics, queues: queues}
+}
+
+// homeWithTopics writes the topics into the table of a new store, because each request to create one would wait for the disk.
+func homeWithTopics(t *testing.T, topics, queues int) string {
 	table := make(map[string]any)
 	for i := range topics {
 		name := fmt.Sprint("Many", i)
@@ -85,7 +89,7 @@ func newManyQueues(t *testing.T, topics, queues int) *manyQueues {
 	text := require.Value(json.Marshal(map[string]any{"topicConfigTable": table}))(t)
 	home := peer.HomeDir(t)
 	fixture.Write(t, filepath.Join(home, "store", "config", "topics.json"), string(text))
-	return &manyQueues{t: t, target: peer.StartIn(t, peer.Ours, home, nil), topics: topics, queues: queues}
+	return home
 }
 
 func (m *manyQueues) writeAndKill(name string) startCost {

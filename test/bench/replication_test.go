@@ -2,7 +2,6 @@ package bench
 
 import (
 	"fmt"
-	"net/netip"
 	"slices"
 	"syscall"
 	"testing"
@@ -32,9 +31,8 @@ func startMaster(t *testing.T) *master {
 
 // withSlave starts an empty slave, and makes sends wait for a number of copies.
 func (m *master) withSlave(copies int) *master {
-	haAddress := peer.Address(int(netip.MustParseAddrPort(m.broker).Port()) + 1)
 	m.slave = peer.StartForBenchmark(m.t, peer.Ours, map[string]string{
-		"brokerRole": "SLAVE", "brokerId": "1", "haMasterAddress": haAddress,
+		"brokerRole": "SLAVE", "brokerId": "1", "haMasterAddress": m.haAddress(),
 	}).PIDs()
 	m.configure(m.t, fmt.Sprint("inSyncReplicas=", copies))
 	await.Until(m.t, "the slave copies", func() bool { return m.copied() > 0 && m.status().Copies == copies })

@@ -15,10 +15,10 @@ import (
 
 // row is one line of the table that make bench prints. A figure of 0 was not measured. A row has one goal.
 type row struct {
-	work, unit       string
-	ours, peer, null float64
-	rounds           map[string][]float64 // by the kind of server
-	rate             bool                 // more is better, so the ratio is ours/peer instead of peer/ours
+	work, unit               string
+	ours, peer, null, before float64
+	rounds                   map[string][]float64 // by the kind of server
+	rate                     bool                 // more is better, so the ratio is ours/peer instead of peer/ours
 
 	minRatio        float64
 	timesNull       float64 // bounds ours/null
@@ -98,16 +98,21 @@ func figure(v float64) string {
 	return text
 }
 
-func (r row) String() string {
+func (r row) String() string { return r.format(nullKind) }
+
+// format returns the row with a third kind of server after ours and the peer.
+func (r row) format(third string) string {
 	goal, met := r.verdict()
-	cells := []string{r.work, r.unit, r.cell(peer.Ours), r.cell(peer.Real), r.cell(nullKind), figure(r.ratio()), goal, met}
+	cells := []string{r.work, r.unit, r.cell(peer.Ours), r.cell(peer.Real), r.cell(third), figure(r.ratio()), goal, met}
 	return "| " + strings.Join(cells, " | ") + " |"
 }
 
-func printRows(rows []row) {
-	fmt.Print("\n| work | unit | ours | peer | null server | ratio | goal | met |\n|---|---|---|---|---|---|---|---|\n")
+func printRows(rows []row) { printRowsWith(nullKind, "null server", rows) }
+
+func printRowsWith(third, heading string, rows []row) {
+	fmt.Printf("\n| work | unit | ours | peer | %s | ratio | goal | met |\n|---|---|---|---|---|---|---|---|\n", heading)
 	for _, r := range rows {
-		fmt.Println(r)
+		fmt.Println(r.format(third))
 	}
 	fmt.Println()
 }

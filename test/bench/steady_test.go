@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
-	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"golang.org/x/sys/unix"
+
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/wire"
 )
@@ -21,7 +24,10 @@ const (
 	steadyProducers = 4
 	// steadyTimers is the rate of the timers beside a load. It is too low to matter for the load's cost.
 	steadyTimers = 20
-	timerDelay   = 2 * time.Second
+	// maxUnread bounds the outstanding responses and deliveries for each group. RocketMQ rejects sends when 10,000 are waiting.
+	maxUnread = 8000
+	// steadyPatience bounds a wait for them.
+	steadyPatience = time.Minute
 	// bodyAt is the place of the body in a record with IPv4 hosts.
 	bodyAt = 88
 )
@@ -34,10 +40,23 @@ type steadyLoad struct {
 	beside func() (stop func())
 }
 
+// A steadyPlan is the timing of a steadyLoad.
+type steadyPlan struct {
+	// The pulls arrive during settle. Messages that are due in warmUp are not measured, and those in window are.
+	settle, warmUp, window time.Duration
+	timers                 int  // a second, each with a delay of warmUp
+	costs                  bool // measure the CPU time and the written bytes
+	// exact makes the sender sleep in the kernel, because Go's timers would add up to a millisecond to each latency.
+	exact bool
+	// limit, if set, ends the run as soon as the end-to-end p99 is certain to exceed it.
+	limit time.Duration
+}
+
 // A steadyResult has its times in ms. They count from the instant at which a send was due, so a stall is not hidden.
 type steadyResult struct {
 	cpuMicros, writtenBytes        float64 // for each message sent
 	sendP99, endToEndP99, timerP99 float64
+	lagP99                         float64 // how late the load generator began a send
 }
 
 func steadyRows(t *testing.T) (rows []row) {
@@ -86,54 +105,92 @@ func steadyRows(t *testing.T) (rows []row) {
 // A steadyRun is one load on one server.
 type steadyRun struct {
 	steadyLoad
+	steadyPlan
 	name        string
 	began       time.Time
-	warmUp      time.Duration
 	connections []*multiplexer
 
-	unread                  sync.WaitGroup // answers and deliveries
-	sends, arrivals, timers latencies
+	unread                            atomic.Int64 // responses and deliveries
+	overLimit                         atomic.Int64 // deliveries
+	sends, arrivals, timersLate, lags latencies
 }
 
 // run puts the load on topics with a name in theirs.
 func (l steadyLoad) run(t *testing.T, s subject, name string) steadyResult {
-	r := &steadyRun{steadyLoad: l, name: steadyPrefix + name, warmUp: 2 * time.Second}
-	defer r.close()
+	plan := steadyPlan{settle: time.Second, warmUp: 2 * time.Second, window: time.Duration(sized(8, 5)) * time.Second, costs: true}
+	if s.kind != nullKind {
+		plan.timers = steadyTimers
+	}
+	return l.prepare(t, s, name, plan).offer(t, s)
+}
+
+// prepare does the part of a run that takes an unknown time.
+func (l steadyLoad) prepare(t *testing.T, s subject, name string, plan steadyPlan) *steadyRun {
+	r := &steadyRun{steadyLoad: l, steadyPlan: plan, name: steadyPrefix + name}
 	for i := range l.topics {
 		s.createTopic(t, r.topic(i), l.queues)
 	}
 	s.createTopic(t, r.timerTopic(), 1)
-	producers := lists.Of(steadyProducers, func(int) *multiplexer { return r.dial(t, s) })
 	warmMemory(t)
-	r.began = time.Now().Add(time.Second) // for the pulls to arrive
-	r.consume(t, s)
+	return r
+}
 
-	measured := sized(8, 5) * l.rate
-	first := int(r.warmUp.Seconds()) * l.rate
+// offer sends the load and waits until all of it has been delivered.
+func (r *steadyRun) offer(t *testing.T, s subject) steadyResult {
+	defer r.close()
+	producers := lists.Of(steadyProducers, func(int) *multiplexer { return r.dial(t, s) })
 	var cpu time.Duration
 	var written int64
-	stop := func() {}
-	body := make([]byte, steadyBody)
-	for i := range first + measured {
-		due := time.Duration(i) * time.Second / time.Duration(l.rate)
-		time.Sleep(due - time.Since(r.began))
-		if i == first {
+	var counting sync.WaitGroup
+	defer counting.Wait()
+	r.began = time.Now().Add(r.settle)
+	r.consume(t, s)
+	if r.costs {
+		counting.Go(func() { // reading a JVM's threads would delay the sender
+			time.Sleep(time.Until(r.began.Add(r.warmUp)))
 			cpu, written = s.cpu(t), writtenBytes(t, s.pids)
-			if l.beside != nil {
-				stop = l.beside()
-			}
+		})
+	}
+	measured := r.produce(t, producers)
+	r.awaitUnread(t, 0)
+	counting.Wait()
+	got := steadyResult{sendP99: r.sends.p99(), endToEndP99: r.arrivals.p99(), timerP99: r.timersLate.p99(), lagP99: r.lags.p99()}
+	if r.costs {
+		got.cpuMicros = float64((s.cpu(t) - cpu).Microseconds()) / float64(measured)
+		got.writtenBytes = float64(writtenBytes(t, s.pids)-written) / float64(measured)
+	}
+	return got
+}
+
+// produce sends on schedule, whether or not the earlier sends have been answered.
+func (r *steadyRun) produce(t *testing.T, producers []*multiplexer) (measured int) {
+	first, measured := int(r.warmUp.Seconds())*r.rate, int(r.window.Seconds())*r.rate
+	body := make([]byte, steadyBody)
+	for sent := 0; sent < first+measured && r.overLimit.Load() <= int64(measured*r.groups/100); sent++ {
+		due := time.Duration(sent) * time.Second / time.Duration(r.rate)
+		r.sleepUntil(due)
+		if sent == first && r.beside != nil {
+			defer r.beside()()
 		}
-		r.send(producers[i%steadyProducers], due, body)
-		if i%(l.rate/steadyTimers) == 0 && s.kind != nullKind {
+		if sent >= first {
+			r.lags.add(time.Since(r.began) - due)
+		}
+		r.awaitUnread(t, maxUnread*r.groups)
+		r.send(producers[sent%steadyProducers], due, body)
+		if r.timers > 0 && sent%(r.rate/r.timers) == 0 && due < r.window {
 			r.sendTimer(producers[0], due)
 		}
 	}
-	stop()
-	r.awaitAll(t, s)
-	return steadyResult{
-		cpuMicros:    float64((s.cpu(t) - cpu).Microseconds()) / float64(measured),
-		writtenBytes: float64(writtenBytes(t, s.pids)-written) / float64(measured),
-		sendP99:      r.sends.p99(), endToEndP99: r.arrivals.p99(), timerP99: r.timers.p99(),
+	return measured
+}
+
+func (r *steadyRun) sleepUntil(due time.Duration) {
+	for left := due - time.Since(r.began); left > 0; left = due - time.Since(r.began) {
+		if r.exact {
+			_ = unix.Nanosleep(new(unix.NsecToTimespec(int64(left))), nil) // the loop continues an interrupted sleep
+		} else {
+			time.Sleep(left)
+		}
 	}
 }
 
@@ -152,14 +209,11 @@ func (r *steadyRun) close() {
 	}
 }
 
-// awaitAll fails the test unless every send is answered and has reached every group.
-func (r *steadyRun) awaitAll(t *testing.T, s subject) {
-	done := make(chan struct{})
-	go func() {
-		r.unread.Wait()
-		close(done)
-	}()
-	await.Receive(t, s.kind+": the answers and messages of "+r.name, done)
+// awaitUnread waits until at most a number of responses and deliveries are outstanding.
+func (r *steadyRun) awaitUnread(t *testing.T, most int) {
+	for began := time.Now(); r.unread.Load() > int64(most); time.Sleep(time.Millisecond) {
+		require.False(t, t.Failed() || time.Since(began) > steadyPatience, "%s: %d responses and messages are missing", r.name, r.unread.Load())
+	}
 }
 
 func (r *steadyRun) consume(t *testing.T, s subject) {
@@ -169,7 +223,7 @@ func (r *steadyRun) consume(t *testing.T, s subject) {
 			r.follow(s, m, fmt.Sprint(r.name, "_group", group), r.topic(i/r.queues), i%r.queues, &r.arrivals)
 		}
 	}
-	r.follow(s, r.dial(t, s), r.timerTopic(), r.timerTopic(), 0, &r.timers)
+	r.follow(s, r.dial(t, s), r.timerTopic(), r.timerTopic(), 0, &r.timersLate)
 }
 
 // follow notes how late the messages of a queue come. A group goes on where its last run ended.
@@ -204,13 +258,17 @@ func pullFields(dst []byte, group, topic string, queue, offset int) []byte {
 // note counts an answer or a delivery that was due at a time since the beginning.
 func (r *steadyRun) note(took *latencies, due time.Duration) {
 	if due >= r.warmUp {
-		took.add(time.Since(r.began) - due)
+		late := time.Since(r.began) - due
+		took.add(late)
+		if r.limit > 0 && late >= r.limit && took == &r.arrivals {
+			r.overLimit.Add(1)
+		}
 	}
-	r.unread.Done()
+	r.unread.Add(-1)
 }
 
 func (r *steadyRun) send(m *multiplexer, due time.Duration, body []byte) {
-	r.unread.Add(1 + r.groups)
+	r.unread.Add(int64(1 + r.groups))
 	binary.BigEndian.PutUint64(body, uint64(due))
 	m.request(wire.SendMessageV2, sendFields(r.topic(rand.IntN(r.topics)), rand.IntN(r.queues), ""), body,
 		func(_, _ []byte) { r.note(&r.sends, due) })
@@ -218,7 +276,7 @@ func (r *steadyRun) send(m *multiplexer, due time.Duration, body []byte) {
 
 func (r *steadyRun) sendTimer(m *multiplexer, now time.Duration) {
 	r.unread.Add(1)
-	atMs := r.began.Add(now + timerDelay).UnixMilli()
+	atMs := r.began.Add(now + r.warmUp).UnixMilli()
 	body := binary.BigEndian.AppendUint64(nil, uint64(time.UnixMilli(atMs).Sub(r.began)))
 	m.request(wire.SendMessageV2, sendFields(r.timerTopic(), 0, fmt.Sprintf(`TIMER_DELIVER_MS\u0001%d\u0002`, atMs)), body, func(_, _ []byte) {})
 }

@@ -18,7 +18,11 @@ import (
 	"github.com/wheelmq/wheelmq/test/wire"
 )
 
-const nullKind = "null"
+// The kinds of server besides peer.Ours and peer.Real.
+const (
+	nullKind   = "null"
+	beforeKind = "before" // the build in WHEELMQ_BENCH_BEFORE
+)
 
 // subject is a server under load: ours, the peer or the null server.
 type subject struct {
@@ -27,10 +31,14 @@ type subject struct {
 	topics                   map[string]bool // created
 	offsets                  map[string]*int // of the steady loads' groups
 	warming                  bool            // the round is not counted
+	secured                  bool            // clients use TLS and sign their requests
 }
 
 func subjectOf(target *peer.Target) subject {
-	return subject{target.Kind, target.BrokerAddr, target.NameServerAddr, target.PIDs(), map[string]bool{}, map[string]*int{}, false}
+	return subject{
+		kind: target.Kind, broker: target.BrokerAddr, nameServer: target.NameServerAddr, pids: target.PIDs(),
+		topics: map[string]bool{}, offsets: map[string]*int{},
+	}
 }
 
 // withNull starts the null server, unless WHEELMQ_BENCH_FLOOR=0, and returns it after the others.
@@ -43,11 +51,20 @@ func withNull(t *testing.T, servers []*peer.Target) (subjects []subject) {
 	return append(subjects, subject{kind: nullKind, broker: addr, nameServer: addr, pids: pids, offsets: map[string]*int{}})
 }
 
+// admin returns a connection with all permissions.
+func (s subject) admin(t *testing.T) *wire.Conn {
+	c := wire.Dial(t, s.broker)
+	if s.secured {
+		c.SignAs(superUser, benchSecret)
+	}
+	return c
+}
+
 func (s subject) createTopic(t *testing.T, topic string, queues int) {
 	if s.kind == nullKind || s.topics[topic] {
 		return
 	}
-	c := wire.Dial(t, s.broker)
+	c := s.admin(t)
 	defer c.Close()
 	c.MustCreateTopic(t, topic, queues)
 	s.topics[topic] = true
@@ -55,7 +72,7 @@ func (s subject) createTopic(t *testing.T, topic string, queues int) {
 
 // configure changes a key of the running broker.
 func (s subject) configure(t *testing.T, setting string) {
-	c := wire.Dial(t, s.broker)
+	c := s.admin(t)
 	defer c.Close()
 	c.Call(t, int(remoting.UpdateBrokerConfig), nil, []byte(setting)).Must(t)
 }
@@ -89,16 +106,19 @@ func (s subject) flushed() {
 func (s subject) alone(t *testing.T, all []subject) (resume func()) {
 	signal := func(signal syscall.Signal) {
 		for _, other := range all {
-			if other.kind == s.kind {
-				continue
-			}
-			for _, pid := range other.pids {
-				require.NoError(t, syscall.Kill(pid, signal))
+			if other.kind != s.kind {
+				other.signal(t, signal)
 			}
 		}
 	}
 	signal(syscall.SIGSTOP)
 	return func() { signal(syscall.SIGCONT) }
+}
+
+func (s subject) signal(t *testing.T, signal syscall.Signal) {
+	for _, pid := range s.pids {
+		require.NoError(t, syscall.Kill(pid, signal))
+	}
 }
 
 // measure takes the time of some work, and the server's CPU until the work is flushed.

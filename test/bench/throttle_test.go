@@ -70,6 +70,9 @@ func (th throttle) add(t *testing.T, pids []int) {
 	}
 }
 
+// remove returns processes to the cgroup from which they came.
+func (th throttle) remove(t *testing.T, pids []int) { throttle{filepath.Dir(th.dir)}.add(t, pids) }
+
 // Linux's numbers, which are the same on all architectures.
 const (
 	sysPidfdOpen, sysProcessMadvise = 434, 440

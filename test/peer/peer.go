@@ -131,7 +131,7 @@ func (p *rocketMQ) launch(ctx context.Context) (err error) {
 		return err
 	}
 	err = p.broker.waitReady(ctx, func(ctx context.Context) error { return probeSend(ctx, Address(p.listenPort)) })
-	if err != nil {
+	if err != nil || p.conf["brokerRole"] == "SLAVE" { // a slave registers no topics
 		return err
 	}
 	return p.namesrv.waitReady(ctx, func(ctx context.Context) error { return probeRoute(ctx, Address(p.namesrvPort)) })

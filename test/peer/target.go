@@ -79,7 +79,13 @@ func StartKind(tb testing.TB, kind string, conf map[string]string) *Target {
 // StartForBenchmark is StartKind with RocketMQ 5.5.1 and ProductionBrokerJVM for the real one.
 func StartForBenchmark(tb testing.TB, kind string, conf map[string]string) *Target {
 	tb.Helper()
-	return start(tb, kind, HomeDir(tb), conf, ProductionBrokerJVM)
+	return StartForBenchmarkIn(tb, kind, HomeDir(tb), conf)
+}
+
+// StartForBenchmarkIn is StartForBenchmark in the given home directory.
+func StartForBenchmarkIn(tb testing.TB, kind, dir string, conf map[string]string) *Target {
+	tb.Helper()
+	return start(tb, kind, dir, conf, ProductionBrokerJVM)
 }
 
 // StartIn is StartKind in the given home directory. It opens an existing "store" there, whichever server wrote it.
