@@ -5,8 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // peak is enough messages for a second to be split.
@@ -70,6 +72,42 @@ func TestPeak_ItsEndPrecedesTheNextSecond(t *testing.T) {
 	l.settleAt(startMs + 10_999)
 	l.settleAt(startMs + 11_001)
 	assert.Equal(t, l.read("T")[peak].body, "a")
+}
+
+// unconfirmed withholds the confirmations of all groups, as a slow replica does.
+type unconfirmed struct {
+	timer.Appender
+	held chan store.Completion
+}
+
+func (u unconfirmed) PutGroup(g *store.Group, done store.Completion) (int, bool, error) {
+	stored, _, err := u.Appender.PutGroup(g, done)
+	u.held <- done
+	return stored, true, err
+}
+
+func TestPeak_LeavesRoomForOtherUnconfirmedCopies(t *testing.T) {
+	held := make(chan store.Completion, peak)
+	l := parallelLab(t, func(l *lab) {
+		l.inOrder = false
+		l.door = func(a timer.Appender) timer.Appender { return unconfirmed{a, held} }
+	})
+	l.pend(10_000, func(int) int64 { return 10_100 })
+	l.send("U", "a", delay(11_100))
+	l.settle()
+	l.clock.Set(startMs + 10_100)
+	l.await("the limit of unconfirmed copies", func() bool { return l.count("T") >= 8192 })
+	l.clock.Set(startMs + 11_100)
+	for range 4 { // the groups of one batch
+		(<-held).PutDone(store.PutResult{})
+	}
+	l.await("the other topic's message", func() bool { return l.count("U") == 1 })
+	l.await("all confirmations", func() bool {
+		for len(held) > 0 {
+			(<-held).PutDone(store.PutResult{})
+		}
+		return l.service.Delivered() == 10_001
+	})
 }
 
 func TestPeak_OverdueAfterARestart(t *testing.T) {
