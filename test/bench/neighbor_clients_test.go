@@ -258,15 +258,21 @@ func startScraped(t *testing.T, kind string) *contender {
 	return c
 }
 
-// writeScrapedQueues leaves one unread message in each queue.
+// writeScrapedQueues leaves one uncommitted message in each queue.
 func writeScrapedQueues(t *testing.T, c *contender) {
 	m := &manyQueues{t: t, target: c.target, topics: scaled(scrapedTopics), queues: scrapedQueues}
+	var files syscall.Rlimit
+	require.NoError(t, syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files))
+	if c.kind == peer.Real && files.Max < uint64(m.topics*(m.queues+1)) {
+		m.queues = 1
+		fmt.Printf("RocketMQ gets only %d written queues, because each needs one of the %d file descriptors\n", m.topics, files.Max)
+	}
 	c.admin(t).MustPull(t, wire.Pull{Group: scrapedGroup, Topic: "Many0"})
 	m.write()
-	m.requestAll(m.topics*m.queues, wire.UpdateConsumerOffset, nil, func(i int) []byte {
-		return fmt.Appendf(nil, `"consumerGroup":%q,"topic":"Many%d","queueId":"%d","commitOffset":"0"`, scrapedGroup, i/m.queues, i%m.queues)
+	// The pulls commit offset 0 and subscribe the group, without which RocketMQ reports no lag.
+	m.requestAll(m.topics*m.queues, wire.PullMessage, nil, func(i int) []byte {
+		return pullFields(nil, scrapedGroup, fmt.Sprint("Many", i/m.queues), i%m.queues, 0)
 	})
-	c.admin(t).Settle(t, fmt.Sprint("Many", m.topics-1), m.queues-1, 1)
 	syscall.Sync()
 }
 

@@ -126,12 +126,15 @@ func (p *rocketMQ) launch(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.broker, err = startProcess("broker", p.java(jvm, brokerMain, "broker.conf"), "")
+	p.broker, err = startProcess("broker", p.java(jvm, brokerMain, "broker.conf"), readyMark)
 	if err != nil {
 		return err
 	}
+	if p.conf["brokerRole"] == "SLAVE" { // it rejects sends and registers no topics
+		return p.broker.waitReady(ctx, p.broker.log.printedMarker)
+	}
 	err = p.broker.waitReady(ctx, func(ctx context.Context) error { return probeSend(ctx, Address(p.listenPort)) })
-	if err != nil || p.conf["brokerRole"] == "SLAVE" { // a slave registers no topics
+	if err != nil {
 		return err
 	}
 	return p.namesrv.waitReady(ctx, func(ctx context.Context) error { return probeRoute(ctx, Address(p.namesrvPort)) })
