@@ -61,3 +61,6 @@ func (b *Broker) OrderDrain() error {
 
 // Forecast renews the warnings of the disk at once.
 func (b *Broker) Forecast() { b.space.Forecast() }
+
+// AwaitCreations waits for the responses that are held for a new group or topic. They report a failure themselves.
+func (b *Broker) AwaitCreations() { _, _ = b.topics.Flush(), b.groups.Flush() }

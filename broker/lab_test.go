@@ -248,6 +248,7 @@ func (l *lab) serve(conn remoting.Conn, language remoting.Language, code, opaque
 	ex.Req.Language = language
 	l.broker.Router().Serve(&ex)
 	if ex.Deferred() {
+		l.broker.AwaitCreations()
 		return
 	}
 	require.NoError(l.t, conn.SendParts(remoting.AppendReplyHead(nil, opaque, &ex.Reply), ex.Reply.Parts, ex.Reply.Release))

@@ -40,7 +40,7 @@ func (b *Background) Change(row string, apply func() (save bool)) *Write {
 		return b.unsaved[row]
 	}
 	if b.next == nil {
-		b.next = &Write{done: make(chan struct{})}
+		b.next = &Write{done: make(chan struct{}), released: make(chan struct{})}
 	}
 	b.unsaved[row] = b.next
 	if b.running == nil {
@@ -80,7 +80,7 @@ func (b *Background) find(row string) *Write {
 	return b.unsaved[row]
 }
 
-// Wait waits for the writes of all earlier changes, and returns the error of the last one that it waited for.
+// Wait waits for the writes of all earlier changes and for the responses that they hold. It returns the error of the last.
 func (b *Background) Wait() error {
 	b.mu.Lock()
 	last := b.next
@@ -88,12 +88,15 @@ func (b *Background) Wait() error {
 		last = b.running
 	}
 	b.mu.Unlock()
+	if last != nil {
+		<-last.released
+	}
 	return last.Wait()
 }
 
 // A Write is one background write of a file. A nil Write has succeeded.
 type Write struct {
-	done chan struct{}
+	done, released chan struct{} // closed before and after the held responses are sent
 
 	mu    sync.Mutex // guards the fields below
 	ended bool
@@ -152,4 +155,5 @@ func (w *Write) finish(err error) {
 	for _, ended := range w.held {
 		ended(err)
 	}
+	close(w.released)
 }
