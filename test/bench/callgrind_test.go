@@ -4,6 +4,7 @@ import (
 	"debug/elf"
 	"debug/gosym"
 	"fmt"
+	"math"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -85,15 +86,17 @@ type profile struct {
 // settle waits for the work in the background, and returns the instructions and system calls since its last call.
 // It leaves out the periodic loops with all that they call, and whatever else has run in few of the round trips.
 func (c *callgrind) settle(t *testing.T, trips int) (instructions, calls tally) {
-	const calm = 2e6 // instructions; an idle server takes a quarter
+	const calm = 2e6 // instructions between two dumps, without the periodic loops
 	p := profile{map[uint64]float64{}, map[uint64]float64{}, callGraph{}}
-	for busy := true; busy; {
+	var executed map[uint64]float64
+	for before, total := math.Inf(-1), 0.0; total-before > calm; {
 		flushed()
-		busy = c.dump(t, p) > calm
+		c.dump(t, p)
+		before = total
+		executed, total = p.graph.without(periodicLoop, c.functions, p.executed)
 	}
-	p.graph.leaveOut(periodicLoop, c.functions, p.executed)
-	p.graph.leaveOut(periodicWriter, c.functions, p.called)
-	return c.byFunction(p.executed, trips*2/5, nil), c.byFunction(p.called, max(trips*9/10, periodicCalls), eventWait)
+	called, _ := p.graph.without(periodicWriter, c.functions, p.called)
+	return c.byFunction(executed, trips*2/5, nil), c.byFunction(called, max(trips*9/10, periodicCalls), eventWait)
 }
 
 func (c *callgrind) byFunction(counts map[uint64]float64, least int, without *regexp.Regexp) tally {
@@ -110,8 +113,8 @@ func (c *callgrind) byFunction(counts map[uint64]float64, least int, without *re
 	return sums
 }
 
-// dump adds what has run since the last dump, and returns the number of instructions.
-func (c *callgrind) dump(t *testing.T, p profile) (sum float64) {
+// dump adds what has run since the last dump.
+func (c *callgrind) dump(t *testing.T, p profile) {
 	out, err := exec.CommandContext(t.Context(), "vgdb", "--vgdb-prefix="+c.dir+"/vgdb", "--max-invoke-ms=0", "dump").CombinedOutput()
 	require.NoError(t, err, "vgdb: %s", out)
 	c.dumps++
@@ -127,7 +130,6 @@ func (c *callgrind) dump(t *testing.T, p profile) (sum float64) {
 		case !strings.HasPrefix(first, "0x"):
 		case calls == "":
 			p.executed[number(first)] += float64(number(second))
-			sum += float64(number(second))
 		default: // the line behind a call has the caller's address; assembly functions also jump to each other
 			p.graph.add(c.functions, number(first), number(callee), float64(number(calls)))
 			if kind == "calls" && c.isSystemCall(number(callee)) && !c.isSystemCall(number(first)) {
@@ -136,7 +138,6 @@ func (c *callgrind) dump(t *testing.T, p profile) (sum float64) {
 			calls = ""
 		}
 	}
-	return sum
 }
 
 func (c *callgrind) isSystemCall(address uint64) bool {

@@ -63,10 +63,13 @@ func (g callGraph) shares(loops *regexp.Regexp) map[*gosym.Func]float64 {
 	return shares
 }
 
-// leaveOut removes from the counts by address what the loops have caused.
-func (g callGraph) leaveOut(loops *regexp.Regexp, functions *gosym.Table, counts map[uint64]float64) {
+// without returns the counts by address less what the loops have caused, and their sum.
+func (g callGraph) without(loops *regexp.Regexp, functions *gosym.Table, counts map[uint64]float64) (rest map[uint64]float64, sum float64) {
 	shares := g.shares(loops)
-	for address := range counts {
-		counts[address] *= 1 - shares[functions.PCToFunc(address)]
+	rest = make(map[uint64]float64, len(counts))
+	for address, times := range counts {
+		rest[address] = times * (1 - shares[functions.PCToFunc(address)])
+		sum += rest[address]
 	}
+	return rest, sum
 }
