@@ -243,7 +243,7 @@ func TestMarks_OutliveANewOneIfTheirTopicExists(t *testing.T) {
 	r.Step("beyond the limit all topics are marked", func(t *testing.T) {
 		for n := range maxMarks - 2 { // beside T and stored
 			name := fmt.Sprint("T", n)
-			r.Topics.AddRetry(name, 1, topic.PermRead)
+			r.Topics.CreateRetry(name, 1, topic.PermRead)
 			s.marks.current.Load().Topics[name] = true
 		}
 		require.NoError(t, s.marks.add("one too many"))
