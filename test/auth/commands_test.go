@@ -151,8 +151,6 @@ func TestCommands_ReachSlaves(t *testing.T) {
 	s := manage(t, peer.StartTarget(t, protected(nil)))
 	slave := peer.StartTarget(t, protected(map[string]string{
 		"brokerId": "1", "brokerRole": "SLAVE", "namesrvAddr": s.NameServerAddr,
-		// A target is ready when its own name server has a route, which a plain slave never gives it.
-		"enableSlaveActingMaster": "true", "skipPreOnline": "true",
 	}))
 	names := wire.Dial(t, s.NameServerAddr)
 	suite.Eventually(t, patience, "the slave's registration", func() bool {

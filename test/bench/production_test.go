@@ -42,7 +42,7 @@ func startProduction(t *testing.T, kind string) *contender {
 	const classes = "org.apache.rocketmq.auth."
 	conf := tlsSettings(t)
 	maps.Copy(conf, map[string]string{
-		"brokerRole": "SYNC_MASTER", "totalReplicas": "2", "inSyncReplicas": "2", "minInSyncReplicas": "2",
+		"brokerRole": "SYNC_MASTER", "brokerIP2": peer.Loopback, "totalReplicas": "2", "inSyncReplicas": "2", "minInSyncReplicas": "2",
 		"authenticationEnabled": "true", "authorizationEnabled": "true",
 		"authenticationMetadataProvider":       classes + "authentication.provider.LocalAuthenticationMetadataProvider",
 		"authorizationMetadataProvider":        classes + "authorization.provider.LocalAuthorizationMetadataProvider",
@@ -50,7 +50,12 @@ func startProduction(t *testing.T, kind string) *contender {
 		"innerClientAuthenticationCredentials": fmt.Sprintf(`{"accessKey":"inner","secretKey":%q}`, benchSecret),
 	})
 	c := contenderOf(peer.StartForBenchmark(t, kind, conf))
-	maps.Copy(conf, map[string]string{"brokerRole": "SLAVE", "brokerId": "1", "haMasterAddress": c.haAddress()})
+	maps.Copy(conf, map[string]string{"brokerRole": "SLAVE", "brokerId": "1"})
+	if kind == peer.Real {
+		conf["namesrvAddr"] = c.nameServer // its slave does not connect with haMasterAddress alone
+	} else {
+		conf["haMasterAddress"] = c.haAddress()
+	}
 	slave := peer.StartForBenchmark(t, kind, conf)
 	t.Cleanup(slave.Kill)
 	c.slave, c.secured = subjectOf(slave), true

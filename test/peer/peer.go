@@ -63,6 +63,8 @@ type rocketMQ struct {
 	namesrv, broker         *process
 }
 
+func (p *rocketMQ) slave() bool { return p.conf["brokerRole"] == "SLAVE" }
+
 // pickPorts finds free ports for both servers.
 func (p *rocketMQ) pickPorts() (err error) {
 	if p.listenPort, err = FreeBrokerPort(); err != nil {
@@ -93,7 +95,7 @@ func (p *rocketMQ) configure() error {
 		"mappedFileSizeCommitLog": strconv.Itoa(64 << 20),
 	}
 	maps.Copy(broker, p.conf)
-	if others := p.conf["namesrvAddr"]; others != "" {
+	if others := p.conf["namesrvAddr"]; others != "" && !p.slave() { // a slave must ask only those that know its master
 		broker["namesrvAddr"] = Address(p.namesrvPort) + ";" + others
 	}
 	return errors.Join(
@@ -126,12 +128,12 @@ func (p *rocketMQ) launch(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	p.broker, err = startProcess("broker", p.java(jvm, brokerMain, "broker.conf"), readyMark)
+	p.broker, err = startProcess("broker", p.java(jvm, brokerMain, "broker.conf"), "")
 	if err != nil {
 		return err
 	}
-	if p.conf["brokerRole"] == "SLAVE" { // it rejects sends and registers no topics
-		return p.broker.waitReady(ctx, p.broker.log.printedMarker)
+	if p.slave() { // it rejects sends and registers no topics
+		return p.broker.waitReady(ctx, func(ctx context.Context) error { return probeOffset(ctx, Address(p.listenPort)) })
 	}
 	err = p.broker.waitReady(ctx, func(ctx context.Context) error { return probeSend(ctx, Address(p.listenPort)) })
 	if err != nil {

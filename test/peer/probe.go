@@ -51,6 +51,17 @@ func Send(ctx context.Context, broker, topic string, queueID int, properties str
 // probeSend asks the broker to store one small message.
 func probeSend(ctx context.Context, broker string) error {
 	_, err := Send(ctx, broker, probeTopic, 0, "", []byte("are you there?"))
+	return unlessProtected(err)
+}
+
+// probeOffset asks the broker for the end of a queue.
+func probeOffset(ctx context.Context, broker string) error {
+	_, err := call(ctx, broker, wire.GetMaxOffset, wire.Fields("topic=%s queueId=0", probeTopic), nil)
+	return unlessProtected(err)
+}
+
+// unlessProtected drops the error of a broker that is up and only wants credentials.
+func unlessProtected(err error) error {
 	if err != nil && wantsCredentials.MatchString(err.Error()) {
 		return nil
 	}

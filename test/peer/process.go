@@ -175,13 +175,3 @@ func LastLines(output string) string {
 	lines := strings.Split(strings.TrimSpace(output), "\n")
 	return strings.Join(lines[max(0, len(lines)-most):], "\n")
 }
-
-// printedMarker is a readiness probe.
-func (o *output) printedMarker(context.Context) error {
-	select {
-	case <-o.seen:
-		return nil
-	default:
-		return fmt.Errorf("it has not printed %q", o.marker)
-	}
-}

@@ -76,7 +76,8 @@ func StartKind(tb testing.TB, kind string, conf map[string]string) *Target {
 	return start(tb, kind, HomeDir(tb), conf, nil)
 }
 
-// StartForBenchmark is StartKind with RocketMQ 5.5.1 and ProductionBrokerJVM for the real one.
+// StartForBenchmark is StartKind with RocketMQ 5.5.1 and ProductionBrokerJVM for the real one. With ACLs it is 5.5.0,
+// because the broker of 5.5.1 cannot authorize with the auth module of 5.5.0.
 func StartForBenchmark(tb testing.TB, kind string, conf map[string]string) *Target {
 	tb.Helper()
 	return StartForBenchmarkIn(tb, kind, HomeDir(tb), conf)
@@ -188,7 +189,7 @@ var busyMachine = map[string]string{
 
 func (t *Target) useReal(dir string, conf map[string]string, jvm []string) error {
 	cp, err := Classpath(t.tb.Context())
-	if err == nil && jvm != nil { // a benchmark
+	if err == nil && jvm != nil && conf["authorizationEnabled"] != "true" { // a benchmark
 		// The broker, store and remoting of RocketMQ 5.5.1 are faster than those of 5.5.0, so benchmarks compare with them.
 		var newest string
 		newest, err = ownProject(t.tb.Context(), "newest")
