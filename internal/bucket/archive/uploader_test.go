@@ -56,6 +56,20 @@ func TestUploader_LosesAtMostTwoSeconds(t *testing.T) {
 	})
 }
 
+func TestUploader_StopsWhileARoundWaitsForTheFlush(t *testing.T) {
+	t.Parallel()
+	inLab(t, 1, func(l *lab) {
+		l.configure = func(_ *server, o *store.Options) { o.FlushIntervalMs = 60_000 }
+		s := l.startServer()
+		s.send(3)
+		time.Sleep(2 * time.Second)
+		end := s.store.LogEnd()
+		require.True(l, s.store.FlushedOffset() < end, "the log is already flushed")
+		s.stop()
+		assert.Equal(l, require.Value(l.archive.Summarize(context.Background()))(l).LogEnd, end, "the end of the uploaded log")
+	})
+}
+
 func TestUploader_KeepsToItsCosts(t *testing.T) {
 	withMaster(t, func(l *lab, s *server) {
 		time.Sleep(90 * time.Second)

@@ -29,7 +29,8 @@ type writer struct {
 	*claim
 	ctx      context.Context
 	requests chan *round
-	landed   tasks.Signal
+	wake     tasks.Signal // a segment has landed, or urgent has risen
+	urgent   atomic.Int32 // the callers of ask that must not wait for the periodic flush
 
 	next       atomic.Int64 // the number of the next segment
 	storedEnd  atomic.Int64 // the bucket has the log below this offset
@@ -77,7 +78,7 @@ type flight struct {
 func (u *Uploader) write(ctx context.Context, c *claim) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	w := &writer{
-		Uploader: u, claim: c, ctx: ctx, requests: make(chan *round), landed: tasks.NewSignal(), feed: u.opts.NewFeed(), cutEnd: c.Start.LogEnd,
+		Uploader: u, claim: c, ctx: ctx, requests: make(chan *round), wake: tasks.NewSignal(), feed: u.opts.NewFeed(), cutEnd: c.Start.LogEnd,
 	}
 	w.storedEnd.Store(c.Start.LogEnd)
 	if err := w.recall(); err != nil {
@@ -122,6 +123,11 @@ func (w *writer) checkStop() error {
 // ask has a round made, and waits until the bucket has it.
 func (w *writer) ask(ctx context.Context, what request) (*round, error) {
 	r := &round{request: what, stored: make(chan struct{})}
+	if what.flush {
+		w.urgent.Add(1)
+		defer w.urgent.Add(-1)
+		w.wake.Wake()
+	}
 	for requests := w.requests; ; {
 		select {
 		case requests <- r:
@@ -144,6 +150,7 @@ func (w *writer) ship() (err error) {
 	var dueMs int64
 	for closed := false; err == nil; {
 		w.land()
+		w.flushHeld()
 		if closed = closed || (w.held != nil && w.held.closes); w.held != nil && w.hasRoom() {
 			if cut, err := w.cut(); err != nil {
 				return err
@@ -166,7 +173,7 @@ func (w *writer) ship() (err error) {
 		select {
 		case <-w.ctx.Done():
 			return nil
-		case <-w.landed:
+		case <-w.wake:
 		case next = <-requests:
 		case <-timer.C():
 			if w.held == nil {
@@ -202,6 +209,14 @@ func (w *writer) hold(r *round) (err error) {
 		w.cover(r.wireMs)
 	}
 	return nil
+}
+
+// flushHeld flushes the log of the held round if an urgent request waits behind it. The periodic flush may come later than stopLimit.
+func (w *writer) flushHeld() {
+	if w.held != nil && !w.held.flush && w.urgent.Load() > 0 {
+		w.held.flush = true
+		_ = w.opts.Store.Flush() // the store reports its failure
+	}
 }
 
 func (w *writer) hasRoom() bool {
@@ -276,7 +291,7 @@ func (w *writer) put(f *flight, name string, data []byte) {
 		if err == nil {
 			w.uploaded.Add(int64(len(data)))
 			f.done.Store(true)
-			w.landed.Wake()
+			w.wake.Wake()
 			return
 		}
 		if w.tasks.Sleep(w.ctx, max(pauseMs, retryMs)) != nil {
