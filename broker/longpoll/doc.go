@@ -17,7 +17,7 @@
 // Waiters are partitioned into shards: pulls by topic and queue, and pops by topic and group. No goroutine holds the locks of two
 // shards. The locks of the worker pools and of the topic index are leaves.
 //
-// The goroutine that reports an arrival only compares tags. Other filters are deferred: a worker parses each new record once, and
-// evaluates them without a lock. That work, and the reads with SQL92 filters, have their own pool of workers, so that they do not
-// delay other consumers. The numbers of shards and workers follow GOMAXPROCS.
+// The goroutine that reports an arrival only compares tags, for a limited number of pulls. Other filters are deferred: a worker parses
+// each new record once, and evaluates them without a lock. That work, and the waiters with SQL92 filters, have their own pool of
+// workers, so that they do not delay the remaining consumers. The numbers of shards and workers follow GOMAXPROCS.
 package longpoll

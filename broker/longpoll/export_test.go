@@ -1,7 +1,10 @@
 package longpoll
 
-// MaxUnmatched is exported for tests.
-const MaxUnmatched = maxUnmatched
+// These limits are exported for tests.
+const (
+	MaxUnmatched = maxUnmatched
+	MaxImmediate = maxImmediate
+)
 
 // Entries counts the queues and pop queues of the fullest shard.
 func (s *Service) Entries() (most int) {

@@ -159,3 +159,31 @@ func TestFilters_ManyTagsNeedNoRead(t *testing.T) {
 	assert.Equal(t, l.Waiting(), 90, "held")
 	assert.Equal(t, l.reads.Load(), 0, "reads")
 }
+
+func TestFilters_TheWriterComparesOnlySomeTags(t *testing.T) {
+	l := startFilterLab(t)
+	l.await(longpoll.Pull, "", 1, 7)
+	l.stallAt(6)
+	for range longpoll.MaxImmediate + 5 {
+		w := waiter(0, 2, 1000, make(answer, 1))
+		w.Filter = filter.Tags(nil, []int32{0})
+		l.Park(w)
+	}
+	l.arrive("T", 2, 6)
+	assert.Equal(t, l.Waiting(), 1+5, "held")
+}
+
+func TestFilters_SkipWaitersThatCannotUseARecord(t *testing.T) {
+	l := startFilterLab(t)
+	f := require.Value(filter.Compile(filter.TypeSQL92, "n = 7"))(t)
+	ahead, idle := waiter(0, 2, 1000, make(answer, 1)), waiter(0, 0, 1000, make(answer, 1))
+	ahead.Filter, idle.Filter = f, f
+	idle.Kind, idle.Group = longpoll.Pop, "g"
+	idle.Idle = true
+	l.Park(ahead)
+	require.True(t, l.ParkPop(idle, retryTopics), "not held")
+	popped := l.await(longpoll.Pop, "g", 1, 7)
+	l.arrive("T", 1, 7)
+	popped.want(t, longpoll.Arrived)
+	assert.Equal(t, l.Waiting(), 2, "held")
+}
