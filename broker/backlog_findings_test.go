@@ -200,6 +200,29 @@ func TestBacklog_OfABroadcastingMember(t *testing.T) {
 	}
 }
 
+func TestBacklog_OfABroadcastingMemberThatIsSentAway(t *testing.T) {
+	t.Parallel()
+	for name, sendAway := range map[string]func(*lab){
+		"to a slave": func(l *lab) { l.mustConfigure("slaveReadEnable=true") },
+		"by a ban": func(l *lab) {
+			l.must(remoting.UpdateAndGetGroupForbidden, &remoting.UpdateAndGetGroupForbiddenRequest{Group: "G", Topic: "T", Readable: "false"})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := openHistoryLab(t)
+			l.setQueues("T", 1, 1)
+			l.sendTo("T", 0, "x")
+			l.join("G", client.ConsumePassively, client.Broadcasting, "*", "T").poll(0, 0)
+			sendAway(l)
+			for range 10 {
+				l.sendTo("T", 0, "x")
+				l.passSample()
+			}
+			assert.False(t, strings.Contains(fmt.Sprint(l.broker.Findings()), "make its listener faster"), "the listener is blamed")
+		})
+	}
+}
+
 func TestClientFindings_AGRPCProducerForEachMessage(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

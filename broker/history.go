@@ -22,6 +22,7 @@ func (b *Broker) assembleHistory() error {
 		BrokerName: o.Config.BrokerName, Store: b.store, Topics: b.topics, Groups: b.groups, Clients: b.clients, Offsets: b.offsets,
 		Locks: b.locks, Pops: b.pops, WireClock: o.WireClock, Route: o.Route,
 		PropertyFilter: func() bool { return b.Config().EnablePropertyFilter },
+		ReadsSlaves:    func() bool { return b.Standby() || b.Config().SlaveReadEnable },
 		Withholds:      func(group, topic string) bool { return b.pace.Status(group) != nil || b.closedToConsumers(topic) },
 	}
 	s := &sampler{

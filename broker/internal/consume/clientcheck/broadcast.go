@@ -89,11 +89,11 @@ func (g *group) lagOf(key memberTopic) (sum broadcastLag) {
 
 // sampleBroadcasts follows only push consumers, because a pull consumer may seek or pause on purpose.
 func (g *group) sampleBroadcasts(spanMs int64) (trends map[memberTopic]broadcastTrend) {
-	if g.find(clusters) != nil || !g.config.ConsumeEnable || !g.config.ConsumeBroadcastEnable {
+	if g.find(clusters) != nil || !g.config.ConsumeEnable || !g.config.ConsumeBroadcastEnable || g.ReadsSlaves() {
 		return nil
 	}
 	for _, topic := range g.topics {
-		if g.Withholds(g.name, topic) {
+		if g.Withholds(g.name, topic) || g.Groups.Forbids([]byte(g.name), []byte(topic)) {
 			continue
 		}
 		for _, m := range g.members {

@@ -39,6 +39,8 @@ type Checker struct {
 	PropertyFilter func() bool
 	// Route queries the name servers, and may block. If it is nil, there is no other broker group.
 	Route func(topic string) remoting.TopicRouteData
+	// ReadsSlaves reports whether consumers may pull from another replica, so that this broker sees only some of their pulls.
+	ReadsSlaves func() bool
 	// Withholds reports whether a pause, a rate limit or a permission keeps messages of a topic from a group.
 	Withholds func(group, topic string) bool
 
