@@ -42,6 +42,8 @@ var wider = map[string]count{
 	// The clock decides how many checkpoints of the keys fall into a run.
 	"a dedup key":   {instructions: 0.15},
 	"a keyed timer": {instructions: 0.07},
+	// Its count spreads by 4 % on a busy machine.
+	"a due delay-level message": {instructions: 0.06},
 }
 
 // A countedLoad has one client, which waits for all answers before it asks again, so the server does the same in each run.
