@@ -16,17 +16,19 @@ const maxHeld = 1 << 16
 // their order, and the responses that depend on it wait for the file. All changes made during one write share the next.
 // It is safe for concurrent use, and has a goroutine only while it writes.
 type Background struct {
-	write  func() error
-	active atomic.Bool // a row is being changed or is unsaved
+	write   func() error
+	active  atomic.Bool // a row is being changed or is unsaved
+	failing atomic.Bool // the last write has failed
 
 	mu            sync.Mutex // guards the fields below; taken after the table's lock
 	running, next *Write
 	unsaved       map[string]*Write // by row
+	failed        map[string]bool   // the rows of the writes that have failed since the last success
 }
 
 // NewBackground returns a Background. write saves the table's current content, and logs a failure.
 func NewBackground(write func() error) *Background {
-	return &Background{write: write, unsaved: make(map[string]*Write)}
+	return &Background{write: write, unsaved: make(map[string]*Write), failed: make(map[string]bool)}
 }
 
 // Change calls apply, which changes a row and reports whether the file must be written. It returns that write, or nil.
@@ -59,11 +61,50 @@ func (b *Background) startNext() {
 }
 
 func (b *Background) run(w *Write) {
-	w.finish(b.write())
+	err := b.write()
+	b.noteResult(w, err) // first, because a client repeats its request as soon as it has the response
+	w.finish(err)
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	maps.DeleteFunc(b.unsaved, func(_ string, by *Write) bool { return by == w })
 	b.startNext()
+}
+
+func (b *Background) noteResult(w *Write, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.failing.Store(err != nil)
+	if err == nil {
+		clear(b.failed)
+		return
+	}
+	for row, by := range b.unsaved {
+		if by == w {
+			b.failed[row] = true
+		}
+	}
+}
+
+// Failed reports whether the write of a row has failed, and no later one has succeeded.
+func (b *Background) Failed(row string) bool {
+	if !b.failing.Load() {
+		return false
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.failed[row]
+}
+
+// Require lets a request succeed only once the file has a row. If the row's write has already failed, it returns an error,
+// so that repeated requests have no effect. That response waits for a new write, which lets the client's next attempt succeed.
+func (b *Background) Require(row string, request remoting.Holder) error {
+	write := b.Unsaved(row) // first, because a row is marked as failed before it leaves unsaved
+	if b.Failed(row) {
+		b.Change(row, func() bool { return true }).Hold(request)
+		return errNotSaved
+	}
+	write.HoldOrFail(request)
+	return nil
 }
 
 // Unsaved returns the write that a row waits for, or nil. While all rows are saved, it costs one atomic load.

@@ -326,8 +326,9 @@ func (s *Send) target(ex *remoting.Exchange, h *remoting.SendMessageRequest) (*t
 		if config, err = s.create(ex, h); err != nil {
 			return nil, err
 		}
-	} else {
-		s.opts.Topics.Unsaved(config.TopicName).HoldOrFail(ex)
+	}
+	if err := s.opts.Topics.RequireSaved(config.TopicName, ex); err != nil {
+		return nil, err
 	}
 	if queues := max(config.WriteQueueNums, config.ReadQueueNums); h.QueueID >= queues {
 		return nil, remoting.Errorf(remoting.InvalidParameter, "request queueId[%d] is illegal, %s Producer: %s",
@@ -347,8 +348,7 @@ func (s *Send) create(ex *remoting.Exchange, h *remoting.SendMessageRequest) (*t
 	if h.UnitMode && !retry {
 		sysFlag = remoting.TopicFlagUnit
 	}
-	config, write := s.opts.Topics.CreateOnSendAsync(name, string(h.DefaultTopic), h.DefaultTopicQueueNums, sysFlag)
-	write.HoldOrFail(ex)
+	config, _ := s.opts.Topics.CreateOnSendAsync(name, string(h.DefaultTopic), h.DefaultTopicQueueNums, sysFlag) // target holds the response
 	if config == nil && retry {
 		config = groupTopic(ex, s.opts.Topics, name, 1)
 	}

@@ -277,6 +277,7 @@ func (a *TopicAdmin) removeRetries(topicName string) error {
 
 // Remove deletes one topic with its rows and its queues.
 func (a *TopicAdmin) Remove(name string) error {
+	defer a.Topics.Withhold(name)()
 	light := a.isLightQueue(name)
 	existed, err := a.Topics.Delete(name)
 	if !existed && !light {

@@ -17,11 +17,15 @@ func (t *Table) changeAsync(name string, edit func(old *Config) *Config) (*Confi
 	t.mu.Lock()
 	old := t.GetString(name)
 	config := edit(old)
-	if config == nil || (t.deleting != nil && t.deleting.TopicName == name) {
+	if config == nil || (old == nil && t.withheld[name] > 0) {
 		t.mu.Unlock()
 		return old, t.Unsaved(name)
 	}
-	write := t.background.Change(name, func() bool {
+	row := name
+	if old != nil {
+		row = "" // sends need the topic in the file, but not its flags
+	}
+	write := t.background.Change(row, func() bool {
 		t.store(config)
 		t.advance()
 		return t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: name, Row: config}) && t.opts.Config != nil
@@ -46,6 +50,28 @@ func (t *Table) createAsync(name string, build func() *Config) (*Config, *persis
 
 // Unsaved returns the write of topics.json that a new topic still waits for, or nil.
 func (t *Table) Unsaved(name string) *persist.Write { return t.background.Unsaved(name) }
+
+// RequireSaved lets a send succeed only once topics.json has its topic, because a restart would hide the message otherwise.
+// After an error, the caller must store nothing.
+func (t *Table) RequireSaved(name string, send remoting.Holder) error {
+	return t.background.Require(name, send)
+}
+
+// Withhold keeps event loops from creating a topic until release is called. A deletion needs this until its last step, which
+// would otherwise remove the route and the messages of the topic's successor.
+func (t *Table) Withhold(name string) (release func()) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.withheld[name]++
+	return func() {
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.withheld[name]--
+		if t.withheld[name] == 0 {
+			delete(t.withheld, name)
+		}
+	}
+}
 
 // Flush waits for the background writes of topics.json.
 func (t *Table) Flush() error { return t.background.Wait() }
@@ -92,14 +118,24 @@ func (t *Table) CreateOnSendAsync(name, defaultTopic string, queueNums int32, sy
 
 // CreateRetry returns a topic named after a group, creating it when needed.
 func (t *Table) CreateRetry(name string, queueNums, perm int32) *Config {
-	for {
-		if config, write := t.CreateRetryAsync(name, queueNums, perm); config != nil {
-			_ = write.Wait() // writeInBackground logs a failure
-			return config
-		}
-		t.mu.LockToSave() // waits for the topic's deletion
-		t.mu.UnlockSaved()
+	config, write := t.CreateRetryAsync(name, queueNums, perm)
+	if config != nil {
+		_ = write.Wait() // writeInBackground logs a failure
+		return config
 	}
+	// Wait only for the table's part of the deletion. Its later steps may need a lock that the caller holds.
+	_, err := t.change(func() *Config {
+		config = t.GetString(name)
+		if config != nil {
+			return nil
+		}
+		config = newConfig(name, queueNums, queueNums, perm)
+		return config
+	})
+	if err != nil {
+		t.opts.Log.WithError(err).WithField("topic", name).Error("cannot save topics.json")
+	}
+	return config
 }
 
 // CreateRetryAsync is CreateRetry without the wait for the disk. It returns nil while the topic is being deleted.

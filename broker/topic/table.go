@@ -61,9 +61,10 @@ type Table struct {
 
 	mu       persist.Mutex // serialises changes; guards the fields below
 	version  remoting.DataVersion
-	edits    int64   // of the file's content
-	covers   *int64  // see file.Covers
-	deleting *Config // no longer among the topics, but in the file until its deletion is recorded
+	edits    int64          // of the file's content
+	covers   *int64         // see file.Covers
+	deleting *Config        // no longer among the topics, but in the file until its deletion is recorded
+	withheld map[string]int // the running calls of Withhold, by topic
 	onChange []func(changed []*Config, deleted []string)
 }
 
@@ -85,7 +86,7 @@ func New(opts Options) (*Table, error) {
 		opts.Journal = change.NoJournal{}
 	}
 	opts.SmallTables = cmp.Or(opts.SmallTables, opts.Config)
-	t := &Table{opts: opts}
+	t := &Table{opts: opts, withheld: make(map[string]int)}
 	t.background = persist.NewBackground(t.writeInBackground)
 	if opts.Config != nil {
 		var f file
@@ -266,7 +267,7 @@ func (t *Table) amend(seen *Config, configs []Config) (changed []*Config, err er
 	}
 	t.setRows(rows)
 	// A request that changes nothing must still wait for a topic that a client has just created.
-	save := slices.ContainsFunc(configs, func(c Config) bool { return t.Unsaved(c.TopicName) != nil })
+	save := slices.ContainsFunc(configs, func(c Config) bool { return t.Unsaved(c.TopicName) != nil || t.background.Failed(c.TopicName) })
 	for _, config := range changed { // a record for each, since a list may outgrow a log file
 		t.advance()
 		if t.opts.Journal.Append(t.topics.Len(), change.Made{Kind: change.Topic, Name: config.TopicName, Row: config}) {
@@ -296,6 +297,7 @@ func (t *Table) alterAttributes(old *Config, edits map[string]string) (map[strin
 
 // Delete removes a topic and reports whether it existed.
 func (t *Table) Delete(name string) (bool, error) {
+	defer t.Withhold(name)()
 	t.mu.LockToSave()
 	old := t.GetString(name)
 	if old == nil {

@@ -248,12 +248,29 @@ func TestCreation_AcknowledgesPipelinedSendsInOrderOnceTheTopicIsSaved(t *testin
 	}
 }
 
-func TestCreation_FailsASendWhoseTopicCannotBeSaved(t *testing.T) {
+func TestCreation_FailsSendsUntilTheirTopicIsSaved(t *testing.T) {
 	l := startLoopLab(t)
+	send := func() *remoting.Command { return l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Fresh") }
 	obstacle := filepath.Join(l.dir, "config", "topics.json.tmp")
-	require.NoError(t, os.Mkdir(obstacle, 0o700))
-	assert.Equal(t, l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Fresh").Code, remoting.SystemError)
-	require.NoError(t, os.Remove(obstacle))
+	require.NoError(t, os.MkdirAll(filepath.Join(obstacle, "content"), 0o700))
+	for attempt := range 5 {
+		assert.Equal(t, send().Code, remoting.SystemError, attempt)
+	}
+	require.NoError(t, os.RemoveAll(obstacle))
+	send() // which saves the topic
+	at := fieldOf(send(), "queueOffset")
+	assert.True(t, at == "0" || at == "1", "offset %q: only the first attempt may be stored", at)
+	assert.True(t, strings.Contains(l.table("topics.json"), `"Fresh"`))
+}
+
+func TestCreation_DoesNotHoldSendsForAFlagOfASavedTopic(t *testing.T) {
+	l := startLoopLab(t)
+	l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Known")
+	l.pauseWrites("topics.json")
+	topics := l.Control().Broker().Topics()
+	topics.MarkOrdered(map[string]string{"Known": "broker-a:4"})
+	require.True(t, topics.Unsaved("Known") == nil)
+	assert.Equal(t, l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Known").Code, remoting.Success)
 }
 
 func TestCreation_KeepsTheOrderOfAHeartbeatAndWhatFollows(t *testing.T) {
@@ -301,4 +318,20 @@ func TestCreation_DoesNotBringBackATopicDuringItsDeletion(t *testing.T) {
 	resume()
 	assert.Equal(t, await.Receive(t, "the deletion", deletion).Code, remoting.Success)
 	assert.False(t, strings.Contains(l.table("topics.json"), `"Doomed"`))
+}
+
+func TestCreation_DoesNotAcknowledgeASendThatADeletionThenRemoves(t *testing.T) {
+	l := startLoopLab(t)
+	l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Doomed")
+	writes, resume := l.pauseWrites("topics.json")
+	deletion := l.begin(remoting.DeleteTopicInBroker, sample{}, "Doomed")
+	await.Until(t, "the write", func() bool { return writes.Load() > 0 })
+	during := l.begin(remoting.SendMessage, sample{body: "x"}, "Doomed")
+	l.wantHeld(deletion)
+	resume()
+	assert.Equal(t, await.Receive(t, "the deletion", deletion).Code, remoting.Success)
+	assert.Equal(t, await.Receive(t, "the send", during).Code, remoting.TopicNotExist)
+
+	assert.Equal(t, fieldOf(l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Doomed"), "queueOffset"), "0")
+	assert.Equal(t, l.run(l.ports[1], remoting.GetRouteInfoByTopic, sample{}, "Doomed").Code, remoting.Success, "the new topic's route")
 }
