@@ -1,6 +1,8 @@
 package filter
 
 import (
+	"sync"
+
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
@@ -44,8 +46,12 @@ func (f *Filter) Judge(record []byte) sql.Verdict {
 // MatchRecord reports whether a record that passed Match matches.
 func (f *Filter) MatchRecord(record []byte) bool { return f.Judge(record) == sql.True }
 
+var storedPool = sync.Pool{New: func() any { return new(Stored) }}
+
 // MatchStored is [Stored.Matches] for a record that only this filter examines.
 func (f *Filter) MatchStored(records Records, u store.Unit) bool {
-	s := Stored{records: records, unit: u}
+	s := storedPool.Get().(*Stored)
+	defer storedPool.Put(s)
+	s.Reset(records, u)
 	return s.Matches(f)
 }

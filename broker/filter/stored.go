@@ -2,6 +2,7 @@ package filter
 
 import (
 	"github.com/wheelmq/wheelmq/broker/filter/sql"
+	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -34,7 +35,8 @@ func (s *Stored) Matches(f *Filter) bool {
 	return s.unreadable || (!s.malformed && f.expr.EvaluateParsed(&s.properties) == sql.True)
 }
 
-func (s *Stored) load() error {
+func (s *Stored) load() (err error) {
+	defer pagefault.Arm().Catch(&err)
 	record, err := s.records.Record(s.unit.CommitLogOffset, s.unit.Size)
 	if err != nil {
 		return err

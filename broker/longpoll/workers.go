@@ -3,7 +3,6 @@ package longpoll
 import (
 	"runtime"
 	"runtime/debug"
-	"sync"
 
 	"github.com/sirupsen/logrus"
 )
@@ -35,55 +34,6 @@ func (c *chain) moveTo(p *pool) bool {
 	p.push(task{waiters: c.head})
 	*c = chain{}
 	return true
-}
-
-// A task has exactly one of its fields set.
-type task struct {
-	waiters   *Waiter // the head of a chain
-	unmatched *queue
-}
-
-// A pool is the FIFO task queue of some workers. Unlike a channel it never blocks the sender, which may be an event loop.
-type pool struct {
-	wake sync.Cond // the caller of push signals it
-
-	mu     sync.Mutex
-	tasks  []task
-	taken  int // the leading tasks that workers have taken
-	closed bool
-}
-
-func (p *pool) push(t task) {
-	p.mu.Lock()
-	p.tasks = append(p.tasks, t)
-	p.mu.Unlock()
-}
-
-// take waits for a task, and reports whether more are queued. It returns the zero task once the pool is closed and empty.
-func (p *pool) take() (t task, more bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for len(p.tasks) == 0 {
-		if p.closed {
-			return task{}, false
-		}
-		p.wake.Wait()
-	}
-	t, p.tasks[p.taken] = p.tasks[p.taken], task{}
-	p.taken++
-	if 2*p.taken >= len(p.tasks) {
-		left := copy(p.tasks, p.tasks[p.taken:])
-		clear(p.tasks[p.taken:])
-		p.tasks, p.taken = p.tasks[:left], 0
-	}
-	return t, len(p.tasks) > 0
-}
-
-func (p *pool) close() {
-	p.mu.Lock()
-	p.closed = true
-	p.mu.Unlock()
-	p.wake.Broadcast()
 }
 
 // work runs the tasks of a pool until it is closed.
