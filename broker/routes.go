@@ -73,7 +73,7 @@ func (b *Broker) pullRoutes() []remoting.Route {
 		Verdicts: &b.verdicts, PropertyFilter: b.propertyFilter, Slave: b.Standby, PullSettings: pullSettings(c),
 		Pace: b.pace, PullingRetries: b.retries.PullingRetries, Lanes: b.lanes, Deciders: b.deciders, Cold: b.cold,
 		PulledBroadcast: b.clientCheck.PulledBroadcast,
-		HiddenAsTold:    b.store.HiddenAsTold, ConfirmedMax: b.confirmedMax, Rights: o.Rights, Skipped: b.skipped, Broadcasts: b.broadcasts,
+		HiddenAsTold:    b.store.HiddenAsTold, NextOffset: b.store.NextOffset, ConfirmedMax: b.confirmedMax, Rights: o.Rights, Skipped: b.skipped, Broadcasts: b.broadcasts,
 	})
 	b.resets = &processor.OffsetReset{
 		BrokerName: c.BrokerName, Topics: b.readable(), Groups: b.groups,

@@ -24,6 +24,13 @@ func (w *pendingRecord) end() int64 { return w.unit.CommitLogOffset + int64(w.un
 // waiting returns the records that are appended and not committed, in log order. Caller holds mu.
 func (s *Store) waiting() []pendingRecord { return s.pending[s.committed:] }
 
+// NextOffset returns the offset that the next record of a queue gets. It is above Max while records wait for the group commit.
+func (s *Store) NextOffset(q *ConsumeQueue) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return max(q.next, q.Max())
+}
+
 // awaitCommit attaches done to the last pending record. Caller holds mu.
 func (s *Store) awaitCommit(done Completion, result PutResult, internal bool) {
 	if !s.Waits() || done == nil {

@@ -97,6 +97,8 @@ type PullOptions struct {
 	Slave func() bool
 	// ConfirmedMax returns the offset from which a failover may take back the messages of a queue. It may be nil.
 	ConfirmedMax func(*store.ConsumeQueue) int64
+	// NextOffset, if not nil, is store.Store.NextOffset.
+	NextOffset func(*store.ConsumeQueue) int64
 	// HiddenAsTold reports whether a topic's old messages are gone here only because of a purge or the master's order,
 	// and not by this slave's own retention. The master then lacks these messages too. HiddenAsTold may be nil.
 	HiddenAsTold func(topic string) bool

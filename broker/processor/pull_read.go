@@ -146,7 +146,7 @@ func (r *pullPoll) checkOffset() {
 	if r.offset < got.min && got.min > 0 && opts.Offsets.IsOrigin(r.topic.TopicName, r.queueID, got.min) {
 		got.set(remoting.PullRetryImmediately, "OFFSET_CLEARED", got.min) // PullOffsetMoved would stall the client for 10 s
 	}
-	if got.code == remoting.PullOffsetMoved && r.p.onSlave() && !r.masterHid() {
+	if got.code == remoting.PullOffsetMoved && ((r.p.onSlave() && !r.masterHid()) || r.aheadOfCommit()) {
 		got.keepOffset(r.offset)
 	}
 	if got.status == "" && r.p.onSlave() {

@@ -16,7 +16,13 @@ func (r *pullPoll) masterHid() bool {
 	return r.offset < r.got.min && r.p.opts.HiddenAsTold != nil && r.p.opts.HiddenAsTold(name)
 }
 
-// keepOffset undoes the correction of an offset outside a slave's queue: the master may have a message at that offset.
+// aheadOfCommit reports whether the messages before a pull's offset are stored and wait for their confirmation. A consumer can get
+// them from a slave first. PullOffsetMoved would make it drop the queue until its next rebalance.
+func (r *pullPoll) aheadOfCommit() bool {
+	return r.offset > r.got.max && r.queue != nil && r.p.opts.NextOffset != nil && r.offset <= r.p.opts.NextOffset(r.queue)
+}
+
+// keepOffset undoes the correction of an offset outside the queue, because the offset may be valid on another replica.
 func (got *pulled) keepOffset(offset int64) {
 	got.code, got.next = remoting.PullRetryImmediately, offset
 	if offset > got.max {
