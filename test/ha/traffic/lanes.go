@@ -36,6 +36,10 @@ func (t *Traffic) setUpLanes() {
 	for _, name := range []string{history.LaneBase, history.LaneBystander} {
 		c.MustCreateGroup(t.tb, wire.Group{Name: name})
 	}
+	// The checker assumes that the lanes apply to the topic from their first opening, so the base must be known to read it.
+	// Otherwise, a lane that closes before any read reaches its messages leaves the originals to the base, and makes no copies.
+	c.MustCall(t.tb, wire.UpdateConsumerOffset,
+		wire.Fields("consumerGroup=%s topic=%s queueId=0 commitOffset=0", history.LaneBase, lanesTopic), nil)
 	for _, name := range []string{gray, blue} {
 		c.MustCall(t.tb, wire.UpdateSubscriptionGroup, nil, laneRequest(name, "closed"))
 	}
