@@ -3,7 +3,6 @@ package timer
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -62,9 +61,14 @@ func (s *Service) recount() (err error) {
 }
 
 func (b *bucket) countChained() (n int) {
-	for ms := 0; ms < chainCount && slices.ContainsFunc(b.queues, func(q dueQueue) bool { return q.left > 0 }); ms++ {
-		for range b.waiting(ms) {
-			n++
+	for _, q := range b.queues {
+		if q.chains == nil {
+			continue
+		}
+		for _, head := range q.chains.head[q.firstChain:] {
+			for i := head; i != noEntry; i = b.entries[i].next {
+				n++
+			}
 		}
 	}
 	return n
