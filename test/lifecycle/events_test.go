@@ -73,6 +73,7 @@ func newGroup(s *scenario) {
 	s.sendToEachQueue(history)
 	s.expireMessages()
 	s.sendToEachQueue(history)
+	s.sendToEachQueue(probe) // a new pop group starts at the last message of a queue, so that must not be history
 	s.startTraffic()
 	s.each(func(a *application) error {
 		defer a.beginMeasuring()
