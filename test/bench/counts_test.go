@@ -37,8 +37,8 @@ const (
 
 // wider has the tolerances of counts that vary by chance.
 var wider = map[string]count{
-	// The library's goroutines split reads and writes, which spreads the count by over 3 %. One more call for each message still fails.
-	"a gRPC send": {instructions: 0.05, calls: 0.2},
+	// The library's goroutines split reads and writes. One more call for each message still fails.
+	"a gRPC send": {calls: 0.2},
 	// The clock decides how many checkpoints of the keys fall into a run.
 	"a dedup key":   {instructions: 0.15},
 	"a keyed timer": {instructions: 0.07},
