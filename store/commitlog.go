@@ -34,8 +34,10 @@ type commitLog struct {
 	spare   atomic.Pointer[file]
 	spareMu sync.Mutex   // serializes file creation
 	want    tasks.Signal // requests a spare
+	roomy   atomic.Bool  // at the last check, the disk had space for several more files
 
 	warm      atomic.Int64 // prefaulted below
+	largest   atomic.Int64 // size of the largest append
 	prewarm   tasks.Signal // requests a prefault
 	warmSyncs int64        // syncs at the last prefault; only prepareLoop uses it
 }
@@ -140,6 +142,9 @@ func (l *commitLog) reserve(size int) ([]byte, int64, error) {
 		f, at = next, 0
 		l.want.Wake()
 	}
+	if int64(size) > l.largest.Load() {
+		l.largest.Store(int64(size))
+	}
 	if l.needsPrefault(end) {
 		l.prewarm.Wake()
 	}
@@ -180,13 +185,20 @@ func (l *commitLog) takeSpare(start int64) (*file, error) {
 
 // requireSpare fails if a sixteenth of the last file is used and no spare can be created. The rest of the file is
 // then kept for the broker's own records.
+//
+// All puts wait meanwhile, and a busy log fills a sixteenth sooner than a disk syncs a new file. So if the disk has room,
+// spareLoop has time until half of the file is used.
 func (l *commitLog) requireSpare() error {
 	if l.spare.Load() != nil {
 		return nil
 	}
 	end := l.end.Load()
 	f := l.file(end)
-	if f == nil || end-f.start < l.fileSize/16 || l.file(f.start+l.fileSize) != nil {
+	grace := l.fileSize / 16
+	if l.roomy.Load() {
+		grace = l.fileSize / 2
+	}
+	if f == nil || end-f.start < grace || l.file(f.start+l.fileSize) != nil {
 		return nil
 	}
 	return l.makeSpare()
@@ -242,8 +254,10 @@ func (f *file) openForWriting(from int64) error {
 	return nil
 }
 
-// needsPrefault reports whether less than half a window is prefaulted after a log offset.
-func (l *commitLog) needsPrefault(end int64) bool { return end+warmWindow/2 > l.warm.Load() }
+// needsPrefault reports whether the largest append, repeated at a log offset, would leave less than half a window prefaulted.
+func (l *commitLog) needsPrefault(end int64) bool {
+	return end+l.largest.Load()+warmWindow/2 > l.warm.Load()
+}
 
 // prefault touches the next window of the last file or the spare, unless that has happened since the request.
 func (l *commitLog) prefault() {

@@ -119,7 +119,8 @@
 //
 // Puts, reads and a follower's appends run on the caller's goroutine. Close waits for the store's own goroutines:
 //
-//	prepareLoop  creates the next log file, prefaults pages and unmaps unused files
+//	spareLoop    creates the next log file
+//	prepareLoop  prefaults pages and unmaps unused files
 //	flushLoop    syncs the log and writes checkpoints
 //	tailLoop     writes the in-memory tails of queues to their files
 //	cleanLoop    checks the disk space and applies retention

@@ -9,13 +9,10 @@ import (
 
 const pageSize = 4096
 
-// prepareLoop keeps slow work out of appends: it creates the spare, prefaults pages and trims the budget.
+// prepareLoop keeps slow work out of appends: it prefaults pages and trims the budget.
 func (s *Store) prepareLoop() {
 	for {
 		select {
-		case <-s.commitLog.want:
-			// cleanLoop retries and logs errors.
-			s.noSpace(s.commitLog.makeSpare())
 		case <-s.commitLog.prewarm:
 			s.commitLog.prefault()
 		case <-s.budget.over:

@@ -43,6 +43,22 @@ func (s *Store) noSpace(err error) {
 	}
 }
 
+// spareLoop creates the next log file. It is separate from prepareLoop, which must not wait for a sync.
+func (s *Store) spareLoop() {
+	for s.commitLog.want.Await(s.stop) {
+		s.noSpace(s.makeSpare()) // cleanLoop retries and logs errors
+	}
+}
+
+// makeSpare creates the next log file unless it exists, and records whether the following ones are likely to fit.
+func (s *Store) makeSpare() error {
+	const roomyFiles = 4
+	err := s.commitLog.makeSpare()
+	space, unknown := s.LogSpace() // checkSpace reports this error
+	s.commitLog.roomy.Store(err == nil && unknown == nil && space.Free >= roomyFiles*s.commitLog.fileSize)
+	return err
+}
+
 // CheckSpace checks the disk immediately. Call Start first.
 func (s *Store) CheckSpace() {
 	if s.closing() {
@@ -57,7 +73,7 @@ func (s *Store) CheckSpace() {
 func (s *Store) checkSpace() {
 	s.spaceMu.Lock()
 	defer s.spaceMu.Unlock()
-	err := s.commitLog.makeSpare()
+	err := s.makeSpare()
 	if err == nil {
 		err = s.reserve.fill()
 	}

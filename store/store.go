@@ -228,7 +228,7 @@ func (s *Store) Start() error {
 	// Take the reserve before puts can fill the disk. cleanLoop logs errors.
 	s.noSpace(s.reserve.fill())
 	s.startIndex()
-	loops := []func(){s.prepareLoop, s.cleanLoop, s.flushLoop, s.tailLoop}
+	loops := []func(){s.spareLoop, s.prepareLoop, s.cleanLoop, s.flushLoop, s.tailLoop}
 	if s.opts.SyncFlush {
 		loops = append(loops, s.commitLoop, s.watchLoop)
 	}
