@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"sync"
 )
 
 // Decoder is Decode for a stream of frames. Clients repeat nearly the same JSON header, so a Decoder caches one header
@@ -15,6 +16,15 @@ type Decoder struct {
 	next  int // the template to evict for a new kind
 	// strangers counts the cache misses for request kinds that have no template.
 	strangers misses
+}
+
+var decoders = sync.Pool{New: func() any { return new(Decoder) }}
+
+// DecodePooled decodes with a shared Decoder. It is for callers that are too numerous to own one, which takes tens of KiB.
+func DecodePooled(frame []byte, cmd *Command) error {
+	d := decoders.Get().(*Decoder)
+	defer decoders.Put(d)
+	return d.Decode(frame, cmd)
 }
 
 // These limits bound the memory of a Decoder.

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"runtime/debug"
 	"slices"
-	"sync"
 	"sync/atomic"
 
 	"github.com/panjf2000/gnet/v2"
@@ -28,7 +27,7 @@ const (
 // loop holds the state and buffers of one event loop, reused for every request it serves.
 type loop struct {
 	ex      remoting.Exchange
-	decoder remoting.Decoder // streams use streamDecoders
+	decoder remoting.Decoder // streams use a pooled one
 	out     []byte           // replies of the current read batch
 	vector  [][]byte
 	more    bool // bytes follow the current frame
@@ -198,16 +197,11 @@ func (s *Server) begin(c *conn) *remoting.Exchange {
 	return ex
 }
 
-// streamDecoders are shared, because a Decoder grows to tens of KiB, which streamCost does not cover.
-var streamDecoders = sync.Pool{New: func() any { return new(remoting.Decoder) }}
-
 func (c *conn) decode(frame []byte, cmd *remoting.Command) error {
 	if c.stream == nil {
 		return c.loop.decoder.Decode(frame, cmd)
 	}
-	decoder := streamDecoders.Get().(*remoting.Decoder)
-	defer streamDecoders.Put(decoder)
-	return decoder.Decode(frame, cmd)
+	return remoting.DecodePooled(frame, cmd) // streamCost does not cover a Decoder
 }
 
 func (s *Server) serveFrame(c *conn, frame []byte) error {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/base/handover"
@@ -95,15 +94,6 @@ func (e *localExchange) reset() {
 	e.release, e.Req.Body = nil, nil
 }
 
-// decoders give requests in this process the header templates that an event loop has for its sockets.
-var decoders = sync.Pool{New: func() any { return new(remoting.Decoder) }}
-
-func decode(frame []byte, cmd *remoting.Command) error {
-	d := decoders.Get().(*remoting.Decoder)
-	defer decoders.Put(d)
-	return d.Decode(frame, cmd)
-}
-
 // Serve implements Broker. It waits for a hand-over, because clients would use up their attempts within milliseconds.
 func (l *Local) Serve(ctx context.Context, r *Request) error {
 	var retry handover.Retry
@@ -130,7 +120,7 @@ func (l *Local) serve(ctx context.Context, router *remoting.Router, observer rem
 	ex, conn := &r.local, l.connect(r)
 	ex.Begin(conn)
 	ex.request = remoting.AppendRequest(ex.request[:0], r.Code, 0, 0, &r.Header, nil)
-	if err := decode(ex.request, &ex.Req); err != nil {
+	if err := remoting.DecodePooled(ex.request, &ex.Req); err != nil {
 		return fmt.Errorf("request %d: %w", r.Code, err)
 	}
 	ex.Req.Body = r.Body
@@ -165,7 +155,7 @@ func (l *Local) connect(r *Request) *localConn {
 
 func (r *Request) accept(f frame) error {
 	r.local.release = f.release
-	if err := decode(f.head, &r.local.response); err != nil {
+	if err := remoting.DecodePooled(f.head, &r.local.response); err != nil {
 		return fmt.Errorf("response to request %d: %w", r.Code, err)
 	}
 	r.respond(&r.local.response, f.parts)
