@@ -161,7 +161,7 @@ func (w *Write) Hold(request remoting.Holder) {
 	}
 }
 
-var errNotSaved = remoting.Errorf(remoting.SystemError, "internal error, see the broker's log")
+var errNotSaved = remoting.Errorf(remoting.SystemError, "the broker cannot save the new topic's configuration to disk; see the broker's log")
 
 // HoldOrFail is Hold, but the request fails if the write does.
 func (w *Write) HoldOrFail(request remoting.Holder) {
