@@ -60,10 +60,12 @@ func (f *Ref) commit(offset int64, local bool) CommitResult {
 }
 
 // Query is Table.Query.
-func (f *Ref) Query() int64 { return f.Popping(nil) }
+func (f *Ref) Query() int64 { return f.query(nil) }
 
 // Popping is Query, and also records the filter of a pop unless that is nil.
-func (f *Ref) Popping(by *filter.Filter) int64 {
+func (f *Ref) Popping(by *filter.Filter) int64 { return f.query(by) }
+
+func (f *Ref) query(by *filter.Filter) int64 {
 	p := f.lock(false)
 	if p == nil {
 		return f.t.Query(f.group, f.topic, f.queueID) // a light queue has its offset elsewhere
