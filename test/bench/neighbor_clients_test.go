@@ -30,7 +30,7 @@ var neighbors = []neighbor{
 	{name: "4 MiB messages", client: largeMessages},
 	{name: "2,000 TLS reconnects", client: reconnecting},
 	{name: "timers due at one instant", client: timerPeak, window: peakAfter + 2*time.Second},
-	{name: "bulk job", client: bulkJobs, once: storePending, onlyOurs: true},
+	{name: "bulk job", client: bulkJobs, once: storePending, onlyOurs: true, window: 7 * time.Second}, // a job counts for up to 4 s first
 	{name: "scrape of 40,000 queues", client: scraping, start: startScraped, fill: writeScrapedQueues},
 }
 
