@@ -31,10 +31,10 @@ type commitLog struct {
 	syncFailed error // guarded by syncMu
 
 	// spare is the preallocated next file. On a full disk only the broker's own records may use it.
-	spare   atomic.Pointer[file]
-	spareMu sync.Mutex   // serializes file creation
-	want    tasks.Signal // requests a spare
-	roomy   atomic.Bool  // at the last check, the disk had space for several more files
+	spare      atomic.Pointer[file]
+	spareMu    sync.Mutex   // serializes file creation
+	want       tasks.Signal // requests a spare
+	roomyBelow atomic.Int64 // log offset up to which the last measured free space leaves room for several more files
 
 	warm      atomic.Int64 // prefaulted below
 	largest   atomic.Int64 // size of the largest append
@@ -142,9 +142,7 @@ func (l *commitLog) reserve(size int) ([]byte, int64, error) {
 		f, at = next, 0
 		l.want.Wake()
 	}
-	if int64(size) > l.largest.Load() {
-		l.largest.Store(int64(size))
-	}
+	l.noteSize(size)
 	if l.needsPrefault(end) {
 		l.prewarm.Wake()
 	}
@@ -195,7 +193,7 @@ func (l *commitLog) requireSpare() error {
 	end := l.end.Load()
 	f := l.file(end)
 	grace := l.fileSize / 16
-	if l.roomy.Load() {
+	if end < l.roomyBelow.Load() {
 		grace = l.fileSize / 2
 	}
 	if f == nil || end-f.start < grace || l.file(f.start+l.fileSize) != nil {
@@ -252,6 +250,13 @@ func (f *file) openForWriting(from int64) error {
 	}
 	f.writing.Store(true)
 	return nil
+}
+
+// noteSize records the size of an append. Caller holds Store.mu.
+func (l *commitLog) noteSize(size int) {
+	if int64(size) > l.largest.Load() {
+		l.largest.Store(int64(size))
+	}
 }
 
 // needsPrefault reports whether the largest append, repeated at a log offset, would leave less than half a window prefaulted.
@@ -366,6 +371,7 @@ func (l *commitLog) cut(end, written int64) error {
 	defer l.spareMu.Unlock()
 	l.end.Store(end)
 	l.flushed.Store(min(end, l.flushed.Load()))
+	l.warm.Store(0)
 	l.damage.forget(func(d *Damage) bool { return d.Offset >= end })
 	if err := l.removeFrom(max(end, l.min()+1)); err != nil {
 		return err

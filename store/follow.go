@@ -189,6 +189,7 @@ func (s *Store) appendRun(offset int64, run recordRun) error {
 	if err := l.requireSpare(); err != nil {
 		return err
 	}
+	l.noteSize(len(run.bytes))
 	// The run leaves room for a blank, so an empty reservation opens its file and never rolls.
 	if _, _, err := l.reserve(0); err != nil {
 		return err

@@ -50,12 +50,17 @@ func (s *Store) spareLoop() {
 	}
 }
 
-// makeSpare creates the next log file unless it exists, and records whether the following ones are likely to fit.
+// makeSpare creates the next log file unless it exists, and records how far the following ones are likely to fit.
 func (s *Store) makeSpare() error {
 	const roomyFiles = 4
 	err := s.commitLog.makeSpare()
+	below := s.commitLog.end.Load()
 	space, unknown := s.LogSpace() // checkSpace reports this error
-	s.commitLog.roomy.Store(err == nil && unknown == nil && space.Free >= roomyFiles*s.commitLog.fileSize)
+	below += space.Free - roomyFiles*s.commitLog.fileSize
+	if err != nil || unknown != nil {
+		below = 0
+	}
+	s.commitLog.roomyBelow.Store(below)
 	return err
 }
 
