@@ -86,6 +86,8 @@ func (j *Journal) shrink() error {
 		if tasks.Stopped(j.stop) {
 			return nil
 		}
+		// Appends must not wait until a long compaction ends. After a failure, the roll's wake-up causes a retry.
+		_ = j.makeSpare()
 	}
 }
 

@@ -23,9 +23,19 @@ func Open(opts Options) *Journal {
 
 // Start starts background syncs and compaction.
 func (j *Journal) Start() {
+	j.prepareFirstAppend()
 	j.started.Add(2)
 	go j.syncer()
 	go j.compactor()
+}
+
+// prepareFirstAppend allocates the spare of a journal that has been used before, so that no event loop has to wait for it.
+func (j *Journal) prepareFirstAppend() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.sealed && j.spare == nil && len(j.files) > 0 {
+		j.spare, _ = j.create(j.number(), j.opts.FileSize) // Append tries again, also with the reserve, and reports the error
+	}
 }
 
 // Close syncs the journal and marks it as cleanly closed. It requires Replay, but not Start.
