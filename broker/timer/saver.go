@@ -149,7 +149,10 @@ func (sv *saver) write(canWait bool) (err error) {
 		return err
 	}
 	sv.savedNames(c)
-	sv.saved(c, version, oldest)
+	// A deletion can take as long as a sync, so it must not hold the lock that deliveries need.
+	for _, removeFiles := range sv.saved(c, version, oldest) {
+		removeFiles()
+	}
 	return nil
 }
 
@@ -169,17 +172,18 @@ func (sv *saver) awaitFlush(end int64, canWait bool) error {
 	return nil
 }
 
-func (sv *saver) saved(c *checkpoint, version, oldest int64) {
+func (sv *saver) saved(c *checkpoint, version, oldest int64) (removals []func()) {
 	sv.mu.Lock()
 	sv.version, sv.logEnd = version, c.logEnd
 	sv.mu.Unlock()
 	sv.state.mu.Lock()
 	defer sv.state.mu.Unlock()
 	for i, tl := range sv.state.timelines {
-		tl.wheel.Saved(c.timelines[i])
+		removals = append(removals, tl.wheel.MarkSaved(c.timelines[i]))
 	}
 	sv.saves, sv.savedAt = sv.saves+1, sv.clock.NowMillis()
 	sv.pin.savedFrom(oldest)
+	return removals
 }
 
 // failure returns the error of the last save.

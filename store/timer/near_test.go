@@ -64,6 +64,40 @@ func TestSync_RunsBesideItsOwner(t *testing.T) {
 	}
 }
 
+func TestMarkSaved_LeavesTheDeletionsToItsCaller(t *testing.T) {
+	t.Parallel()
+	disk := &removalCounter{FS: region.NewMemory()}
+	tl := fresh(t, disk)
+	for n := range int64(1000) {
+		add(t, tl, entry(n, 0))
+	}
+	saveState(t, tl)
+	require.NoError(t, tl.Done(noon))
+	s := require.Value(tl.State())(t)
+	require.NoError(t, tl.Sync())
+	removeFiles := tl.MarkSaved(s)
+	assert.Equal(t, disk.removed, 0)
+
+	var removing sync.WaitGroup
+	removing.Go(removeFiles)
+	for n := range int64(1000) {
+		add(t, tl, entry(1000+n, 1000))
+	}
+	removing.Wait()
+	assert.NotEqual(t, disk.removed, 0)
+	require.Len(t, require.Value(read(tl, noon+1))(t), 1000)
+}
+
+type removalCounter struct {
+	region.FS
+	removed int
+}
+
+func (c *removalCounter) Remove(name string) error {
+	c.removed++
+	return c.FS.Remove(name)
+}
+
 func saveState(t *testing.T, tl *timer.Timeline) {
 	t.Helper()
 	s := require.Value(tl.State())(t)

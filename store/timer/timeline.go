@@ -248,9 +248,16 @@ func (t *Timeline) Sync() error {
 
 // Saved records that s is durable and releases the files that s does not reference. A file that cannot be deleted is
 // left for the next Open.
-func (t *Timeline) Saved(s *State) {
-	if err := errors.Join(t.near.timerLog.saved(s.Chunks), t.far.saved(s.Far)); err != nil {
-		t.opts.Log.WithError(err).WithField("dir", t.opts.Dir).Warn("cannot delete obsolete timer files")
+func (t *Timeline) Saved(s *State) { t.MarkSaved(s)() }
+
+// MarkSaved is Saved, but leaves the slow deletions to a function that may run concurrently with the other methods.
+func (t *Timeline) MarkSaved(s *State) (removeFiles func()) {
+	log := t.near.timerLog
+	obsolete, farErr := log.saved(s.Chunks), t.far.saved(s.Far)
+	return func() {
+		if err := errors.Join(log.remove(obsolete), farErr); err != nil {
+			t.opts.Log.WithError(err).WithField("dir", t.opts.Dir).Warn("cannot delete obsolete timer files")
+		}
 	}
 }
 

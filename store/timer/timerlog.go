@@ -274,20 +274,27 @@ func (l *timerLog) drop(needed func(c *chunk) bool) {
 	})
 }
 
-// saved deletes the dropped chunks that the durable state does not reference.
-func (l *timerLog) saved(named []int64) error {
+// saved returns the dropped chunks that the durable state does not reference. The caller must remove them.
+func (l *timerLog) saved(named []int64) (obsolete []*chunk) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var errs []error
 	l.dropped = slices.DeleteFunc(l.dropped, func(c *chunk) bool {
 		if _, is := slices.BinarySearch(named, c.base); is || c.readers > 0 {
 			return false
 		}
 		l.unsynced = slices.DeleteFunc(l.unsynced, func(s span) bool { return s.chunk == c })
-		errs = append(errs, c.region.Close(), l.fs.Remove(l.path(c)))
+		obsolete = append(obsolete, c)
 		return true
 	})
-	return errors.Join(errs...)
+	return obsolete
+}
+
+// remove deletes obsolete chunks. It needs no lock, because their names are never reused.
+func (l *timerLog) remove(obsolete []*chunk) (err error) {
+	for _, c := range obsolete {
+		err = errors.Join(err, c.region.Close(), l.fs.Remove(l.path(c)))
+	}
+	return err
 }
 
 func (l *timerLog) close() error {
