@@ -366,7 +366,7 @@ func TestLight_FullDiskRefusesInTheEnd(t *testing.T) {
 	for ; ; stored++ {
 		if res, _ := s.Put(lightRecord("P", "x", name(stored)), nil); !res.OK() {
 			require.Equal(t, res.Status, store.ServiceNotAvailable, res)
-			require.Contains(t, res.Reason, "light queues")
+			require.Contains(t, res.Reason, "light queue entries")
 			break
 		}
 	}

@@ -16,7 +16,9 @@ func TestJournal_TheFirstAppendAfterARestartDoesNotSync(t *testing.T) {
 	require.Value(r.set(1, 1, false, nil))(t)
 	require.NoError(t, r.journal.Close())
 
-	disk.OnSync(func() { assert.False(t, strings.Contains(string(debug.Stack()), ").Append("), "Append waits for the disk") })
+	disk.OnSync(func() {
+		assert.False(t, strings.Contains(string(debug.Stack()), ").Append("), "Append waits for the disk")
+	})
 	r, _ = open(t, disk, false)
 	require.Value(r.set(2, 2, false, nil))(t)
 	require.NoError(t, r.journal.Close())
