@@ -69,7 +69,7 @@ const shortSettle, shortWarmUp = 100 * time.Millisecond, time.Second
 // warmUp gives the JIT compiler a load like the measured one.
 func (c *contender) warmUp(t *testing.T, rate, timers int) {
 	if c.kind == peer.Real {
-		plan := steadyPlan{window: time.Duration(sized(25, 1)) * time.Second, timers: timers}
+		plan := steadyPlan{window: time.Duration(sized(50, 1)) * time.Second, timers: timers}
 		c.prepareLoad(t, sized(rate, 1000), plan).offer(t, c.subject)
 	}
 }

@@ -132,3 +132,10 @@ func watchCores(tb testing.TB, pids ...int) func() float64 {
 	began, before := time.Now(), cpuTime(tb, pids)
 	return func() float64 { return (cpuTime(tb, pids) - before).Seconds() / time.Since(began).Seconds() }
 }
+
+// stolenTime returns how long the host has kept this virtual machine's processors waiting.
+func stolenTime(tb testing.TB) time.Duration {
+	const stealField, tick = 8, 10 * time.Millisecond
+	fields := strings.Fields(string(require.Value(os.ReadFile("/proc/stat"))(tb)))
+	return time.Duration(require.Value(strconv.Atoi(fields[stealField]))(tb)) * tick
+}

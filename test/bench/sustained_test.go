@@ -28,26 +28,27 @@ func TestSustainedRate(t *testing.T) {
 	for _, setup := range []struct {
 		name  string
 		start starter
+		first int // WheelMQ's first rate; RocketMQ starts at a tenth
 	}{
-		{"one server", func(t *testing.T, kind string) *contender { return contenderOf(peer.StartForBenchmark(t, kind, nil)) }},
-		{"production", startProduction},
+		{"one server", func(t *testing.T, kind string) *contender { return contenderOf(peer.StartForBenchmark(t, kind, nil)) }, 20_000},
+		{"production", startProduction, 7500},
 	} {
 		if selected(t, setup.name) {
-			t.Run(setup.name, func(t *testing.T) { sustainedRows(t, setup.name, startContenders(t, setup.start)) })
+			t.Run(setup.name, func(t *testing.T) { sustainedRows(t, setup.name, setup.first, startContenders(t, setup.start)) })
 		}
 	}
 }
 
-func sustainedRows(t *testing.T, name string, contenders []*contender) {
+func sustainedRows(t *testing.T, name string, first int, contenders []*contender) {
 	rate := row{work: name + ": highest rate with an end-to-end p99 under 10 ms", unit: "msg/s", rate: true, minRatio: 10}
 	memory := row{work: name + ": peak RssAnon at that rate", unit: "MiB"}
-	last := map[string]int{peer.Ours: 20_000, beforeKind: 20_000, peer.Real: 2500}
+	last := map[string]int{peer.Ours: first, beforeKind: first, peer.Real: first / 10}
 	for round := range sized(rounds, 1) {
 		for _, c := range contenders {
 			c.turn(t, func(t *testing.T) {
 				c.awaitReplica(t)
 				if round == 0 {
-					c.warmUp(t, 8000, 0)
+					c.warmUp(t, 4000, 0)
 					last[c.kind] = envInt("WHEELMQ_BENCH_RATE", last[c.kind])
 				}
 				held, missed := searchRate(last[c.kind], func(rate int) trial { return c.try(t, rate) })
@@ -66,6 +67,7 @@ type trial struct {
 	steadyResult
 	rate                                   int
 	serverCores, generatorCores, memoryMiB float64
+	stolen                                 time.Duration
 }
 
 // searchRate returns the trials of two adjacent rates. One of them is zero if the search leaves sustainedRates.
@@ -81,7 +83,19 @@ func searchRate(from int, try func(rate int) trial) (held, missed trial) {
 	return held, missed
 }
 
-func (c *contender) try(t *testing.T, rate int) trial {
+// try repeats a missed rate if the host has paused the virtual machine, because one such pause decides the p99 of a short window.
+func (c *contender) try(t *testing.T, rate int) (got trial) {
+	const attempts, pause = 4, 30 * time.Millisecond
+	for range attempts {
+		got = c.tryOnce(t, rate)
+		if got.endToEndP99 < sustainedLimitMs || got.stolen < pause {
+			break
+		}
+	}
+	return got
+}
+
+func (c *contender) tryOnce(t *testing.T, rate int) trial {
 	window := time.Duration(envInt("WHEELMQ_BENCH_SECONDS", sized(4, 2))) * time.Second
 	run := c.prepareLoad(t, rate, steadyPlan{window: window, limit: sustainedLimitMs * time.Millisecond})
 	peak := watchMemoryOf(c.pids)
@@ -89,12 +103,16 @@ func (c *contender) try(t *testing.T, rate int) trial {
 	got := trial{rate: rate}
 	run.beside = func() func() {
 		server, generator := watchCores(t, c.pids...), watchCores(t, os.Getpid())
-		return func() { got.serverCores, got.generatorCores = server(), generator() }
+		stolen := stolenTime(t)
+		return func() {
+			got.serverCores, got.generatorCores = server(), generator()
+			got.stolen = stolenTime(t) - stolen
+		}
 	}
 	got.steadyResult = run.offer(t, c.subject)
 	got.memoryMiB = mib(peak.max.Load())
-	fmt.Printf("  %s at %d/s: p99 %.1f ms; server %.2f cores, %.0f MiB; generator %.2f cores, p99 of its own delay %.1f ms\n",
-		c.kind, rate, got.endToEndP99, got.serverCores, got.memoryMiB, got.generatorCores, got.lagP99)
+	fmt.Printf("  %s at %d/s: p99 %.1f ms; server %.2f cores, %.0f MiB; generator %.2f cores, p99 of its own delay %.1f ms; steal %v\n",
+		c.kind, rate, got.endToEndP99, got.serverCores, got.memoryMiB, got.generatorCores, got.lagP99, got.stolen)
 	return got
 }
 
