@@ -30,7 +30,7 @@ var neighbors = []neighbor{
 	{name: "4 MiB messages", client: largeMessages},
 	{name: "2,000 TLS reconnects", client: reconnecting},
 	{name: "timers due at one instant", client: timerPeak, window: peakAfter + 2*time.Second},
-	{name: "bulk job", client: bulkJobs, once: storePending, onlyOurs: true, window: 7 * time.Second}, // a job counts for up to 4 s first
+	{name: "bulk job", client: bulkJobs, once: storePending, onlyOurs: true},
 	{name: "scrape of 40,000 queues", client: scraping, start: startScraped, fill: writeScrapedQueues},
 }
 
@@ -226,12 +226,26 @@ func bulkJobs(t *testing.T, o neighborOrder, begin func() context.Context) strin
 		require.NoError(t, json.Unmarshal([]byte(text), &job))
 		require.Equal(t, job.Error, "")
 	}
-	window, changed := begin(), 0
-	repeat(window, time.Millisecond, func(int) {
+	start := func() {
 		call(http.MethodPost, "", fmt.Sprintf(`{"action":"reschedule","topic":%q,"shiftMs":3600000}`, pendingTopic))
-		for counted := 0; job.State == "running"; {
-			time.Sleep(50 * time.Millisecond)
-			call(http.MethodGet, fmt.Sprint("/", job.ID), "")
+	}
+	poll := func() {
+		time.Sleep(50 * time.Millisecond)
+		call(http.MethodGet, fmt.Sprint("/", job.ID), "")
+	}
+	// A job first scans the timers, including those that earlier rounds have replaced, which can outlast the window.
+	start()
+	for job.State == "running" && job.Changed == 0 {
+		poll()
+	}
+	window, changed := begin(), 0
+	poll()
+	repeat(window, time.Millisecond, func(int) {
+		if job.State != "running" {
+			start()
+		}
+		for counted := job.Changed; job.State == "running"; {
+			poll()
 			if window.Err() == nil {
 				changed, counted = changed+job.Changed-counted, job.Changed
 			}
