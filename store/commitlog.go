@@ -266,11 +266,11 @@ func (l *commitLog) needsPrefault(end int64) bool {
 
 // prefault touches the next window of the last file or the spare, unless that has happened since the request.
 func (l *commitLog) prefault() {
-	end := l.end.Load()
+	warm, end := l.warm.Load(), l.end.Load()
 	if !l.needsPrefault(end) {
 		return
 	}
-	from := max(end, l.warm.Load())
+	from := max(end, warm)
 	f := l.file(from)
 	if f == nil {
 		f = l.spare.Load()
@@ -284,7 +284,11 @@ func (l *commitLog) prefault() {
 		f.region.Fetch(int(from-f.start), int(to-f.start))
 	}
 	f.region.Prefault(int(from-f.start), int(to-f.start))
-	l.warm.Store(to)
+	l.warm.CompareAndSwap(warm, to) // fails if the log was truncated meanwhile
+	// One window for each append would never get ahead of appends that are as large.
+	if l.needsPrefault(l.end.Load()) {
+		l.prewarm.Wake()
+	}
 }
 
 // syncedOften reports whether the next window should be cached in single pages, as Fetch makes them. After a fault,
@@ -381,6 +385,7 @@ func (l *commitLog) cut(end, written int64) error {
 			return err
 		}
 	}
+	l.want.Wake()
 	// A killed process may have left a name that is not durable.
 	return l.fs.SyncDir(CommitLogDir)
 }

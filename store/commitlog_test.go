@@ -40,3 +40,37 @@ func TestPrefault_FollowsTheLog(t *testing.T) {
 		assert.Equal(t, counter.fetches, step.fetches, step.name)
 	}
 }
+
+func TestPrefault_GetsAheadOfLargeAppends(t *testing.T) {
+	t.Parallel()
+	l := newCommitLog(region.NewMemory(), newMapBudget(8), 4*warmWindow)
+	defer l.close()
+	_, _, err := l.reserve(warmWindow)
+	require.NoError(t, err)
+	for len(l.prewarm) > 0 {
+		<-l.prewarm
+		l.prefault()
+	}
+	assert.Equal(t, l.warm.Load(), 2*warmWindow)
+}
+
+// prefaultHook calls a function in the middle of a prefault.
+type prefaultHook struct {
+	region.Region
+	during func()
+}
+
+func (h prefaultHook) Prefault(int, int) { h.during() }
+
+func TestCut_RestartsThePreparationOfTheLog(t *testing.T) {
+	t.Parallel()
+	l := newCommitLog(region.NewMemory(), newMapBudget(8), 4*warmWindow)
+	defer l.close()
+	f := require.Value(l.roll(0))(t)
+	l.prefault()
+	l.end.Store(warmWindow)
+	f.region = prefaultHook{f.region, func() { assert.NoError(t, l.cut(pageSize, warmWindow)) }}
+	l.prefault()
+	assert.True(t, l.needsPrefault(pageSize))
+	assert.Equal(t, len(l.want), 1, "requests for a spare")
+}

@@ -140,6 +140,11 @@ func (f *file) evict() bool {
 	if f.writing.Load() || !f.users.CompareAndSwap(1, 0) {
 		return false
 	}
+	// The last holder may have opened the file for writing between the two checks above.
+	if f.writing.Load() {
+		f.users.Store(1)
+		return false
+	}
 	f.unmap()
 	return true
 }

@@ -238,6 +238,7 @@ func (s *Store) beginAt(offset int64) error {
 	l.flushed.Store(offset)
 	s.visible.Store(offset)
 	s.published.Store(offset)
+	l.want.Wake()
 	return nil
 }
 

@@ -50,17 +50,21 @@ func (s *Store) spareLoop() {
 	}
 }
 
-// makeSpare creates the next log file unless it exists, and records how far the following ones are likely to fit.
+// makeSpare creates the next log file unless it exists. It first records how far the log is likely to fit on the disk, so that
+// puts need not wait for the creation.
 func (s *Store) makeSpare() error {
 	const roomyFiles = 4
-	err := s.commitLog.makeSpare()
-	below := s.commitLog.end.Load()
-	space, unknown := s.LogSpace() // checkSpace reports this error
-	below += space.Free - roomyFiles*s.commitLog.fileSize
-	if err != nil || unknown != nil {
-		below = 0
+	l := s.commitLog
+	var below int64
+	end := l.end.Load()
+	if space, err := s.LogSpace(); err == nil { // checkSpace reports the error
+		below = end + space.Free - roomyFiles*l.fileSize
 	}
-	s.commitLog.roomyBelow.Store(below)
+	l.roomyBelow.Store(below)
+	err := l.makeSpare()
+	if err != nil {
+		l.roomyBelow.Store(0)
+	}
 	return err
 }
 

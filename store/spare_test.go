@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -34,12 +35,13 @@ func TestPut_DoesNotWaitForTheNextLogFile(t *testing.T) {
 		disk.FS = fs
 		return disk
 	}
-	s := keepOpen(t, opts)
+	s := openIdle(t, opts)
+	defer mustClose(t, s)
 	release := sync.OnceFunc(func() { close(disk.released) })
 	defer release()
-	s.CheckSpace() // creates the first file
+	fill(t, s, 0, 1) // creates the first file
 	disk.armed.Store(true)
-	fill(t, s, 0, 1)
+	require.NoError(t, s.Start())
 	await.Until(t, "the creation of the second file", disk.blocked.Load)
 
 	const third = 100 // records in a third of a file
