@@ -33,9 +33,15 @@ func (j *Journal) Start() {
 func (j *Journal) prepareFirstAppend() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.sealed && j.spare == nil && len(j.files) > 0 {
-		j.spare, _ = j.create(j.number(), j.opts.FileSize) // Append tries again, also with the reserve, and reports the error
+	if !j.sealed || j.spare != nil || len(j.files) == 0 {
+		return
 	}
+	spare, err := j.create(j.number(), j.opts.FileSize)
+	if err != nil {
+		j.opts.Log.WithError(err).Warn("cannot preallocate a pop journal file; the first pop will try again")
+		return
+	}
+	j.spare = spare
 }
 
 // Close syncs the journal and marks it as cleanly closed. It requires Replay, but not Start.
