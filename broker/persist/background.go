@@ -95,15 +95,15 @@ func (b *Background) Failed(row string) bool {
 	return b.failed[row]
 }
 
-// Require lets a request succeed only once the file has a row. If the row's write has already failed, it returns an error,
+// Require lets a request succeed only once the file has a row. If the row's write has already failed, it returns failure,
 // so that repeated requests have no effect. That response waits for a new write, which lets the client's next attempt succeed.
-func (b *Background) Require(row string, request remoting.Holder) error {
+func (b *Background) Require(row string, request remoting.Holder, failure error) error {
 	write := b.Unsaved(row) // first, because a row is marked as failed before it leaves unsaved
 	if b.Failed(row) {
 		b.Change(row, func() bool { return true }).Hold(request)
-		return errNotSaved
+		return failure
 	}
-	write.HoldOrFail(request)
+	write.HoldOrFail(request, failure)
 	return nil
 }
 
@@ -161,12 +161,10 @@ func (w *Write) Hold(request remoting.Holder) {
 	}
 }
 
-var errNotSaved = remoting.Errorf(remoting.SystemError, "the broker cannot save the new topic's configuration to disk; see the broker's log")
-
-// HoldOrFail is Hold, but the request fails if the write does.
-func (w *Write) HoldOrFail(request remoting.Holder) {
+// HoldOrFail is Hold, but the request ends with failure if the write fails.
+func (w *Write) HoldOrFail(request remoting.Holder, failure error) {
 	if w != nil {
-		w.hold(request, errNotSaved)
+		w.hold(request, failure)
 	}
 }
 

@@ -31,7 +31,7 @@ func TestBackground_ReleasesAChangeOnlyWhenAWriteHasIt(t *testing.T) {
 				return true
 			})
 			if write := b.Unsaved(row); write != nil {
-				write.HoldOrFail(request)
+				write.HoldOrFail(request, fs.ErrInvalid)
 				assert.NoError(t, <-request)
 			}
 			assert.AtMost(t, mine, saved.Load())
@@ -48,13 +48,13 @@ func TestBackground_FailsOnlyTheRequestsThatNeedTheFile(t *testing.T) {
 	assert.True(t, b.Unsaved("logged") == nil, "another row waits")
 	lenient, strict := make(heldRequest, 1), make(heldRequest, 1)
 	write.Hold(lenient)
-	write.HoldOrFail(strict)
+	write.HoldOrFail(strict, fs.ErrInvalid)
 	assert.Equal(t, len(lenient)+len(strict), 0)
 
 	result <- fs.ErrPermission
 	assert.NoError(t, <-lenient)
-	assert.Error(t, <-strict)
+	assert.ErrorIs(t, <-strict, fs.ErrInvalid)
 	assert.ErrorIs(t, write.Wait(), fs.ErrPermission)
-	write.HoldOrFail(strict)
-	assert.Error(t, <-strict, "after the end of the write")
+	write.HoldOrFail(strict, fs.ErrInvalid)
+	assert.ErrorIs(t, <-strict, fs.ErrInvalid, "after the end of the write")
 }

@@ -51,10 +51,12 @@ func (t *Table) createAsync(name string, build func() *Config) (*Config, *persis
 // Unsaved returns the write of topics.json that a new topic still waits for, or nil.
 func (t *Table) Unsaved(name string) *persist.Write { return t.background.Unsaved(name) }
 
+var errNotSaved = remoting.Errorf(remoting.SystemError, "the broker cannot save the new topic's configuration to disk; see the broker's log")
+
 // RequireSaved lets a send succeed only once topics.json has its topic, because a restart would hide the message otherwise.
 // After an error, the caller must store nothing.
 func (t *Table) RequireSaved(name string, send remoting.Holder) error {
-	return t.background.Require(name, send)
+	return t.background.Require(name, send, errNotSaved)
 }
 
 // Withhold keeps event loops from creating a topic until release is called. A deletion needs this until its last step, which
