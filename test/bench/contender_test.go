@@ -42,6 +42,7 @@ func startContenders(t *testing.T, start starter) (all []*contender) {
 		t.Setenv("WHEELMQ_BIN", older)
 		add(beforeKind, start(t, peer.Ours))
 	}
+	awaitQuietHost(t)
 	return all
 }
 
@@ -66,12 +67,20 @@ func (c *contender) prepareLoad(t *testing.T, rate int, plan steadyPlan) *steady
 
 const shortSettle, shortWarmUp = 100 * time.Millisecond, time.Second
 
-// warmUp gives the JIT compiler a load like the measured one.
-func (c *contender) warmUp(t *testing.T, rate, timers int) {
-	if c.kind == peer.Real {
-		plan := steadyPlan{window: time.Duration(sized(50, 1)) * time.Second, timers: timers}
-		c.prepareLoad(t, sized(rate, 1000), plan).offer(t, c.subject)
+// warmUp gives RocketMQ a load like the measured one until its JIT compilers use under 3% of a core. While they still work, it
+// sustains only a fraction of its rate.
+func (c *contender) warmUp(t *testing.T, timers int) {
+	if c.kind != peer.Real {
+		return
 	}
+	plan := steadyPlan{window: time.Duration(sized(10, 1)) * time.Second, timers: timers}
+	began, cores := time.Now(), 1.0
+	for step := 0; step < sized(30, 1) && cores >= 0.03; step++ {
+		before := c.compilerTime(t)
+		took := timed(func() { c.prepareLoad(t, sized(3000, 1000), plan).offer(t, c.subject) })
+		cores = (c.compilerTime(t) - before).Seconds() / took.Seconds()
+	}
+	fmt.Printf("after a warm-up of %.0f s, RocketMQ's compilers use %.2f cores\n", time.Since(began).Seconds(), cores)
 }
 
 func printContest(rows ...row) { printRowsWith(beforeKind, "before", rows) }

@@ -8,7 +8,7 @@
 //
 // To judge how a change affects speed, run TestCompare: it alternates two builds in short rounds, so that the machine's drift cancels
 // out. While a rate of one queue or a burst is measured, the other server is frozen, because an idle RocketMQ takes a tenth of a core.
-// Each round first touches its memory, because a virtual machine's first touch of a page costs up to 17 µs.
+// A round that measures CPU time first touches its memory, because a virtual machine's first touch of a page costs up to 17 µs.
 //
 // TestNeighbors (make bench-neighbors) measures how much one client delays another. TestSustainedRate (make bench-rate) finds the
 // highest rate with an end-to-end p99 under 10 ms. Their comments describe the methods.

@@ -79,8 +79,8 @@ func startVictimSites(t *testing.T, start starter, fill func(*testing.T, *conten
 			if fill != nil {
 				fill(t, c)
 			}
-			c.warmUp(t, 4000, victimRate)
-			alone := c.runVictim(t, neighborOrder{Window: victimWindow})
+			c.warmUp(t, victimRate)
+			alone := quietest(t, func() victimResult { return c.runVictim(t, neighborOrder{Window: victimWindow}) })
 			fmt.Printf("no neighbor, %s: %v\n", c.kind, alone)
 			slices.Sort(alone.cpu)
 			sites = append(sites, victimSite{c, alone.cpu[len(alone.cpu)/2]})
@@ -113,17 +113,34 @@ func (n neighbor) round(t *testing.T, site victimSite, round int) (noisy, contro
 	if n.once != nil && round == 0 {
 		n.once(t, site.contender)
 	}
-	if n.eachRun != nil {
-		n.eachRun(t, site.contender)
-	}
 	window := cmp.Or(n.window, victimWindow)
-	noisy = site.runVictim(t, neighborOrder{Name: n.name, Window: window, Kind: site.kind, Broker: site.broker, HTTP: site.metrics})
+	noisy = quietest(t, func() victimResult {
+		if n.eachRun != nil {
+			n.eachRun(t, site.contender)
+		}
+		return site.runVictim(t, neighborOrder{Name: n.name, Window: window, Kind: site.kind, Broker: site.broker, HTTP: site.metrics})
+	})
 	fmt.Printf("%s, round %d, %s\n  neighbor: %v\n", n.name, round+1, site.kind, noisy)
 	syscall.Sync() // the control must not pay for the neighbor's writes
 	extra := lists.Map(noisy.cpu, func(used time.Duration) time.Duration { return used - site.baseline })
-	control = site.runVictim(t, neighborOrder{Window: window, CPU: extra})
+	control = quietest(t, func() victimResult { return site.runVictim(t, neighborOrder{Window: window, CPU: extra}) })
 	fmt.Printf("  CPU hog:  %v\n", control)
 	return noisy, control
+}
+
+// quietest repeats a run for a limited time while the host pauses the virtual machine, and returns the one with the least stolen
+// time. The latencies have no part in the choice, so it favors no server.
+func quietest(t *testing.T, run func() victimResult) victimResult {
+	deadline := time.Now().Add(15 * time.Second)
+	best := run()
+	for best.stolen >= hostPause && time.Now().Before(deadline) {
+		syscall.Sync()
+		awaitQuietHost(t)
+		if next := run(); next.stolen < best.stolen {
+			best = next
+		}
+	}
+	return best
 }
 
 // A comparison has the rows of one latency.
@@ -147,12 +164,13 @@ type victimResult struct {
 	steadyResult
 	cpu              []time.Duration // of the server and the neighbor's client, for each cpuSlice
 	cores, memoryMiB float64
+	stolen           time.Duration
 	work             string // as the neighbor reports it
 }
 
 func (v victimResult) String() string {
-	return fmt.Sprintf("p99 of sends %.2f ms, of timers %.2f ms, of the generator's delay %.2f ms; %.2f cores, %.0f MiB; %s",
-		v.sendP99, v.timerP99, v.lagP99, v.cores, v.memoryMiB, v.work)
+	return fmt.Sprintf("p99 of sends %.2f ms, of timers %.2f ms, of the generator's delay %.2f ms; %.2f cores, %.0f MiB; steal %v; %s",
+		v.sendP99, v.timerP99, v.lagP99, v.cores, v.memoryMiB, v.stolen, v.work)
 }
 
 func (c *contender) runVictim(t *testing.T, order neighborOrder) (got victimResult) {
@@ -168,9 +186,10 @@ func (c *contender) runVictim(t *testing.T, order neighborOrder) (got victimResu
 			got.cpu, last = append(got.cpu, used-last), used
 		}
 		stop := every(cpuSlice, sample)
+		stolen := stolenTime(t)
 		client.begin(t)
 		return func() {
-			got.cores = cores()
+			got.cores, got.stolen = cores(), stolenTime(t)-stolen
 			stop()
 			sample(time.Now())
 			got.cpu = got.cpu[1:] // the first sample was taken at once

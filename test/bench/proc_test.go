@@ -133,9 +133,24 @@ func watchCores(tb testing.TB, pids ...int) func() float64 {
 	return func() float64 { return (cpuTime(tb, pids) - before).Seconds() / time.Since(began).Seconds() }
 }
 
+// hostPause is the stolen time that can decide the p99 of a few seconds.
+const hostPause = 40 * time.Millisecond
+
 // stolenTime returns how long the host has kept this virtual machine's processors waiting.
 func stolenTime(tb testing.TB) time.Duration {
 	const stealField, tick = 8, 10 * time.Millisecond
 	fields := strings.Fields(string(require.Value(os.ReadFile("/proc/stat"))(tb)))
 	return time.Duration(require.Value(strconv.Atoi(fields[stealField]))(tb)) * tick
+}
+
+// awaitQuietHost waits up to a minute for the host's pauses to end. After a process has freed much memory, Linux returns it to the
+// host in steps that are two seconds apart, and each step can pause the whole machine.
+func awaitQuietHost(tb testing.TB) {
+	for range 20 {
+		before := stolenTime(tb)
+		time.Sleep(3 * time.Second)
+		if stolenTime(tb)-before < hostPause {
+			return
+		}
+	}
 }

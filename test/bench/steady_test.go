@@ -131,7 +131,10 @@ func (l steadyLoad) prepare(t *testing.T, s subject, name string, plan steadyPla
 		s.createTopic(t, r.topic(i), l.queues)
 	}
 	s.createTopic(t, r.timerTopic(), 1)
-	warmMemory(t)
+	if plan.costs { // latencies alone do not need warm memory, and warming it causes pauses
+		warmMemory(t)
+		awaitQuietHost(t)
+	}
 	return r
 }
 

@@ -87,13 +87,14 @@ func (s subject) backlog(t *testing.T, messages int) (topic string) {
 }
 
 // cpu is the time that the server has used. It leaves out a JVM's compilers, which rest in a long-running broker.
-func (s subject) cpu(t *testing.T) time.Duration {
-	used := cpuTime(t, s.pids)
-	if s.kind == peer.Real {
-		threads := threadTimes(t, s.pids)
-		used -= threads["C1 CompilerThre"] + threads["C2 CompilerThre"]
+func (s subject) cpu(t *testing.T) time.Duration { return cpuTime(t, s.pids) - s.compilerTime(t) }
+
+func (s subject) compilerTime(t *testing.T) time.Duration {
+	if s.kind != peer.Real {
+		return 0
 	}
-	return used
+	threads := threadTimes(t, s.pids)
+	return threads["C1 CompilerThre"] + threads["C2 CompilerThre"]
 }
 
 func (s subject) flushed() {

@@ -28,7 +28,7 @@ func TestSustainedRate(t *testing.T) {
 	for _, setup := range []struct {
 		name  string
 		start starter
-		first int // WheelMQ's first rate; RocketMQ starts at a tenth
+		first int // WheelMQ's first rate; RocketMQ starts at a fifth
 	}{
 		{"one server", func(t *testing.T, kind string) *contender { return contenderOf(peer.StartForBenchmark(t, kind, nil)) }, 20_000},
 		{"production", startProduction, 7500},
@@ -42,13 +42,13 @@ func TestSustainedRate(t *testing.T) {
 func sustainedRows(t *testing.T, name string, first int, contenders []*contender) {
 	rate := row{work: name + ": highest rate with an end-to-end p99 under 10 ms", unit: "msg/s", rate: true, minRatio: 10}
 	memory := row{work: name + ": peak RssAnon at that rate", unit: "MiB"}
-	last := map[string]int{peer.Ours: first, beforeKind: first, peer.Real: first / 10}
+	last := map[string]int{peer.Ours: first, beforeKind: first, peer.Real: first / 5}
 	for round := range sized(rounds, 1) {
 		for _, c := range contenders {
 			c.turn(t, func(t *testing.T) {
 				c.awaitReplica(t)
 				if round == 0 {
-					c.warmUp(t, 4000, 0)
+					c.warmUp(t, 0)
 					last[c.kind] = envInt("WHEELMQ_BENCH_RATE", last[c.kind])
 				}
 				held, missed := searchRate(last[c.kind], func(rate int) trial { return c.try(t, rate) })
@@ -85,12 +85,13 @@ func searchRate(from int, try func(rate int) trial) (held, missed trial) {
 
 // try repeats a missed rate if the host has paused the virtual machine, because one such pause decides the p99 of a short window.
 func (c *contender) try(t *testing.T, rate int) (got trial) {
-	const attempts, pause = 4, 30 * time.Millisecond
+	const attempts = 4
 	for range attempts {
 		got = c.tryOnce(t, rate)
-		if got.endToEndP99 < sustainedLimitMs || got.stolen < pause {
+		if got.endToEndP99 < sustainedLimitMs || got.stolen < hostPause {
 			break
 		}
+		awaitQuietHost(t)
 	}
 	return got
 }
@@ -123,6 +124,8 @@ func (tr trial) bottleneck() string {
 	switch {
 	case tr.rate == 0:
 		return "the list of rates"
+	case tr.stolen >= hostPause:
+		return "unknown, because the host has paused this machine"
 	case (behind || saturated) && tr.generatorCores >= tr.serverCores:
 		return "the load generator"
 	case behind || saturated:
