@@ -7,9 +7,6 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// standardJSONVersion is V4_9_4: older clients get integer keys without quotes.
-const standardJSONVersion = 401
-
 // appendRoute writes a route with sorted keys. Integer keys are quoted or, as the real
 // server writes them for old clients, bare.
 func appendRoute(dst []byte, route *remoting.TopicRouteData, quoted bool) []byte {

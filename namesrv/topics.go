@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
+	"github.com/wheelmq/wheelmq/internal/model/clientversion"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
@@ -110,10 +111,10 @@ func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest)
 		filterZone(&route, req.ZoneName)
 	}
 	s.routeThroughRelays(&route, ex.Conn)
-	if req.Outages || (route.Mappings != nil && ex.Req.Version >= standardJSONVersion) {
+	if req.Outages || (route.Mappings != nil && ex.Req.Version >= clientversion.StandardJSON) {
 		return encode(ex, &route) // appendRoute omits both, and older clients do not know static topics
 	}
-	quoted := req.AcceptStandardJSONOnly || ex.Req.Version >= standardJSONVersion
+	quoted := req.AcceptStandardJSONOnly || ex.Req.Version >= clientversion.StandardJSON
 	ex.Reply.Body = appendRoute(nil, &route, quoted)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
+	"github.com/wheelmq/wheelmq/internal/model/clientversion"
 	"github.com/wheelmq/wheelmq/internal/model/groupname"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
@@ -24,8 +25,6 @@ const (
 	maxAwaitedByOne = 256
 	// fieldPullConsumer is a header field that Java's pull consumers add to every request.
 	fieldPullConsumer = "ReqT"
-	// firstVersion5 is V5_0_0.
-	firstVersion5 = 413
 )
 
 // waiting holds the Java consumers that have asked for a missing topic.
@@ -104,7 +103,7 @@ func (w *waiting) awaitsTopic(conn remoting.Conn) bool {
 func (s *Server) retryRouteOfWaiter(ex *remoting.Exchange, topic string, advertise Advertise) (route remoting.TopicRouteData, ok bool) {
 	group, retry := topicname.CutRetry(topic)
 	willExist := retry && group != "" && !groupname.IsInternal(group) // a broker's own groups send no heartbeat
-	if !willExist || ex.Req.Version >= firstVersion5 || !s.waiting.awaitsTopic(ex.Conn) {
+	if !willExist || ex.Req.Version >= clientversion.Java5 || !s.waiting.awaitsTopic(ex.Conn) {
 		return route, false
 	}
 	route, ok = s.table.Route(message.TopicAutoCreate, advertise)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/model/clientversion"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/testlog"
@@ -88,7 +89,7 @@ func TestWaitingConsumers_LearnTheBrokersFromTheirRetryTopic(t *testing.T) {
 		"Java 4 without its topic":  {java498, "", "missing", "%RETRY%G", true},
 		"Java 4 with its topic":     {java498, "", "T", "%RETRY%G", false},
 		"a system group":            {java498, "", "missing", "%RETRY%CID_RMQ_SYS_TRANS", false},
-		"Java 5":                    {firstVersion5, "", "missing", "%RETRY%G", false},
+		"Java 5":                    {clientversion.Java5, "", "missing", "%RETRY%G", false},
 		"brokers that lack TBW102":  {java498, "TBW102", "missing", "%RETRY%G", false},
 		"a user topic has no route": {java498, "", "missing", "missing", false},
 	} {

@@ -20,6 +20,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/model/breakdown"
+	"github.com/wheelmq/wheelmq/internal/model/clientversion"
 	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/message"
@@ -106,7 +107,7 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 		rate = c.Consumed
 	}
 	retryTopic := message.PrefixRetry + req.ConsumerGroup
-	asksForNewGroup := ex.Req.Version < versionWithoutRetryRoute && !req.Waiting && c.Topics.Get([]byte(retryTopic)) == nil
+	asksForNewGroup := ex.Req.Version < clientversion.Java5 && !req.Waiting && c.Topics.Get([]byte(retryTopic)) == nil
 	shown := []string{retryTopic}
 	for _, name := range topics {
 		config := c.Topics.Get([]byte(name))
@@ -159,9 +160,6 @@ func (c *ConsumeStats) ofGroup(ex *remoting.Exchange, req *remoting.GetConsumeSt
 	}
 	return cmp.Or(c.addLosses(ex, req), c.addBreakdown(ex, req, queues), c.addDelayed(ex, shown))
 }
-
-// versionWithoutRetryRoute is V5_0_0. Older admin clients find a group's brokers only by the route of its retry topic.
-const versionWithoutRetryRoute = 413
 
 // startAtMinimum replaces the offset 0 of a new group, whose message may be gone. On RocketMQ, an older admin client gets no route
 // for such a group, and connectors then start at the minimum offset. Here it gets a route, and they seek to the reported offset.
