@@ -201,6 +201,10 @@ func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
 	if r.ctx.Err() != nil { // the master goes on, and answers the requests that have passed
 		_ = master.SetWriteDeadline(time.Now())
 		tasks.PauseOr(context.Background(), answerTime, repliesEnded)
+	} else if t.ctx.Err() != nil {
+		// A former master may be cut off. Without a reset, the kernel would deliver the pending requests when the partition
+		// ends, and they could undo what the clients have done since.
+		_ = master.SetLinger(0) // fails only if the socket is already broken
 	}
 	_ = master.Close()
 	_ = client.SetDeadline(time.Now().Add(closeTime))

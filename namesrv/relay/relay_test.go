@@ -113,3 +113,19 @@ func TestRelay_LedToItself_ReportsIt(t *testing.T) {
 		return strings.Contains(l.relay.Health().Reason, "without a response")
 	})
 }
+
+// After an orderly close, the kernel would retransmit unacknowledged requests until a partition ends. The former master would
+// then run them after the requests that the client has sent since.
+func TestRelay_ResetsItsConnectionsToAFormerMaster(t *testing.T) {
+	l := newLab(t)
+	former := l.elect()
+	client := l.send("\x00request")
+	conn, err := former.Accept()
+	l.keep(conn, err)
+	require.Value(io.WriteString(conn, "1"))(t)
+	require.Value(client.Read(make([]byte, 1)))(t)
+
+	l.elect()
+	_, err = io.ReadAll(conn)
+	assert.True(t, err != nil, "the former master saw an orderly close")
+}
