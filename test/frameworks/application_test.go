@@ -4,6 +4,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +28,19 @@ type application struct {
 // build compiles the application, and returns its classpath.
 func (f framework) build(t *testing.T) string {
 	args := []string{"-P" + f.class, "-Dapplication=" + f.class, "-Dartifact.version=" + f.version}
-	return require.Value(peer.BuildMaven(t.Context(), filepath.Join("testdata", "java"), args...))(t).Classpath
+	project, err := peer.BuildMaven(t.Context(), filepath.Join("testdata", "java"), args...)
+	if err != nil && f.optional && f.isMissingIn(err.Error()) {
+		t.Skipf("the Maven repository has no %s %s", f.artifact, f.version)
+	}
+	require.NoError(t, err)
+	return project.Classpath
+}
+
+// isMissingIn reports whether Maven's output says that the repository lacks the artifact. The second wording is that of a
+// cached failure.
+func (f framework) isMissingIn(output string) bool {
+	jar := regexp.QuoteMeta(f.artifact + ":jar:" + f.version)
+	return regexp.MustCompile(`Could not find artifact \S+:` + jar + `|` + jar + ` was not found in`).MatchString(output)
 }
 
 func (f framework) start(t *testing.T, classpath, nameServer string) *application {

@@ -27,6 +27,8 @@ type framework struct {
 	bodies []string
 	// oursOnly are further bodies, which need a feature that RocketMQ lacks.
 	oursOnly []string
+	// optional is set if some Maven mirrors lack the artifact. The application is skipped there.
+	optional bool
 }
 
 var frameworks = []framework{
@@ -42,6 +44,10 @@ var frameworks = []framework{
 		class: "Ons", artifact: "ons-client", version: "1.8.8.8.Final",
 		groups: []string{"push", "ordered", "broadcast"}, committing: []string{"push", "ordered"},
 		bodies: []string{"plain", "sharded", "committed", "checked", "retried"}, oursOnly: []string{"delayed"},
+	},
+	{
+		class: "SeaTunnel", artifact: "connector-rocketmq", version: "2.3.8", optional: true,
+		groups: []string{"source"}, fromFirst: true, bodies: []string{"plain"},
 	},
 	{
 		class: "Connector", artifact: "rocketmq-tools", version: "4.9.4",

@@ -86,5 +86,21 @@
         </dependency>
       </dependencies>
     </profile>
+    <profile>
+      <id>SeaTunnel</id>
+      <dependencies>
+        <dependency>
+          <groupId>org.apache.seatunnel</groupId>
+          <artifactId>connector-rocketmq</artifactId>
+          <version>${artifact.version}</version>
+        </dependency>
+        <!-- SeaTunnel's engine provides this to its connectors. -->
+        <dependency>
+          <groupId>org.apache.seatunnel</groupId>
+          <artifactId>seatunnel-api</artifactId>
+          <version>${artifact.version}</version>
+        </dependency>
+      </dependencies>
+    </profile>
   </profiles>
 </project>
