@@ -325,11 +325,11 @@ func (t *Table) route(topic string, advertise Advertise) (remoting.TopicRouteDat
 	return route, len(route.BrokerDatas) > 0
 }
 
-// hasSeveralGroups reports whether more than one broker group is registered.
-func (t *Table) hasSeveralGroups() bool {
+// groupCount returns the number of registered broker groups.
+func (t *Table) groupCount() int {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	return len(t.brokers) > 1
+	return len(t.brokers)
 }
 
 // routeTo returns the route of a topic that only has these queues.

@@ -136,7 +136,7 @@ func filterZone(route *remoting.TopicRouteData, zone string) {
 // fail if that leaves out queues of their topic.
 func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remoting.TopicRouteData, ok bool) {
 	group, isRetry := topicname.CutRetry(topic)
-	if s.retry == nil || !isRetry || group == "" || s.table.hasSeveralGroups() ||
+	if s.retry == nil || !isRetry || group == "" || s.table.groupCount() > 1 ||
 		!s.opts.Differences.On(difference.RetryRouteAtFirstQuery) {
 		return route, false
 	}

@@ -107,6 +107,9 @@ func (s *Server) retryRouteOfWaiter(ex *remoting.Exchange, topic string, adverti
 		return route, false
 	}
 	route, ok = s.table.Route(message.TopicAutoCreate, advertise)
+	if len(route.BrokerDatas) < s.table.groupCount() {
+		return remoting.TopicRouteData{}, false // an admin client would miss the progress on the other groups
+	}
 	for i := range route.QueueDatas {
 		q := &route.QueueDatas[i]
 		q.ReadQueueNums, q.WriteQueueNums = 1, 1 // a group's default

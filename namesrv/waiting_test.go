@@ -79,6 +79,29 @@ func TestWaitingConsumers(t *testing.T) {
 	}
 }
 
+func TestWaitingConsumers_GetNoRouteThatLeavesOutABrokerGroup(t *testing.T) {
+	const java494 = 401
+	for name, autoCreates := range map[string]bool{"both groups have TBW102": true, "one group lacks TBW102": false} {
+		t.Run(name, func(t *testing.T) {
+			f := startParallel(t, "", func(*Server) {})
+			for i, name := range []string{"broker-a", "broker-b"} {
+				broker := localBroker(uint16(10911 + 10*i))
+				broker.BrokerName, broker.Topics = name, testBroker{version: 1, topics: []string{"T", "U"}}.wrapper()
+				if name == "broker-b" && !autoCreates {
+					delete(broker.Topics.TopicConfigTable, "TBW102")
+				}
+				f.ns.RegisterLocal(broker)
+			}
+			lookUp := func(topic string) error {
+				ex := &remoting.Exchange{Conn: new(notifiedConn), Req: remoting.Command{Version: java494}}
+				return f.ns.route(ex, &remoting.GetRouteInfoRequest{Topic: topic})
+			}
+			assert.True(t, lookUp("missing") != nil, "a missing topic has a route")
+			assert.Equal(t, lookUp("%RETRY%G") == nil, autoCreates, "the retry topic has a route")
+		})
+	}
+}
+
 func TestWaitingConsumers_LearnTheBrokersFromTheirRetryTopic(t *testing.T) {
 	const java498 = 409
 	for name, c := range map[string]struct {

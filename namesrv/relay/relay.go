@@ -22,6 +22,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/descriptors"
+	"github.com/wheelmq/wheelmq/internal/base/socket"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 )
 
@@ -202,9 +203,7 @@ func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
 		_ = master.SetWriteDeadline(time.Now())
 		tasks.PauseOr(context.Background(), answerTime, repliesEnded)
 	} else if t.ctx.Err() != nil {
-		// A former master may be cut off. Without a reset, the kernel would deliver the pending requests when the partition
-		// ends, and they could undo what the clients have done since.
-		_ = master.SetLinger(0) // fails only if the socket is already broken
+		socket.DiscardUnsent(master) // the former master may be cut off, and the clients go on with the next one
 	}
 	_ = master.Close()
 	_ = client.SetDeadline(time.Now().Add(closeTime))
@@ -212,7 +211,7 @@ func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
 
 // dial connects to the master, and waits for the next one if it is dead.
 func (r *Relay) dial() (conn net.Conn, t *tenure, err error) {
-	dialer := net.Dialer{Deadline: time.Now().Add(holdTime)}
+	dialer := net.Dialer{Deadline: time.Now().Add(holdTime), Control: socket.LimitUnacknowledged}
 	for err = errors.New("no master is registered"); ; {
 		if t = r.tenure.Load(); t != nil {
 			conn, err = dialer.DialContext(t.ctx, "tcp", t.addr)

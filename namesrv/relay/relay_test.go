@@ -59,6 +59,16 @@ func (l *lab) send(text string) *net.TCPConn {
 	return client.(*net.TCPConn)
 }
 
+// connect returns both ends of a relayed connection, after a reply has passed.
+func (l *lab) connect(master net.Listener) (client *net.TCPConn, accepted net.Conn) {
+	client = l.send("\x00request")
+	accepted, err := master.Accept()
+	l.keep(accepted, err)
+	require.Value(io.WriteString(accepted, "1"))(l)
+	require.Value(client.Read(make([]byte, 1)))(l)
+	return client, accepted
+}
+
 func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 	l := newLab(t)
 	assert.False(t, l.relay.Usable(), "usable before any master")
@@ -91,12 +101,7 @@ func TestRelay_MovesClientsToTheNextMaster(t *testing.T) {
 
 func TestRelay_PassesOnRepliesWhileItStops(t *testing.T) {
 	l := newLab(t)
-	master := l.elect()
-	client := l.send("\x00request")
-	conn, err := master.Accept()
-	l.keep(conn, err)
-	require.Value(io.WriteString(conn, "1"))(t)
-	require.Value(client.Read(make([]byte, 1)))(t)
+	client, conn := l.connect(l.elect())
 	closed := await.Go(l.relay.Close)
 	require.Value(client.Write(make([]byte, 64<<20)))(t) // the master reads no more, so the relay must drop this
 	require.Value(io.WriteString(conn, "2"))(t)
@@ -118,14 +123,9 @@ func TestRelay_LedToItself_ReportsIt(t *testing.T) {
 // then run them after the requests that the client has sent since.
 func TestRelay_ResetsItsConnectionsToAFormerMaster(t *testing.T) {
 	l := newLab(t)
-	former := l.elect()
-	client := l.send("\x00request")
-	conn, err := former.Accept()
-	l.keep(conn, err)
-	require.Value(io.WriteString(conn, "1"))(t)
-	require.Value(client.Read(make([]byte, 1)))(t)
+	_, conn := l.connect(l.elect())
 
 	l.elect()
-	_, err = io.ReadAll(conn)
+	_, err := io.ReadAll(conn)
 	assert.True(t, err != nil, "the former master saw an orderly close")
 }

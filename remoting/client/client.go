@@ -3,7 +3,6 @@ package client
 import (
 	"bufio"
 	"context"
-	"crypto/tls"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -15,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/base/socket"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -75,20 +75,9 @@ func (c *Conn) fail(reason error) error {
 		return nil
 	}
 	if c.silent.Load() || errors.Is(reason, os.ErrDeadlineExceeded) {
-		discardUnsent(c.nc)
+		socket.DiscardUnsent(c.nc)
 	}
 	return c.nc.Close()
-}
-
-// discardUnsent keeps the kernel from retransmitting after the close. When a partition ends, those requests would
-// arrive after the ones that have replaced them.
-func discardUnsent(nc net.Conn) {
-	if secure, ok := nc.(*tls.Conn); ok {
-		nc = secure.NetConn()
-	}
-	if tcp, ok := nc.(*net.TCPConn); ok {
-		_ = tcp.SetLinger(0) // Close reports a broken socket
-	}
 }
 
 // Call sends a request and waits for its reply until ctx ends. A reply with a code other than

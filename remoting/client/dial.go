@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net"
 
+	"github.com/wheelmq/wheelmq/internal/base/socket"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/signature"
 )
@@ -26,7 +27,7 @@ func Dial(ctx context.Context, addr string) (*Conn, error) { return Dialer{}.Dia
 
 // Dial connects to host:port.
 func (d Dialer) Dial(ctx context.Context, addr string) (*Conn, error) {
-	plain := &net.Dialer{Control: limitUnacknowledged}
+	plain := &net.Dialer{Control: socket.LimitUnacknowledged}
 	dial := plain.DialContext
 	if d.TLS != nil {
 		dial = (&tls.Dialer{NetDialer: plain, Config: d.tlsFor(addr)}).DialContext

@@ -1,4 +1,4 @@
-package client
+package socket
 
 import (
 	"cmp"
@@ -13,8 +13,8 @@ import (
 // retransmission, so a connection that outlasts a partition stays stuck for as long again. A new one works at once.
 const unacknowledgedMs = 5000
 
-// limitUnacknowledged is a net.Dialer's Control.
-func limitUnacknowledged(_, _ string, socket syscall.RawConn) (err error) {
+// LimitUnacknowledged is a net.Dialer's Control. It makes a connection fail when its bytes remain unacknowledged.
+func LimitUnacknowledged(_, _ string, socket syscall.RawConn) (err error) {
 	failed := socket.Control(func(fd uintptr) {
 		err = unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, unacknowledgedMs)
 	})
