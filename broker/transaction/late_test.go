@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
+	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/stats"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
@@ -25,11 +26,12 @@ var labTimes = Times{TimeoutMs: 6000, IntervalMs: 30_000, ReservedMs: 600_000}
 type lab struct {
 	*rig.Rig
 	s       *Service
+	clients *client.Registry
 	cleared atomic.Int64
 }
 
 func newLab(r *rig.Rig) *lab {
-	l := &lab{Rig: r}
+	l := &lab{Rig: r, clients: r.Clients()}
 	l.open(false)
 	return l
 }
@@ -40,7 +42,7 @@ func (l *lab) open(standby bool) {
 	l.s = require.Value(New(Options{
 		Times: labTimes, CheckMax: 15, OpMaxSize: 16384, StoreHost: rig.Host, Admission: admission, Clock: l.Clock, WireClock: l.Clock,
 		Store: l.Store, Appender: appender.New(l.Store, admission.Hook()), Topics: l.Topics, Park: l.Park, Offsets: l.Offsets,
-		Producers: l.Clients(), Stats: require.Value(stats.New(stats.Options{WireClock: l.Clock}))(l), Log: l.Log, Differences: l.Differences,
+		Producers: l.clients, Stats: require.Value(stats.New(stats.Options{WireClock: l.Clock}))(l), Log: l.Log, Differences: l.Differences,
 		Standby: standby, ClearedBelow: &l.cleared,
 	}))(l)
 }

@@ -32,6 +32,8 @@ import org.springframework.test.context.junit.jupiter.SpringJUnitConfig;
 
 /** Runs small Spring test classes, and checks which server each of them gets and when it stops. */
 class SpringTest {
+    private static final String CLASSPATH = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
+
     /** The server that the last test class has used. */
     private static WheelMQ used;
 
@@ -77,11 +79,20 @@ class SpringTest {
 
     @Test
     void extension_worksWithoutSpring() throws Exception {
-        String classpath = System.getProperty("surefire.test.class.path", System.getProperty("java.class.path"));
-        String withoutSpring = Arrays.stream(classpath.split(File.pathSeparator))
+        String withoutSpring = Arrays.stream(CLASSPATH.split(File.pathSeparator))
             .filter(entry -> !new File(entry).getName().startsWith("spring-")).collect(Collectors.joining(File.pathSeparator));
+        runInNewJvm(WithoutSpring.class, withoutSpring, "");
+    }
+
+    @Test
+    void compatibilitySetting_givesEachClassItsOwnServer() throws Exception {
+        runInNewJvm(AsInRelease030.class, CLASSPATH, "0.3.0");
+    }
+
+    /** The extension reads the classpath and the compatibility setting only once. */
+    private static void runInNewJvm(Class<?> main, String classpath, String compat) throws Exception {
         Process jvm = new ProcessBuilder(Paths.get(System.getProperty("java.home"), "bin", "java").toString(),
-            "-XX:TieredStopAtLevel=1", "-cp", withoutSpring, WithoutSpring.class.getName()).redirectErrorStream(true).start();
+            "-XX:TieredStopAtLevel=1", "-Dwheelmq.compat=" + compat, "-cp", classpath, main.getName()).redirectErrorStream(true).start();
         String output = Streams.text(jvm.getInputStream());
         assertEquals(0, jvm.waitFor(), output);
     }
@@ -191,6 +202,21 @@ class SpringTest {
     }
 
     static class InheritedField extends Field {
+    }
+
+    @WheelMQTest
+    @SpringJUnitConfig(Application.class)
+    static class AsInRelease030 {
+        public static void main(String[] args) {
+            WheelMQ first = run(AsInRelease030.class);
+            assertFalse(first.process().running());
+            assertNotSame(first, run(AsInRelease030.class));
+        }
+
+        @Test
+        void remembersItsServer(WheelMQ mq) {
+            used = mq;
+        }
     }
 
     @WheelMQTest
