@@ -58,3 +58,40 @@ func TestBackground_FailsOnlyTheRequestsThatNeedTheFile(t *testing.T) {
 	write.HoldOrFail(strict, fs.ErrInvalid)
 	assert.ErrorIs(t, <-strict, fs.ErrInvalid, "after the end of the write")
 }
+
+// The running write may have read the table before the change, so only the next one saves it.
+func TestBackground_AChangeDuringAWriteStaysUnsavedUntilTheNext(t *testing.T) {
+	t.Parallel()
+	begun, finish := make(chan struct{}), make(chan error)
+	b := persist.NewBackground(func() error {
+		begun <- struct{}{}
+		return <-finish
+	})
+	save := func() bool { return true }
+	b.Change("first", save)
+	<-begun
+	second := b.Change("second", save)
+
+	finish <- nil
+	<-begun
+	assert.True(t, b.Unsaved("first") == nil, "the first row is saved")
+	assert.True(t, b.Unsaved("second") == second, "the second row waits for its own write")
+	finish <- nil
+	assert.NoError(t, b.Wait())
+}
+
+func TestBackground_RequireFailsUntilAWriteHasSucceeded(t *testing.T) {
+	t.Parallel()
+	result := make(chan error)
+	b := persist.NewBackground(func() error { return <-result })
+	b.Change("new", func() bool { return true })
+	result <- fs.ErrPermission
+	await.Until(t, "the end of the failed write", func() bool { return b.Unsaved("new") == nil })
+
+	retry := make(heldRequest, 1)
+	assert.ErrorIs(t, b.Require("new", retry, fs.ErrInvalid), fs.ErrInvalid, "a row that only memory has")
+	assert.NoError(t, b.Require("old", retry, fs.ErrInvalid), "another row")
+	result <- nil // the rejected request has started this write
+	<-retry
+	assert.NoError(t, b.Require("new", retry, fs.ErrInvalid), "after the row is saved")
+}

@@ -80,3 +80,29 @@ func TestVerification_HealthNamesTheLossAndWhyItsRepairFails(t *testing.T) {
 		l.wantRestore(0, s.content())
 	})
 }
+
+func TestVerification_ReportsAndRepairsTruncatedObjects(t *testing.T) {
+	t.Parallel()
+	for _, dir := range []string{filesDir, logDir} {
+		t.Run(dir, func(t *testing.T) {
+			withMaster(t, func(l *lab, s *server) {
+				s.send(60)
+				l.passHours(1)
+				l.refuse("PUT", snapshotsDir) // delays the repair
+				for _, name := range l.bucket.names(dir) {
+					l.bucket.set(func() {
+						o := l.bucket.objects[name]
+						o.data = o.data[:len(o.data)-1]
+						l.bucket.objects[name] = o
+					})
+				}
+				time.Sleep(10 * time.Minute)
+				s.wantHealth("failed its verification")
+				l.comeBack()
+				time.Sleep(20 * time.Minute)
+				s.wantHealth("")
+				l.wantRestore(0, s.content())
+			})
+		})
+	}
+}

@@ -1,0 +1,6 @@
+package staleoffsets
+
+const (
+	ReconnectMs = reconnectMs
+	RejoinMs    = rejoinMs
+)
