@@ -117,7 +117,8 @@ type Options struct {
 	Started func() bool
 	// OnStep receives a description of each start-up step; may be nil.
 	OnStep func(string)
-	// Rewound holds the offsets that clients may still use after a test has reset the store.
+	// Rewound holds the offsets that clients may still use after a test has reset the store. It is unrelated to
+	// offset.Table.Rewind, which follows a data loss.
 	Rewound *staleoffsets.Table
 	// Restarted holds the consumer groups that were online before a test restarted the server on the same store. It only makes the
 	// virtual clock wait for them.

@@ -19,12 +19,12 @@ const (
 // doubt is what a name server knows about the age of its routes. Clients stay with a name server that answers, so a name
 // server whose routes may be stale must refuse the clients and disconnect.
 type doubt struct {
-	mu          sync.Mutex              // guards the fields below
-	cutOff      remoting.BrokerIdentity // the broker in this process, while that is cut off
-	reason      string                  // why no route is answered, or ""
-	sureSinceMs int64
-	clients     map[uint64]remoting.Conn // that have got a route
-	partings    map[uint64]*parting
+	mu           sync.Mutex              // guards the fields below
+	cutOff       remoting.BrokerIdentity // the broker in this process, while that is cut off
+	reason       string                  // why no route is answered, or ""
+	sureSinceMs  int64
+	clients      map[uint64]remoting.Conn // that have got a route
+	closingConns map[uint64]*closingConn
 }
 
 // SetCutOff says whether the broker in this process has lost both its group and its controllers.
@@ -52,7 +52,7 @@ func (s *Server) reviewDoubt() (nextMs int64) {
 	d, now := &s.doubt, s.opts.WireClock.NowMillis()
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	h := s.table.hearing(now, d.cutOff)
+	h := s.table.countBrokers(now, d.cutOff)
 	before := d.reason
 	switch {
 	case !s.opts.Differences.On(difference.StaleRoutesRefused):
@@ -94,7 +94,7 @@ func (s *Server) whyDoubtful(conn remoting.Conn, route *remoting.TopicRouteData,
 	d := &s.doubt
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	switch p := d.partings[conn.ID()]; {
+	switch p := d.closingConns[conn.ID()]; {
 	case p != nil:
 		return p.why
 	case d.reason != "":
@@ -117,7 +117,7 @@ func (d *doubt) forget(conn remoting.Conn) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.clients, conn.ID())
-	delete(d.partings, conn.ID())
+	delete(d.closingConns, conn.ID())
 }
 
 // check is the health check. It never says down: brokers find a name server through the same service as clients do.
@@ -128,18 +128,18 @@ func (s *Server) check() health.Result {
 	return health.Result{State: health.Up}
 }
 
-// hearing counts the brokers of a Table.
-type hearing struct {
+// brokerCounts counts the brokers of a Table.
+type brokerCounts struct {
 	brokers        int
 	heard, silent  int  // masters
 	cutOffGroupLed bool // another broker of that group is a master, and is heard
 	nextSilenceMs  int64
 }
 
-func (t *Table) hearing(nowMs int64, cutOff remoting.BrokerIdentity) hearing {
+func (t *Table) countBrokers(nowMs int64, cutOff remoting.BrokerIdentity) brokerCounts {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	h := hearing{nextSilenceMs: clock.Never}
+	h := brokerCounts{nextSilenceMs: clock.Never}
 	for name, ids := range t.brokers {
 		h.brokers += len(ids)
 		switch master := ids[0]; {

@@ -148,10 +148,10 @@ func TestRoute_Refused_TheDefaultTopicIsRefusedToo(t *testing.T) {
 	for name, goOn := range map[string]func(*fixture, *peer){
 		"two threads": func(_ *fixture, p *peer) { p.wantRefused(why, "T", "TBW102", "AUTO_CREATE_TOPIC_KEY") },
 		"a consumer":  func(_ *fixture, p *peer) { p.wantRefused(why, "%RETRY%g") },
-		"a refresh":   func(f *fixture, _ *peer) { f.advance(partingMs) },
+		"a refresh":   func(f *fixture, _ *peer) { f.advance(closeAfterMs) },
 		"a refresh beside sends": func(f *fixture, p *peer) {
 			p.wantRefused(why, "T", "TBW102")
-			f.advance(partingMs / 2)
+			f.advance(closeAfterMs / 2)
 			p.wantRefused(why, "T", "TBW102")
 		},
 		"the doubt ends": func(f *fixture, p *peer) {

@@ -82,7 +82,7 @@ func New(opts Options) *Server {
 	s.table.nowMs = func() int64 { return s.opts.WireClock.NowMillis() }
 	s.table.startedMs, s.table.log = s.table.nowMs(), opts.Log
 	s.doubt.clients = make(map[uint64]remoting.Conn)
-	s.doubt.partings = make(map[uint64]*parting)
+	s.doubt.closingConns = make(map[uint64]*closingConn)
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",
 			func() int { n, _ := s.table.Counts(); return n }),
@@ -151,7 +151,7 @@ func (s *Server) expire() (nextMs int64) {
 	if changed := s.onBrokers.Load(); changed != nil {
 		(*changed)()
 	}
-	return min(next, s.reviewDoubt(), s.releaseEarly(), s.notifyWaiting(), s.doubt.endPartings(s.opts.WireClock.NowMillis()))
+	return min(next, s.reviewDoubt(), s.releaseEarly(), s.notifyWaiting(), s.doubt.closeOverdueConns(s.opts.WireClock.NowMillis()))
 }
 
 // wake makes expire look at the brokers again.

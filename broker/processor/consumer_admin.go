@@ -55,8 +55,7 @@ func (c *ConsumerAdmin) Routes() []remoting.Route {
 // members returns the client ids for rebalancing. On code 1 the Java client asks again; the Go client releases all
 // its queues.
 func (c *ConsumerAdmin) members(ex *remoting.Exchange, req *remoting.GetConsumerListByGroupRequest) error {
-	if c.Rewound.Excludes(ex.Conn.ID(), req.ConsumerGroup) || c.Cleared.Excludes(ex.Conn.ID(), req.ConsumerGroup) {
-		c.Clients.RebalanceOne(ex.Conn, req.ConsumerGroup)
+	if c.excludesAfterTestReset(ex.Conn, req.ConsumerGroup) {
 		// The Java client keeps its queues if the list is empty.
 		return encodeBody(ex, &remoting.ConsumerListBody{ConsumerIDList: []string{"wheelmq@reset"}})
 	}
@@ -78,12 +77,7 @@ func (c *ConsumerAdmin) members(ex *remoting.Exchange, req *remoting.GetConsumer
 
 // memberIDs returns the member list for a connection, and whether it relies on MembersOverRestart.
 func (c *ConsumerAdmin) memberIDs(conn uint64, group string) (ids []string, overRestart bool) {
-	clientID := ""
-	if online := c.Clients.Group([]byte(group)); online != nil && c.Rewound != nil {
-		clientID = online.ClientID(conn)
-	}
-	if keeping, listed := c.Rewound.ListsKept(group, clientID); keeping {
-		ids, _ = c.Clients.ClientIDs([]byte(group), listed)
+	if ids, kept := c.membersAfterTestReset(conn, group); kept {
 		return ids, false
 	}
 	return c.Clients.ClientIDs([]byte(group), c.Differences.On(difference.MembersOverRestart))

@@ -70,7 +70,7 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 	}
 	ex.Reply.Ext.Open()
 	stored := c.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
-	if c.Rewound != nil || c.Cleared != nil {
+	if c.onTestServer() {
 		conn, at := ex.Conn, inflight.Place{Group: string(req.ConsumerGroup), Topic: string(req.Topic), QueueID: req.QueueID}
 		defer func() { c.noteQuery(conn, at, stored) }()
 	}
@@ -97,18 +97,6 @@ func (c *ConsumerOffset) query(ex *remoting.Exchange) error {
 	return nil
 }
 
-// noteQuery records where a rejoining consumer starts. from is offset.None if the client decides.
-func (c *ConsumerOffset) noteQuery(conn remoting.Conn, at inflight.Place, from int64) {
-	if queue := c.Store.Queue([]byte(at.Topic), at.QueueID); queue != nil && from == offset.None {
-		from = queue.Max()
-	}
-	for _, rejoining := range []*staleoffsets.Table{c.Rewound, c.Cleared} {
-		if rejoining.Queried(conn.ID(), at.Group, at.Topic, at.QueueID, from) {
-			c.Clients.RebalanceOne(conn, at.Group)
-		}
-	}
-}
-
 // initial returns where a group without a committed offset starts, or offset.None to let the client decide.
 func (c *ConsumerOffset) initial(ex *remoting.Exchange, req *remoting.QueryConsumerOffsetRequest, queue *store.ConsumeQueue) int64 {
 	if queue != nil && queue.Max() > 0 {
@@ -130,7 +118,7 @@ func (c *ConsumerOffset) initial(ex *remoting.Exchange, req *remoting.QueryConsu
 
 func (c *ConsumerOffset) recentFrom() int64 { return recentFrom(c.Store, c.HotBytes) }
 
-// update stores an offset, even backwards or past the end, unless a reset is pending or a rewind is recent. A client that
+// update stores an offset, even backwards or past the end, unless a reset is pending or a data loss is recent. A client that
 // adopts a reset drops the queue until its next rebalance, up to 20 s later, so update triggers that rebalance.
 func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	var req remoting.UpdateConsumerOffsetRequest
@@ -138,10 +126,7 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 		return err
 	}
 	ex.Reply.Ext.Open()
-	if c.Rewound != nil && c.Rewound.Outdated(ex.Conn.ID(), string(req.ConsumerGroup), string(req.Topic), req.QueueID) {
-		if c.Rewound.RejoinsByQueue() { // a client commits when it releases a queue
-			c.Clients.RebalanceOne(ex.Conn, string(req.ConsumerGroup))
-		}
+	if c.ignoresAfterTestReset(ex.Conn, &req) {
 		ex.Reply.Remark = offsetWasReset
 		return nil
 	}
@@ -153,7 +138,7 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	}
 	var rejection error
 	if c.Offsets.JustRestored() {
-		req.CommitOffset, rejection = c.checkAfterRewind(ex, &req)
+		req.CommitOffset, rejection = c.checkAfterDataLoss(ex, &req)
 	}
 	req.CommitOffset = c.Lanes.Raise(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
 	before := c.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID)
@@ -179,8 +164,8 @@ func (c *ConsumerOffset) update(ex *remoting.Exchange) error {
 	return rejection
 }
 
-// checkAfterRewind returns the offset to store, and an error for the client if that is not the requested one.
-func (c *ConsumerOffset) checkAfterRewind(ex *remoting.Exchange, req *remoting.UpdateConsumerOffsetRequest) (int64, error) {
+// checkAfterDataLoss returns the offset to store, and an error for the client if that is not the requested one.
+func (c *ConsumerOffset) checkAfterDataLoss(ex *remoting.Exchange, req *remoting.UpdateConsumerOffsetRequest) (int64, error) {
 	if byAdminClient(&ex.Req) && c.Offsets.HasLookedUp(connReader(ex, req.Topic, req.QueueID), req.CommitOffset) {
 		return req.CommitOffset, nil
 	}

@@ -69,11 +69,7 @@ func (h *Heartbeat) heartbeat(ex *remoting.Exchange, data *remoting.HeartbeatDat
 		}
 	}
 	subChanged := h.Clients.Heartbeat(ex.Conn, beat)
-	for i := range beat.Consumers {
-		h.Rewound.Announced(ex.Conn.ID(), beat.Consumers[i].Group)
-		h.Rewound.Registered(beat.Consumers[i].Group)
-		h.Restarted.Registered(beat.Consumers[i].Group)
-	}
+	h.trackHeartbeatOnTestServer(ex.Conn, beat)
 	ex.Reply.Ext.String("IS_SUPPORT_HEART_BEAT_V2", "true")
 	ex.Reply.Ext.String("IS_SUB_CHANGE", strconv.FormatBool(subChanged))
 	return nil
@@ -155,8 +151,7 @@ func tagHashes(set []any) []int32 {
 func (h *Heartbeat) unregister(ex *remoting.Exchange, req *remoting.UnregisterClientRequest) error {
 	ex.Reply.Ext.Open()
 	h.Clients.Unregister(ex.Conn, req.ClientID, req.ProducerGroup, req.ConsumerGroup)
-	h.Rewound.Registered(req.ConsumerGroup)
-	h.Restarted.Registered(req.ConsumerGroup)
+	h.trackRegistrationOnTestServer(req.ConsumerGroup)
 	return nil
 }
 

@@ -78,7 +78,7 @@ type PullOptions struct {
 	Log         logrus.FieldLogger
 	InFlight    *inflight.Tracker // may be nil
 
-	// Rewound is set after a test restored the store. A pull at a stale offset or past the end of its queue is then
+	// Rewound is nil except after a test has reset the store. A pull at a stale offset or past the end of its queue is then
 	// redirected at once to the committed offset.
 	Rewound     *staleoffsets.Table
 	RetryTopics retryTopics // needed only with Rewound
@@ -181,16 +181,12 @@ type pullPoll struct {
 	litePull     bool                 // the request is LITE_PULL_MESSAGE
 	byHeartbeat  bool                 // the request carries no subscription
 
-	rewoundClient // set only after a rewind
+	dataLossClient // set only after a data loss
 
 	groupName, topicName []byte // as bytes, which the tables take
 }
 
 var pullPolls = sync.Pool{New: func() any { return new(pullPoll) }}
-
-func (r *pullPoll) place() inflight.Place {
-	return inflight.Place{Group: r.group.GroupName, Topic: r.topic.TopicName, QueueID: r.queueID}
-}
 
 func (p *Pull) pull(ex *remoting.Exchange) error {
 	var req remoting.PullMessageRequest
@@ -199,8 +195,8 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 	}
 	req.Topic = topicOrLite(&ex.Req.Ext, req.Topic)
 	ex.Reply.Ext.Open()
-	if p.opts.Rewound != nil {
-		if verdict := p.admitAfterRewind(ex.Conn, &req); verdict != staleoffsets.Serve {
+	if p.afterTestReset() {
+		if verdict := p.admitAfterTestReset(ex.Conn, &req); verdict != staleoffsets.Serve {
 			return p.turnBack(ex, &req, verdict)
 		}
 	}
@@ -216,20 +212,14 @@ func (p *Pull) pull(ex *remoting.Exchange) error {
 		}
 		r.offset = at
 	}
-	if p.opts.Offsets.JustRestored() {
-		r.identify(ex, &req)
-		if req.SysFlag&pullFlagLite != 0 {
-			p.opts.Offsets.AcceptSeek(r.asReader(), r.offset)
-		}
-		req.CommitOffset = p.opts.Offsets.LowerCommit(r.connID, req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
+	if p.afterDataLoss() {
+		r.admitAfterDataLoss(ex, &req)
 	}
 	if req.SysFlag&remoting.PullFlagCommitOffset != 0 {
 		at := p.opts.Lanes.Raise(req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
 		r.progress.Commit(at)
 	}
-	if p.opts.InFlight != nil {
-		p.opts.InFlight.Asked(r.place(), r.connID, r.offset)
-	}
+	r.trackRequestOnTestServer()
 	r.progress.Pulling(r.connID, r.filter)
 	p.opts.Lanes.Reading(r.group.GroupName, r.topic.TopicName)
 	if p.opts.PullingRetries != nil && r.ownRetries() {

@@ -74,9 +74,7 @@ func (r *pullPoll) goesOn() bool {
 func (r *pullPoll) count(tookMs int64) {
 	if r.got.code == remoting.Success {
 		r.counters.Got(int64(r.got.msgs), r.got.bytes)
-		if r.p.opts.InFlight != nil {
-			r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
-		}
+		r.trackDeliveryOnTestServer()
 	} else {
 		r.p.opts.Stats.Missed()
 	}
@@ -136,11 +134,8 @@ func (r *pullPoll) checkOffset() {
 	if r.queue == nil && lightname.Is(r.topic.TopicName) {
 		got.status = "NO_MESSAGE_IN_QUEUE" // every light queue exists
 	}
-	if opts.Rewound != nil && r.staleOffset() {
-		committed := opts.Offsets.Query(r.groupName, r.topicName, r.queueID)
-		if at := min(max(committed, got.min), got.max); at < r.offset {
-			got.set(remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at)
-		}
+	if r.p.afterTestReset() {
+		r.checkAfterTestReset()
 	}
 	if r.offset < got.min && got.min > 0 && opts.Offsets.IsOrigin(r.topic.TopicName, r.queueID, got.min) {
 		got.set(remoting.PullRetryImmediately, "OFFSET_CLEARED", got.min) // PullOffsetMoved would stall the client for 10 s
@@ -153,14 +148,9 @@ func (r *pullPoll) checkOffset() {
 	}
 	if at, ok := opts.Offsets.TakeReset(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset); ok {
 		got.set(remoting.PullOffsetMoved, "OFFSET_RESET", at)
-	} else if opts.Offsets.JustRestored() && r.group.GroupName != subscription.ToolsGroup {
-		r.checkAfterRewind()
+	} else if r.p.afterDataLoss() && r.group.GroupName != subscription.ToolsGroup {
+		r.checkAfterDataLoss()
 	}
-}
-
-// staleOffset reports whether a pull's offset predates a restore of the store.
-func (r *pullPoll) staleOffset() bool {
-	return r.p.opts.Rewound.Take(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset) || r.offset > r.got.max
 }
 
 // set states the outcome of a pull that reads nothing.

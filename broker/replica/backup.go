@@ -35,7 +35,7 @@ func (m *Member) forgetCopy() {
 // restored store, and a copy with controllers of its own would serve beside the running group.
 func (p *elected) holdBack(ctx context.Context, v *view, now *verdict) (held bool, err error) {
 	empty := v.epochs.Last() == 0 && p.latest == 0 && v.logEnd() == 0
-	if p.m.opts.HasBackup == nil || p.lookout.found.Load() != nil || (!empty && !p.m.saved.Copy) {
+	if p.m.opts.HasBackup == nil || p.outsiders.found.Load() != nil || (!empty && !p.m.saved.Copy) {
 		return false, nil
 	}
 	if empty {

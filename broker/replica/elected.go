@@ -21,7 +21,7 @@ type elected struct {
 	rebuilds  int
 	// portWorks is set once the HA port could be opened.
 	portWorks bool
-	lookout   lookout
+	outsiders outsiders
 	latest    int64 // the highest generation seen before leading; it outlasts a stop of the broker that has it
 	hasBackup bool  // a positive answer of Options.HasBackup
 }
@@ -63,14 +63,14 @@ func (p *elected) step(ctx context.Context) error {
 		own := p.m.Status()
 		first := v.epochs.Last() == 0
 		p.latest = max(p.latest, own.latest(group...))
-		if first && p.latest > own.Generation && p.lookout.found.Load() == nil {
+		if first && p.latest > own.Generation && p.outsiders.found.Load() == nil {
 			return cmp.Or(p.passOn(ctx, group, p.latest), unsaved)
 		}
 		if held, err := p.holdBack(ctx, v, now); held {
 			return cmp.Or(err, unsaved)
 		}
 	}
-	if other := p.lookout.found.Load(); other != nil {
+	if other := p.outsiders.found.Load(); other != nil {
 		p.m.leaveControllers(fmt.Sprintf("%s is a %s of %s", other.addr, other.Role, other.Term())).hint(other.addr)
 		return p.m.flush()
 	}

@@ -86,7 +86,7 @@ func TestLookOut_AsksEveryBrokerThatMayKnowOfAGeneration(t *testing.T) {
 			}
 			p.lookOut(t.Context(), now, c.beforeLeading)
 			assert.Equal(t, asked.Load(), c.asks)
-			assert.Equal(t, slices.Contains(p.lookout.last.Load().gone, addr), c.unlistedLearner, "it counts as gone")
+			assert.Equal(t, slices.Contains(p.outsiders.last.Load().gone, addr), c.unlistedLearner, "it counts as gone")
 		})
 	}
 }

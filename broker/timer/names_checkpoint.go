@@ -61,10 +61,10 @@ func (n *names) restore(saved *savedNames) {
 		t.add(topic, c)
 	}
 	if saved.list != nil {
-		room := roomKeeper{env: n.env, table: t}
+		room := fillThrottle{env: n.env, table: t}
 		(&decoder{b: saved.list}).eachNamed(func(listed *named) {
 			n.set(nil, listed)
-			room.keep()
+			room.wait()
 		})
 		n.state.version++
 	}

@@ -211,14 +211,14 @@ func (e *env) awaitRoom(t *nameTable) error {
 	return nil
 }
 
-// roomKeeper paces the filling of a table that must be complete before the timers can run.
-type roomKeeper struct {
+// fillThrottle paces the filling of a table that must be complete before the timers can run.
+type fillThrottle struct {
 	*env
 	table  *nameTable
 	gaveUp bool // the table is not being written, so it grows in memory until it has room again
 }
 
-func (k *roomKeeper) keep() {
+func (k *fillThrottle) wait() {
 	k.gaveUp = k.gaveUp && k.table.rows.Full()
 	if k.gaveUp {
 		return

@@ -53,7 +53,7 @@ func (n *names) endLeftovers(s nameSnapshot, wall bool, from, to int64) {
 type farNames struct {
 	*env
 	table *nameTable
-	room  roomKeeper
+	room  fillThrottle
 	found bool
 }
 
@@ -70,7 +70,7 @@ func (f *farNames) note(item *wheel.Item, v *message.View) {
 	if sup, ok := message.SupersedesOf(v.Properties); ok && item.Flags&wheel.CancelRef != 0 {
 		f.table.used = true
 		f.table.rows.Put(cancelledKey(sup.LogOffset), nil)
-		f.room.keep()
+		f.room.wait()
 	}
 }
 
@@ -86,7 +86,7 @@ func (f *farNames) index(second int64, item *wheel.Item) error {
 		if _, cancelled, err := f.table.rows.Get(cancelledKey(item.LogOffset), nil); cancelled || err != nil {
 			return f.table.fail(err)
 		}
-		f.room.keep()
+		f.room.wait()
 		return f.putRecord(f.table, v, second, item.LogOffset)
 	})
 	if errors.Is(err, recordcrc.ErrMismatch) {
@@ -166,14 +166,14 @@ func (m *mender) rebuild() (*nameTable, error) {
 	if err != nil {
 		return nil, err
 	}
-	room := roomKeeper{env: m.env, table: table}
+	room := fillThrottle{env: m.env, table: table}
 	unread, err := m.sweep(m.loop.Context(), Sweep{
 		ToMs: never, Wants: func(int64) bool { return true },
 		Visit: func(s *Swept) error {
 			if !isNamed(s.View.Properties) {
 				return nil
 			}
-			room.keep()
+			room.wait()
 			return m.putRecord(table, &s.View, s.ID.Second, s.ID.CommitLogOffset)
 		},
 	})

@@ -128,7 +128,7 @@ func (s *Service) neverHadTimers() bool {
 func (s *Service) countFar() {
 	begin := s.store.MinCommitLogOffset()
 	table := s.names.table.Load()
-	named := farNames{env: &s.env, table: table, room: roomKeeper{env: &s.env, table: table}}
+	named := farNames{env: &s.env, table: table, room: fillThrottle{env: &s.env, table: table}}
 	count := func(second int64, item *wheel.Item) error {
 		delta := map[wheel.Flags]int64{0: 1, wheel.CancelRef: -1}[item.Flags]
 		if delta == 0 || item.LogOffset >= begin {

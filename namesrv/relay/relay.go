@@ -43,8 +43,8 @@ var (
 	closeTime  = time.Second // for a client to read its last replies and close
 )
 
-// A tenure is the time of one master. Its context ends when another registers.
-type tenure struct {
+// A masterTerm is the time of one master. Its context ends when another registers.
+type masterTerm struct {
 	addr string
 	ctx  context.Context
 	end  context.CancelFunc
@@ -56,7 +56,7 @@ type Relay struct {
 	master   func() string
 	log      logrus.FieldLogger
 
-	tenure  atomic.Pointer[tenure]
+	term    atomic.Pointer[masterTerm]
 	vacant  atomic.Bool
 	problem tasks.Failure // of the latest connection
 
@@ -108,16 +108,16 @@ func (r *Relay) pause() bool { return tasks.Pause(r.ctx, pollInterval) }
 // follow tracks the master. A lost registration alone ends no connection: the master may still serve.
 func (r *Relay) follow() {
 	for seen := (time.Time{}); r.pause(); r.vacant.Store(time.Since(seen) > vacancyTime) {
-		addr, old := r.master(), r.tenure.Load()
+		addr, old := r.master(), r.term.Load()
 		if addr == "" {
 			continue
 		}
 		if seen = time.Now(); old != nil && old.addr == addr {
 			continue
 		}
-		next := &tenure{addr: addr}
+		next := &masterTerm{addr: addr}
 		next.ctx, next.end = context.WithCancel(r.ctx)
-		r.tenure.Store(next)
+		r.term.Store(next)
 		r.problem.Note(nil)
 		if old != nil {
 			old.end()
@@ -170,9 +170,9 @@ func (r *Relay) serve(client net.Conn) {
 	r.pass(client.(*net.TCPConn), master.(*net.TCPConn), t)
 }
 
-// pass copies both ways until one side closes or the tenure ends. Like a broker that stops, the relay lets the client
+// pass copies both ways until one side closes or the term ends. Like a broker that stops, the relay lets the client
 // close first: after a reset, the Go client drops the replies that it has not read.
-func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
+func (r *Relay) pass(client, master *net.TCPConn, t *masterTerm) {
 	var copies sync.WaitGroup // either end sees their errors as a closed connection
 	defer copies.Wait()
 	var left atomic.Bool
@@ -210,10 +210,10 @@ func (r *Relay) pass(client, master *net.TCPConn, t *tenure) {
 }
 
 // dial connects to the master, and waits for the next one if it is dead.
-func (r *Relay) dial() (conn net.Conn, t *tenure, err error) {
+func (r *Relay) dial() (conn net.Conn, t *masterTerm, err error) {
 	dialer := net.Dialer{Deadline: time.Now().Add(holdTime), Control: socket.LimitUnacknowledged}
 	for err = errors.New("no master is registered"); ; {
-		if t = r.tenure.Load(); t != nil {
+		if t = r.term.Load(); t != nil {
 			conn, err = dialer.DialContext(t.ctx, "tcp", t.addr)
 		}
 		if err == nil || !r.pause() || time.Now().After(dialer.Deadline) {

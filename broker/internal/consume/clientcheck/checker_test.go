@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -30,6 +31,7 @@ type lab struct {
 
 func newLab(t *testing.T) *lab {
 	r := rig.New(t)
+	require.NoError(t, r.Groups.Update(remoting.DefaultSubscriptionGroupConfig("G"))) // which allows broadcasting
 	return &lab{Rig: r, checker: &Checker{
 		BrokerName: "a", Store: r.Store, Topics: r.Topics, Groups: r.Groups, Clients: r.Clients(), Offsets: r.Offsets,
 		Locks: lock.NewTable(r.Clock), Pops: r.Pops(), WireClock: r.Clock,

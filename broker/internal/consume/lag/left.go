@@ -57,7 +57,7 @@ type place struct {
 
 // A run is a stretch of a queue in which a reader wants nothing.
 type run struct {
-	taste
+	selection
 	from   int64 // a queue offset
 	logEnd int64 // a log offset, which stays valid if the topic is recreated
 }
@@ -167,7 +167,7 @@ func (c *count) inQueue(r *reader) (left int64) {
 // passUnwanted returns the offset of the first record that a reader may want.
 func (c *count) passUnwanted(r *reader) int64 {
 	at := r.from
-	if known, ok := c.runs[r.place]; ok && known.from <= at && known.equal(r.taste) {
+	if known, ok := c.runs[r.place]; ok && known.from <= at && known.equal(r.selection) {
 		at = max(at, r.Stored.Search(known.logEnd))
 	}
 	for last := min(r.Stored.Max(), at+readsPerQueue); at < last && c.found < wantedInAll && !r.wants(at); {
@@ -177,7 +177,7 @@ func (c *count) passUnwanted(r *reader) int64 {
 		return at
 	}
 	if u, ok := r.Stored.Unit(at - 1); ok {
-		c.nextRuns[r.place] = run{taste: r.taste, from: r.from, logEnd: u.CommitLogOffset + 1}
+		c.nextRuns[r.place] = run{selection: r.selection, from: r.from, logEnd: u.CommitLogOffset + 1}
 	}
 	return at
 }

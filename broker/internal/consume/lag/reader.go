@@ -14,14 +14,14 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
-// taste holds the settings that decide which records a group wants.
-type taste struct {
+// selection holds the settings that decide which records a group wants.
+type selection struct {
 	filters      []*filter.Filter // any may match
 	keepsExpired bool
 	topicTTLs    int64 // topic.Table.MessageTTLChanges
 }
 
-func (t taste) equal(other taste) bool {
+func (t selection) equal(other selection) bool {
 	return slices.Equal(t.filters, other.filters) && t.keepsExpired == other.keepsExpired && t.topicTTLs == other.topicTTLs
 }
 
@@ -29,7 +29,7 @@ func (t taste) equal(other taste) bool {
 type reader struct {
 	Queue
 	place
-	taste
+	selection
 	from     int64 // the group wants nothing before this offset
 	store    *store.Store
 	expiry   *expiry.Service          // nil if nothing expires
@@ -44,7 +44,7 @@ func (l *Left) readerOf(group string, q *store.ConsumeQueue) *reader {
 		withheld: l.Meter.Lanes.Withheld(group, name),
 		shared:   retries.Ambiguous(name) && topicname.MayBeRetryOf(name, group),
 	}
-	r.taste = taste{l.filters(r.place, online), l.Groups.KeepsExpired(group), l.Topics.MessageTTLChanges()}
+	r.selection = selection{l.filters(r.place, online), l.Groups.KeepsExpired(group), l.Topics.MessageTTLChanges()}
 	if l.Expiry.MayExpire(name) {
 		r.expiry = l.Expiry
 	}

@@ -8,13 +8,13 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// partingMs is how long a refused client may keep its connection.
-const partingMs = 1_000
+// closeAfterMs is how long a refused client may keep its connection.
+const closeAfterMs = 1_000
 
-// A parting is a connection between its first refusal and its end. Only a lost connection makes a Java client choose
+// A closingConn is a connection between its first refusal and its end. Only a lost connection makes a Java client choose
 // another name server. But a producer takes a refusal for "no such topic", and asks for the default topic next. Another
 // name server would give it that route, with the wrong queues, so the connection lasts until that query is refused too.
-type parting struct {
+type closingConn struct {
 	conn     remoting.Conn
 	why      string
 	sinceMs  int64
@@ -42,34 +42,34 @@ func (s *Server) turnAway(ex *remoting.Exchange, topic, why string) {
 func (d *doubt) noteRefusal(conn remoting.Conn, topic, why string, nowMs int64) (last bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	p := d.partings[conn.ID()]
+	p := d.closingConns[conn.ID()]
 	if p == nil {
-		p = &parting{conn: conn, why: why, sinceMs: nowMs}
-		d.partings[conn.ID()] = p
+		p = &closingConn{conn: conn, why: why, sinceMs: nowMs}
+		d.closingConns[conn.ID()] = p
 		delete(d.clients, conn.ID())
 	}
 	if topic == message.TopicAutoCreate || topic == message.TopicAutoCreateKey {
 		p.expected--
 		// A periodic refresh leaves the count too high, and the deadline could fall between a busy producer's two queries.
-		return p.expected <= 0 || nowMs >= p.sinceMs+partingMs/2
+		return p.expected <= 0 || nowMs >= p.sinceMs+closeAfterMs/2
 	}
 	p.expected++
 	_, ofConsumer := topicname.CutRetry(topic) // which needs a route at once, or waits for its next rebalance
 	return ofConsumer
 }
 
-// endPartings closes the connections whose time is over, and returns the next deadline.
-func (d *doubt) endPartings(nowMs int64) (nextMs int64) {
+// closeOverdueConns closes the connections whose time is over, and returns the next deadline.
+func (d *doubt) closeOverdueConns(nowMs int64) (nextMs int64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	nextMs = clock.Never
-	for id, p := range d.partings {
-		if endMs := p.sinceMs + partingMs; endMs > nowMs {
+	for id, p := range d.closingConns {
+		if endMs := p.sinceMs + closeAfterMs; endMs > nowMs {
 			nextMs = min(nextMs, endMs)
 			continue
 		}
 		p.conn.Close(p.why)
-		delete(d.partings, id)
+		delete(d.closingConns, id)
 	}
 	return nextMs
 }

@@ -1,14 +1,20 @@
 package processor
 
+// This file has the parts of a pull that run only on a test server.
+
 import (
+	"github.com/wheelmq/wheelmq/broker/inflight"
 	"github.com/wheelmq/wheelmq/broker/staleoffsets"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var errRejoining = &remoting.Error{Code: remoting.ServiceNotAvailable, Remark: "a test has replaced the store; the consumer must rebalance"}
 
-// admitAfterRewind makes a consumer that has offsets of a replaced store rejoin its group.
-func (p *Pull) admitAfterRewind(conn remoting.Conn, req *remoting.PullMessageRequest) staleoffsets.Verdict {
+// afterTestReset reports whether a test has replaced the store.
+func (p *Pull) afterTestReset() bool { return p.opts.Rewound != nil }
+
+// admitAfterTestReset makes a consumer that has offsets of a replaced store rejoin its group.
+func (p *Pull) admitAfterTestReset(conn remoting.Conn, req *remoting.PullMessageRequest) staleoffsets.Verdict {
 	group := string(req.ConsumerGroup)
 	if online := p.opts.Clients.Group(req.ConsumerGroup); online == nil || online.ClientID(conn.ID()) == "" {
 		if beat := p.opts.Rewound.Heartbeat(group); beat != nil {
@@ -33,7 +39,7 @@ func (p *Pull) resumeOffset(req *remoting.PullMessageRequest) int64 {
 	return max(queue.Min(), p.opts.Offsets.Query(req.ConsumerGroup, req.Topic, req.QueueID))
 }
 
-// turnBack responds to a pull that admitAfterRewind has not admitted.
+// turnBack responds to a pull that admitAfterTestReset has not admitted.
 func (p *Pull) turnBack(ex *remoting.Exchange, req *remoting.PullMessageRequest, verdict staleoffsets.Verdict) error {
 	next := p.resumeOffset(req)
 	switch {
@@ -52,4 +58,32 @@ func (p *Pull) turnBack(ex *remoting.Exchange, req *remoting.PullMessageRequest,
 	ex.Reply.Remark = errRejoining.Remark
 	remoting.EncodeHeader(&ex.Reply.Ext, &remoting.PullMessageResponse{NextBeginOffset: next, MaxOffset: next})
 	return nil
+}
+
+// checkAfterTestReset redirects a pull whose offset belongs to the replaced store.
+func (r *pullPoll) checkAfterTestReset() {
+	opts, got := &r.p.opts, &r.got
+	if !opts.Rewound.Take(r.group.GroupName, r.topic.TopicName, r.queueID, r.offset) && r.offset <= got.max {
+		return
+	}
+	committed := opts.Offsets.Query(r.groupName, r.topicName, r.queueID)
+	if at := min(max(committed, got.min), got.max); at < r.offset {
+		got.set(remoting.PullRetryImmediately, "OFFSET_OF_AN_EARLIER_LIFE", at)
+	}
+}
+
+func (r *pullPoll) trackRequestOnTestServer() {
+	if r.p.opts.InFlight != nil {
+		r.p.opts.InFlight.Asked(r.place(), r.connID, r.offset)
+	}
+}
+
+func (r *pullPoll) trackDeliveryOnTestServer() {
+	if r.p.opts.InFlight != nil {
+		r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
+	}
+}
+
+func (r *pullPoll) place() inflight.Place {
+	return inflight.Place{Group: r.group.GroupName, Topic: r.topic.TopicName, QueueID: r.queueID}
 }

@@ -1,5 +1,8 @@
 package processor
 
+// This file protects the consumers of a production server after a restore, a forced promotion or a power loss has taken the
+// end of its log. Package offset calls that a rewind.
+
 import (
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/offset"
@@ -7,15 +10,28 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// rewoundClient is what the offset checks after a rewind need to know about the sender of a pull.
-type rewoundClient struct {
+// dataLossClient is what the offset checks after a data loss need to know about the sender of a pull.
+type dataLossClient struct {
 	proxied     bool // it is a gRPC client, whose requests come by changing connections
 	ownOffsets  bool // it is a pull or broadcasting consumer
 	broadcast   bool
 	dropsBuffer bool // on PullOffsetMoved, it discards the messages that it has pulled and not yet consumed
 }
 
-// identify sets r.rewoundClient. A running consumer pulls again up to 30 s before its next heartbeat, so until then the
+// afterDataLoss reports whether clients may still bring offsets from before a data loss.
+func (p *Pull) afterDataLoss() bool { return p.opts.Offsets.JustRestored() }
+
+// admitAfterDataLoss prepares checkAfterDataLoss, and lowers a commit that may skip lost messages.
+func (r *pullPoll) admitAfterDataLoss(ex *remoting.Exchange, req *remoting.PullMessageRequest) {
+	offsets := r.p.opts.Offsets
+	r.identify(ex, req)
+	if req.SysFlag&pullFlagLite != 0 {
+		offsets.AcceptSeek(r.asReader(), r.offset)
+	}
+	req.CommitOffset = offsets.LowerCommit(r.connID, req.ConsumerGroup, req.Topic, req.QueueID, req.CommitOffset)
+}
+
+// identify sets r.dataLossClient. A running consumer pulls again up to 30 s before its next heartbeat, so until then the
 // request itself has to show the type of the consumer.
 func (r *pullPoll) identify(ex *remoting.Exchange, req *remoting.PullMessageRequest) {
 	_, r.proxied = ex.Req.Ext.Get(remoting.FieldProxied)
@@ -37,8 +53,8 @@ func (r *pullPoll) identify(ex *remoting.Exchange, req *remoting.PullMessageRequ
 	}
 }
 
-// checkAfterRewind redirects a pull whose offset is from before a rewind.
-func (r *pullPoll) checkAfterRewind() {
+// checkAfterDataLoss redirects a pull whose offset is from before a data loss.
+func (r *pullPoll) checkAfterDataLoss() {
 	const status = "OFFSET_BEFORE_RESTORE"
 	if !r.ownOffsets {
 		if at, moved := r.p.opts.Offsets.MoveBack(r.asReader(), r.offset); moved {
