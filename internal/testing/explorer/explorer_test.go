@@ -4,7 +4,9 @@ package explorer
 
 import (
 	"flag"
+	"fmt"
 	"math/rand/v2"
+	"os"
 	"runtime/debug"
 	"slices"
 	"strings"
@@ -55,6 +57,8 @@ func TestHistories_KeepTheManualsPromises(t *testing.T) {
 					seed = first + drawn.Add(1) - 1
 				}
 				if got := play(at, draw(seed), *patience); got.promise != "" && failed.Add(1) <= *failures {
+					// Shrinking can take minutes, and a run that is stopped meanwhile must still name the failure.
+					fmt.Fprintf(os.Stderr, "-seed %d: not true that %s: %s; shrinking\n", seed, got.promise, got.detail)
 					short := shrink(at, got)
 					t.Errorf("-seed %d -histories 1: not true that %s: %s\n%s", seed, short.promise, short.detail, strings.Join(short.told, "\n"))
 				}
