@@ -23,4 +23,4 @@ original=$root/src/internal/syscall/windows/at_windows.go
 sed 's/^var TestDeleteatFallback bool/& = true/' "$original" >"$work/at_windows.go"
 printf '{"Replace": {"%s": "%s"}}\n' "$original" "$work/at_windows.go" >"$work/overlay.json"
 
-GOOS=windows GOARCH=amd64 CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -pgo=off -overlay=$work/overlay.json" "$@"
+GOOS=windows GOARCH=amd64 CGO_ENABLED=0 GOFLAGS="${GOFLAGS:-} -overlay=$work/overlay.json" "$@"

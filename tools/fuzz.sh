@@ -35,7 +35,7 @@ trap 'rm -rf "$built"' EXIT
 for package in "$@"; do
 	read -r path dir < <(go list -f '{{.ImportPath}} {{.Dir}}' "$package")
 	binary=$built/${path//\//_}.test
-	go test -pgo=off -vet=off -c -fuzz=. -o "$binary" "$package" || exit
+	go test -vet=off -c -fuzz=. -o "$binary" "$package" || exit
 	targets=$("$binary" -test.list '^Fuzz') || exit
 	for target in $targets; do
 		printf '%s\0' "$binary" "$dir" "$(go env GOCACHE)/fuzz/$path" "$target"

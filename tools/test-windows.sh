@@ -4,9 +4,9 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-flags=(-short -count=1 -pgo=off -vet=off -timeout 30m)
+flags=(-short -count=1 -vet=off -timeout 30m)
 
-go build -pgo=off -o bin/wheelmq.exe ./cmd/wheelmq
+go build -o bin/wheelmq.exe ./cmd/wheelmq
 go test "${flags[@]}" ./internal/base/oserror ./internal/disk/filename ./internal/disk/osfile
 go test -C test "${flags[@]}" ./windows
 

@@ -289,22 +289,3 @@ func kernelCounts(t *testing.T, pid int) []int64 {
 	faults := statFile(t, fmt.Sprintf("/proc/%d/stat", pid), minorFaultsField, majorFaultsField)
 	return []int64{switches, faults, writtenBytes(t, []int{pid})}
 }
-
-var profileFile = flag.String("profile", "", "the file that TestProfile writes")
-
-// TestProfile records the CPU profile that guides the compiler.
-func TestProfile(t *testing.T) {
-	if *profileFile == "" {
-		t.Skip("run it with make profile")
-	}
-	target := startProfiled(t, *profileFile)
-	for _, l := range append(countedLoads, countedLoad{name: "due timers", messages: 4000, prepare: sends(depth, 1, dueTimers)}) {
-		l.messages *= 50
-		l.ready(t, target)()
-	}
-	steadyLoad{topics: 1, queues: 16, groups: 1, rate: 5000}.run(t, subjectOf(target), "Profile")
-}
-
-func dueTimers(topic string, queue int) prepared {
-	return timers(topic, queue, 128, func(int) int64 { return time.Now().Add(time.Second + rand.N(time.Second)).UnixMilli() })
-}

@@ -82,7 +82,7 @@ func buildBinary() (string, error) {
 	}
 	defer unlock()
 	bin := filepath.Join(dir, "wheelmq")
-	cmd := exec.Command("go", "build", "-pgo=off", "-o", bin, "./cmd/wheelmq")
+	cmd := exec.Command("go", "build", "-o", bin, "./cmd/wheelmq")
 	cmd.Dir = root
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("peer: build wheelmq: %w\n%s", err, out)
