@@ -15,27 +15,38 @@ OLDER_BIN := bin/wheelmq-$(LAST_RELEASE)
 help: ## this list
 	@grep -E '^[a-z0-9-]+:.*##' Makefile | sed -E 's/:.*## /\t/' | expand -t 18
 
-run: build ## build and run name server and broker in one process
+STAMP := -X $(MODULE)/internal/buildinfo.version=$(VERSION)
+
+# No compiler flags, so that make test, go test and an editor reuse what this compiles.
+run: ## build and run name server and broker in one process
+	go build -ldflags '$(STAMP)' -o bin/wheelmq ./cmd/wheelmq
 	bin/wheelmq serve
 
 build: ## bin/wheelmq, one static binary, compiled like a release
-	CGO_ENABLED=0 go build -trimpath -tags grpcnotrace -ldflags '-s -w -X $(MODULE)/internal/buildinfo.version=$(VERSION)' -o bin/wheelmq ./cmd/wheelmq
+	CGO_ENABLED=0 go build -trimpath -tags grpcnotrace -ldflags '-s -w $(STAMP)' -o bin/wheelmq ./cmd/wheelmq
 
-# Tests. gotestsum runs go test, and prints a line for each package and then the failures.
+# Tests. CONTRIBUTING.md describes the three tiers.
 
 SHORT := -short
-REPORTS := bin/test-reports
-# With the profile, go test would compile every package again for cmd/wheelmq. lint runs go vet.
-TEST_FLAGS = $(SHORT) -count=1 -pgo=off -vet=off -timeout 60m
-GOTESTSUM := bin/gotestsum --format-hide-empty-pkg --hide-summary skipped
-TEST = $(GOTESTSUM) --jsonfile $(REPORTS)/$@.json -- $(TEST_FLAGS)
-SUITE = cd test && ../$(GOTESTSUM) --jsonfile ../$(REPORTS)/$@.json -- $(TEST_FLAGS)
+# Set these on the command line to select packages and tests.
+PKG :=
+RUN :=
+# lint runs go vet.
+TEST_FLAGS = $(SHORT) $(COUNT) -vet=off -timeout 60m $(if $(RUN),-run '$(RUN)')
+GO_TEST = go test
+TEST = $(GO_TEST) $(TEST_FLAGS)
+# The suites run a separate binary, whose changes Go's test cache does not see.
+SUITE = cd test && $(TEST) -count=1
+
+# The tests in these directories start whole servers. All others in this module are unit tests.
+SCENARIOS := ./broker ./cmd/wheelmq ./internal/app/node ./internal/testing/explorer
+UNITS = $(filter-out $(SCENARIOS:./%=$(MODULE)/%),$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
 
 # The suites in test/ that also run against RocketMQ, and those that do not.
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
 OWN_SUITES := ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange ./backup ./junit ./schema ./pace ./console \
 	./frameworks ./promise ./faults ./embed ./examples ./virtual/... ./testapi ./proxy/replay ./proxy/reports
-# Those of make test.
+# Those of make test-integration.
 CLIENT_SUITES := ./java ./compat ./cases ./golden/... ./wire
 # These run one at a time: their Java clients keep the default timeouts, and abuse floods the machine.
 SERIAL_SUITES := ./lifecycle ./frameworks ./readme ./mqadmin ./peer ./abuse
@@ -50,14 +61,28 @@ CONCURRENT = $(sort $(dir $(shell grep -rlE --include="*.go" --exclude-dir={bin,
 RACED_AT_NIGHT := ./broker/ ./broker/bulk/ ./cmd/wheelmq/ ./internal/app/node/
 RACED = -skip 'PowerCut|Corruption|Simulation|Crash|Damage|FullDisk' $(filter-out $(RACED_AT_NIGHT),$(CONCURRENT))
 
-test: units clients ## unit and client tests; needs only Go, and uses a JDK if it finds one
+test: units $(if $(PKG),,smoke) ## unit tests and an end-to-end suite; needs only Go; PKG=./store and RUN=TestName select tests
+
+test-integration: scenarios $(if $(PKG),,clients) ## whole-server scenarios and the client suites; needs a JDK and Maven; takes PKG and RUN
 	@command -v javac >/dev/null && command -v mvn >/dev/null || echo "Skipped the Java clients, which need a JDK and Maven."
-	@echo "make ci adds the linters, the race detector and the other suites in test/."
 
 test-short: CLIENT_SUITES := ./wire ./cases ./cli ./golden/...
-test-short: units clients ## make test without the clients that need Java or much time
+test-short: test test-integration ## both without the clients that need Java or much time
 
-ci: deps build test lint lint-platforms wine other-suites serial-suites counts explorer race skips ## what every change must pass; installs the tools that it needs
+# The workflow runs each of these as a job of its own.
+CI_PARTS := ci-tests ci-lint ci-suites ci-serial ci-race
+
+ci: $(CI_PARTS) ## what every change must pass; installs the tools that it needs
+
+ci-tests: deps reports build test test-integration ## the first two tiers, uncached and with Java required
+	$(CHECK_SKIPS)
+ci-lint: deps lint lint-platforms wine ## the linters, and the Windows build
+ci-suites: deps reports build other-suites ## the suites in test/ that can share the machine
+	$(CHECK_SKIPS)
+ci-serial: deps reports build serial-suites counts ## the suites that cannot, and the instruction counts
+	$(CHECK_SKIPS)
+ci-race: deps reports explorer race ## more histories of the explorer, and the race detector
+	$(CHECK_SKIPS)
 
 # The nightly workflow runs each of these as a job of its own.
 NIGHTLY := nightly-units nightly-clients nightly-suites nightly-serial nightly-explorer nightly-race nightly-fuzz nightly-wine
@@ -65,16 +90,16 @@ NIGHTLY := nightly-units nightly-clients nightly-suites nightly-serial nightly-e
 test-all: ## the nightly run: every test at full length, fuzzing, and the race detector in every package and in the binary
 	status=0; for job in $(NIGHTLY); do $(MAKE) $$job || status=1; done; exit $$status
 
-nightly-units: deps lint units skips
-nightly-clients: deps build clients skips
+nightly-units: deps reports lint units scenarios skips
+nightly-clients: deps reports build smoke clients skips
 # The full run keeps the Java clients' default timeouts, which do not hold beside other suites' JVMs.
 nightly-suites: AT_ONCE := 1
-nightly-suites: deps build other-suites skips
-nightly-serial: deps build serial-suites counts skips
+nightly-suites: deps reports build other-suites skips
+nightly-serial: deps reports build serial-suites counts skips
 nightly-explorer: HISTORIES := 2000 -seed 0
-nightly-explorer: explorer
+nightly-explorer: reports explorer
 nightly-race: RACED := ./...
-nightly-race: deps race race-binary skips
+nightly-race: deps reports race race-binary skips
 nightly-fuzz: FUZZTIME := 30s
 nightly-fuzz: fuzz
 nightly-wine: WINE_TESTS := all
@@ -83,54 +108,70 @@ nightly-wine: MACOS_PACKAGES := ./...
 nightly-wine: deps lint-platforms wine
 
 $(NIGHTLY): SHORT :=
+
+# CI does not use Go's test cache, and runs go test through gotestsum, which keeps the results and repeats the failures at the end.
+REPORTS := bin/test-reports
+$(CI_PARTS) $(NIGHTLY): COUNT := -count=1
+$(CI_PARTS) $(NIGHTLY): GO_TEST = "$(CURDIR)/bin/gotestsum" --format-hide-empty-pkg --hide-summary skipped --jsonfile "$(CURDIR)/$(REPORTS)/$@.json" --
 # Without WHEELMQ_BIN, the suites link a binary from the packages that the unit tests have compiled.
-ci $(NIGHTLY): export WHEELMQ_BIN := $(CURDIR)/bin/wheelmq
-ci $(NIGHTLY): export WHEELMQ_REQUIRE_JAVA := 1
-ci $(NIGHTLY): export WHEELMQ_CHROMIUM ?= chromium
+$(CI_PARTS) $(NIGHTLY): export WHEELMQ_BIN := $(CURDIR)/bin/wheelmq
+$(CI_PARTS) $(NIGHTLY): export WHEELMQ_REQUIRE_JAVA := 1
+$(CI_PARTS) $(NIGHTLY): export WHEELMQ_CHROMIUM ?= chromium
 # Property tests draw the same cases in every run. make crash draws new ones.
-test test-short ci $(NIGHTLY): export RAPID_SEED ?= 1
+test test-integration $(CI_PARTS) $(NIGHTLY): export RAPID_SEED ?= 1
 
-units: reports
-	$(TEST) -p 4 -parallel 4 ./...
+units:
+	@$(TEST) -p 4 -parallel 4 $(or $(PKG),$(UNITS))
 
-clients: reports
+smoke:
+	$(SUITE) -parallel 3 ./smoke
+
+scenarios:
+	$(TEST) -p 4 -parallel 4 $(or $(PKG),$(SCENARIOS))
+
+clients:
 	$(SUITE) -p 2 $(CLIENT_SUITES)
 
 other-suites: export WHEELMQ_OLDER_BIN := $(CURDIR)/$(OLDER_BIN)
-other-suites: reports $(OLDER_BIN)
+other-suites: $(OLDER_BIN)
 	$(SUITE) -p $(AT_ONCE) -skip '^TestCounts$$' $(OTHER_SUITES)
 
-serial-suites: reports
+serial-suites:
 	$(SUITE) -p 1 -parallel 2 $(SERIAL_SUITES)
 
 counts: build # needs an idle machine, because periodic work adds to the counts of a slow run
 	WHEELMQ_BIN=$(BIN) go test -C test/bench -run '^TestCounts$$'
 
-explorer: reports
+explorer:
 	$(TEST) ./internal/testing/explorer -histories $(HISTORIES)
 
-race: reports
+race:
 	GORACE=atexit_sleep_ms=0 $(TEST) -race -short -parallel 4 $(RACED)
 
 race-binary: export WHEELMQ_BIN := $(CURDIR)/bin/wheelmq-race
-race-binary: reports
-	go build -pgo=off -race -o bin/wheelmq-race ./cmd/wheelmq
+race-binary:
+	go build -race -o bin/wheelmq-race ./cmd/wheelmq
 	$(SUITE) -p 2 ./cases ./golden/...
 
 wine: ## the Windows build under Wine; WINE_TESTS=all adds the store, wheelmqtest and the Go example
 	tools/wine.sh tools/test-windows.sh $(WINE_TESTS)
 
-skips: # fail on a skipped test that test/skips.txt does not list, and print the slowest tests
-	cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
-	cat $(REPORTS)/* | bin/gotestsum tool slowest --num 10
+# Fails on a skipped test that test/skips.txt does not list, and prints the slowest tests.
+define CHECK_SKIPS
+cat $(REPORTS)/* | go run ./tools/skips test/skips.txt
+cat $(REPORTS)/* | bin/gotestsum tool slowest --num 10
+endef
+
+skips:
+	$(CHECK_SKIPS)
 
 reports: # build the test runner, and remove the reports of the last run
 	go build -modfile=tools/lint.mod -o bin/gotestsum gotest.tools/gotestsum
 	rm -rf $(REPORTS) && mkdir -p $(REPORTS)
 
 $(OLDER_BIN):
-	source=$$(mktemp -d) && trap 'rm -r "$$source"' EXIT && git archive $(LAST_RELEASE) | tar -x -C "$$source" && \
-	go build -C "$$source" -pgo=off -buildvcs=false -o "$(CURDIR)/$@" ./cmd/wheelmq
+	source=$$(mktemp -d) && trap 'rm -r "$$source"' EXIT && git archive $(LAST_RELEASE) | tar -x -C "$$source" --exclude default.pgo && \
+	go build -C "$$source" -buildvcs=false -o "$(CURDIR)/$@" ./cmd/wheelmq
 
 deps: # install the tools that the tests need (on Debian, as root)
 	@tools/install-deps.sh
@@ -140,7 +181,6 @@ deps: # install the tools that the tests need (on Debian, as root)
 PYTHON_LINTERS := bin/python-linters
 LINTED_PYTHON := test/lifecycle/testdata/python python examples/python
 
-lint: export GOFLAGS := $(GOFLAGS) -pgo=off
 lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionlint, shellcheck, ruff, mypy, Checkstyle
 	$(PYTHON_LINTERS)/bin/ruff check --no-cache $(LINTED_PYTHON)
 	$(PYTHON_LINTERS)/bin/mypy --strict --ignore-missing-imports --cache-dir $(PYTHON_LINTERS)/cache $(LINTED_PYTHON)
@@ -153,7 +193,7 @@ lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionl
 
 # The packages whose files match the patterns.
 PACKAGES_WITH = $(sort $(dir $(addprefix ./,$(shell git ls-files $(1) ':!test'))))
-FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0 GOFLAGS="$(GOFLAGS) -pgo=off"
+FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0
 # Linting for another system compiles everything again, so only the nightly run vets every package.
 WINDOWS_PACKAGES = ./wheelmqtest $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
 MACOS_PACKAGES = ./server ./store/... $(call PACKAGES_WITH,'*_darwin.go')
@@ -256,9 +296,6 @@ bench-cold: deps build ## the lateness of timers on a small machine, cached and 
 budgets: deps build ## count the instructions and system calls for each message, and make them the budgets
 	$(BENCH) -run ^TestCounts -write-budgets
 
-profile: build ## renew cmd/wheelmq/default.pgo, the CPU profile that guides the compiler
-	$(BENCH) -run ^TestProfile -profile "$(CURDIR)/cmd/wheelmq/default.pgo"
-
 bench-more: deps build ## all other benchmarks
 	go test -run xxx -bench . -benchmem ./remoting ./store/... ./broker/... ./server
 	$(BENCH) -v -skip '^Test(Table|Counts|SustainedRate|Neighbors|ColdTimers.*)$$'
@@ -274,12 +311,15 @@ fuzz: ## each fuzz target for FUZZTIME (5m), two at a time
 
 docs: ## regenerate the pages of docs/reference that come from the code
 	go run ./tools/docs
-	go test -pgo=off ./internal/app/docs ./cmd/wheelmq -run TestReference -update-docs
+	go test ./internal/app/docs ./cmd/wheelmq -run TestReference -update-docs
+
+exported: ## record the new exported names of the importable packages, which every later release must keep
+	go test -C test -count=1 ./promise -run TestExportedNames -add-exported
 
 clean: ## remove build output and the default store directory
 	rm -rf bin dist wheelmq-data
 
-.PHONY: help run build deps lint reports test units clients ci other-suites serial-suites counts explorer race race-binary skips
-.PHONY: lint-platforms staticcheck wine
+.PHONY: help run build deps lint reports test test-integration units smoke scenarios clients ci $(CI_PARTS) other-suites serial-suites counts explorer race race-binary skips
+.PHONY: lint-platforms staticcheck wine exported
 .PHONY: test-all $(NIGHTLY) test-short test-lifecycle test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64
-.PHONY: crash chaos abuse pace simulate bench budgets profile bench-rate bench-neighbors bench-cold bench-more soak-timer fuzz docs clean release image bench-image test-release
+.PHONY: crash chaos abuse pace simulate bench budgets bench-rate bench-neighbors bench-cold bench-more soak-timer fuzz docs clean release image bench-image test-release

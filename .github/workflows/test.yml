@@ -20,10 +20,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # At night, the parts of make test-all.
+        # The parts of make ci, and at night those of make test-all.
         job: >-
           ${{ fromJSON(github.event_name == 'schedule'
-          && '["units", "clients", "suites", "serial", "explorer", "race", "fuzz", "wine"]' || '["ci"]') }}
+          && '["units", "clients", "suites", "serial", "explorer", "race", "fuzz", "wine"]' || '["tests", "lint", "suites", "serial", "race"]') }}
     # The tests install Debian's packages, and make network namespaces and mounts.
     container:
       image: golang:1.26-bookworm
@@ -34,7 +34,7 @@ jobs:
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2.0.7 # installs the S3 server and Helm for the tests
         with: {micromamba-version: 2.0.5-0, init-shell: none}
-      - run: bash .ci/run
+      - run: make ci-${{ matrix.job }}
         if: github.event_name != 'schedule'
       - run: make nightly-${{ matrix.job }}
         if: github.event_name == 'schedule'
