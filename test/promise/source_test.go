@@ -7,7 +7,6 @@ import (
 	"go/types"
 	"io"
 	"os"
-	"path"
 	"path/filepath"
 	"reflect"
 	"strings"
@@ -24,17 +23,8 @@ var publicPackages = []string{".", "./wheelmqtest", "./config", "./control", "./
 
 func TestGoPackages(t *testing.T) {
 	t.Parallel()
-	compiled := make(map[string]string)
-	list := append([]string{"list", "-C", *source, "-export", "-f", "{{.ImportPath}} {{.Export}}"}, publicPackages...)
-	for _, line := range lines(output(t, "go", list...)) {
-		name, file, _ := strings.Cut(line, " ")
-		compiled[name] = file
-	}
-	open := func(name string) (io.ReadCloser, error) { return os.Open(compiled[name]) }
-	packages := importer.ForCompiler(token.NewFileSet(), "gc", open)
 	var api goAPI
-	for _, dir := range publicPackages {
-		pkg := require.Value(packages.Import(path.Join(module, dir)))(t)
+	for _, pkg := range compile(t, publicPackages...) {
 		for _, name := range pkg.Scope().Names() {
 			object := pkg.Scope().Lookup(name)
 			if _, constant := object.(*types.Const); object.Exported() && (constant || pkg.Name() != "remoting") {
@@ -43,6 +33,22 @@ func TestGoPackages(t *testing.T) {
 		}
 	}
 	keeps(t, "go.txt", api)
+}
+
+// compile returns the packages that match the patterns, except for commands and those with only tests.
+func compile(t *testing.T, patterns ...string) (list []*types.Package) {
+	const format = `{{if and .GoFiles (ne .Name "main")}}{{.ImportPath}} {{.Export}}{{end}}`
+	compiled := make(map[string]string)
+	for _, line := range lines(output(t, "go", append([]string{"list", "-C", *source, "-export", "-f", format}, patterns...)...)) {
+		name, file, _ := strings.Cut(line, " ")
+		compiled[name] = file
+	}
+	open := func(name string) (io.ReadCloser, error) { return os.Open(compiled[name]) }
+	packages := importer.ForCompiler(token.NewFileSet(), "gc", open)
+	for name := range compiled {
+		list = append(list, require.Value(packages.Import(name))(t))
+	}
+	return list
 }
 
 // goAPI has one line for each fact that a program can depend on.
