@@ -32,7 +32,7 @@ SHORT := -short
 PKG :=
 RUN :=
 # lint runs go vet.
-TEST_FLAGS = $(SHORT) $(COUNT) -vet=off -timeout 60m $(if $(RUN),-run '$(RUN)')
+TEST_FLAGS = $(SHORT) $(COUNT) -vet=off -timeout 60m $(if $(RUN),-run '$(value RUN)')
 GO_TEST = go test
 TEST = $(GO_TEST) $(TEST_FLAGS)
 # The suites run a separate binary, whose changes Go's test cache does not see.
@@ -40,7 +40,7 @@ SUITE = cd test && $(TEST) -count=1
 
 # The tests in these directories start whole servers. All others in this module are unit tests.
 SCENARIOS := ./broker ./cmd/wheelmq ./internal/app/node ./internal/testing/explorer
-UNITS = $(filter-out $(SCENARIOS:./%=$(MODULE)/%),$(shell go list -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
+UNITS = $(filter-out $(SCENARIOS:./%=$(MODULE)/%),$(shell go list -e -f '{{if or .Error .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./...))
 
 # The suites in test/ that also run against RocketMQ, and those that do not.
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
@@ -195,7 +195,7 @@ lint: staticcheck $(PYTHON_LINTERS)/ready ## gofmt, go vet, staticcheck, actionl
 PACKAGES_WITH = $(sort $(dir $(addprefix ./,$(shell git ls-files $(1) ':!test'))))
 FOR_MACOS := GOOS=darwin GOARCH=arm64 CGO_ENABLED=0
 # Linting for another system compiles everything again, so only the nightly run vets every package.
-WINDOWS_PACKAGES = ./wheelmqtest $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
+WINDOWS_PACKAGES = ./wheelmqtest ./remoting/client $(call PACKAGES_WITH,'*_windows.go' '*_other.go')
 MACOS_PACKAGES = ./server ./store/... $(call PACKAGES_WITH,'*_darwin.go')
 
 lint-platforms: staticcheck ## go vet and staticcheck for Windows and macOS

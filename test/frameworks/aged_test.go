@@ -120,6 +120,11 @@ func (s *agedServer) reboot() {
 
 // awaitSavedOffsets waits until the offsets file says that the groups have consumed their retries and the whole topic.
 func (s *agedServer) awaitSavedOffsets(groups []string) {
+	if s.Kind == peer.Ours {
+		// A group that never commits leaves only this mark, which takes half a second to be saved. Without it, the server assumes
+		// that the consumers still have their positions from before the first reboot.
+		await.Until(s.t, "the saved mark of the consumers", func() bool { return bytes.Contains(s.savedOffsets(), []byte(`"returned"`)) })
+	}
 	for _, group := range groups {
 		for name, count := range map[string]int{topic: queues, "%RETRY%" + group: 1} {
 			for id := range count {

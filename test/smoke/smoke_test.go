@@ -52,7 +52,9 @@ func (s *shop) send(body string, after time.Duration, prepare func(*primitive.Me
 func (s *shop) sendEachKind() {
 	s.send("plain", 0, func(*primitive.Message) {})
 	s.send("level", delay, func(m *primitive.Message) { m.WithDelayTimeLevel(1) })
-	s.send("timer", delay, func(m *primitive.Message) { m.WithProperty("TIMER_DELAY_MS", strconv.FormatInt(delay.Milliseconds(), 10)) })
+	s.send("timer", delay, func(m *primitive.Message) {
+		m.WithProperty("TIMER_DELAY_MS", strconv.FormatInt(delay.Milliseconds(), 10))
+	})
 }
 
 // consumeAll fails the first attempts at each message, and returns when it has accepted them all.
@@ -70,12 +72,14 @@ func (s *shop) consumeAll(failures int32) {
 		}
 		return consumer.ConsumeSuccess
 	})
+	seen := make(map[string]int32) // attempts by body
 	for len(s.due) > 0 {
 		d := await.Receive(s, "a delivery", deliveries)
 		due, expected := s.due[d.body]
-		if !expected {
+		if !expected || d.attempts < seen[d.body] {
 			continue // the client repeats a message if its request times out on a busy machine
 		}
+		seen[d.body] = d.attempts + 1
 		assert.False(s, d.at.Before(due), "%q arrived %v early", d.body, due.Sub(d.at))
 		if d.attempts < failures {
 			s.due[d.body] = d.at.Add(delay).Truncate(time.Millisecond)

@@ -19,7 +19,8 @@ type world struct {
 
 	step     step
 	rand     *rand.Rand
-	ctx      context.Context
+	stepCtx  context.Context // ends with the step
+	ctx      context.Context // for its requests
 	patience time.Duration
 }
 
@@ -67,13 +68,22 @@ func (w *world) take(s step) (taken bool) {
 			panic(end)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), w.patience+await.Request)
-	defer cancel()
-	w.ctx = ctx
+	var endStep context.CancelFunc
+	w.stepCtx, endStep = context.WithCancel(context.Background())
+	defer endStep()
+	w.renewDeadline()
 	w.step, w.rand = s, rand.New(rand.NewPCG(s.seed, 0))
 	s.action(w)
 	w.settle()
 	return true
+}
+
+// renewDeadline gives the next requests their full time. The last step asks about every message, which on a busy machine takes
+// longer than one deadline.
+func (w *world) renewDeadline() {
+	ctx, cancel := context.WithTimeout(w.stepCtx, w.patience+await.Request)
+	context.AfterFunc(w.stepCtx, cancel)
+	w.ctx = ctx
 }
 
 // tell adds a line to the story that a failure prints.
@@ -111,6 +121,7 @@ func result[T any](value T, err error) T {
 
 // eventually repeats try until it succeeds.
 func (w *world) eventually(promise string, try func() error) {
+	w.renewDeadline()
 	end := time.Now().Add(w.patience)
 	for pause := 500 * time.Microsecond; ; pause = min(2*pause, 50*time.Millisecond) {
 		last := time.Now().After(end)
