@@ -13,7 +13,6 @@ import (
 	"github.com/wheelmq/wheelmq/broker/offset"
 	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/broker/persist"
-	"github.com/wheelmq/wheelmq/broker/pop"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/clock"
@@ -136,14 +135,6 @@ func (r *Rig) Clients() *client.Registry {
 // Polls returns a new service for long polls.
 func (r *Rig) Polls() *longpoll.Service {
 	return require.Value(longpoll.New(longpoll.Options{WireClock: r.Clock, Log: r.Log}))(r)
-}
-
-// Pops returns a new service for popped messages.
-func (r *Rig) Pops() *pop.Service {
-	return require.Value(pop.New(pop.Options{
-		Store: r.Store, FS: r.Store.FS(), Config: r.Config, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups,
-		Offsets: r.Offsets, Clock: r.Clock, WireClock: r.Clock, Log: r.Log, Differences: r.Differences,
-	}))(r)
 }
 
 // Reporter is what testing.TB and rapid.T have in common.

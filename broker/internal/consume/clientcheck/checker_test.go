@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/rig/poprig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -34,7 +35,7 @@ func newLab(t *testing.T) *lab {
 	require.NoError(t, r.Groups.Update(remoting.DefaultSubscriptionGroupConfig("G"))) // which allows broadcasting
 	return &lab{Rig: r, checker: &Checker{
 		BrokerName: "a", Store: r.Store, Topics: r.Topics, Groups: r.Groups, Clients: r.Clients(), Offsets: r.Offsets,
-		Locks: lock.NewTable(r.Clock), Pops: r.Pops(), WireClock: r.Clock,
+		Locks: lock.NewTable(r.Clock), Pops: poprig.New(r), WireClock: r.Clock,
 		PropertyFilter: func() bool { return true }, ReadsSlaves: func() bool { return false }, Withholds: func(_, _ string) bool { return false },
 	}}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/rig/poprig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -155,7 +156,7 @@ func TestLeft_FollowsTheLastFilterAndCountsEachPoppedMessageOnce(t *testing.T) {
 	for _, order := range []bool{false, true} {
 		t.Run(fmt.Sprint("ordered=", order), func(t *testing.T) {
 			r := rig.New(t)
-			c, pops := newCount(r), r.Pops()
+			c, pops := newCount(r), poprig.New(r)
 			c.Meter.Pops = pops
 			r.Put("T", "popped", "K=a")
 			for range longRun {

@@ -19,6 +19,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/rig/poprig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -26,7 +27,7 @@ import (
 // open returns a service in which L is the open lane x of G, which reads T.
 func open(r *rig.Rig) *Service {
 	s := New(Options{
-		Store: r.Store, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups, Offsets: r.Offsets, Pops: r.Pops(),
+		Store: r.Store, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups, Offsets: r.Offsets, Pops: poprig.New(r),
 		Clients: r.Clients(), Polls: r.Polls(), Clock: r.Clock, WireClock: r.Clock, Log: r.Log,
 		DelayedIn: func([]string) map[string]int64 { return nil },
 	})

@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/internal/testing/rig/poprig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -23,7 +24,7 @@ func open(r *rig.Rig) (*Service, *move) {
 	r.Put(m.from, "b", "ORIGIN_GROUP=G")
 	r.Offsets.Commit([]byte("G"), []byte(m.from), 0, 0)
 	return New(Options{
-		Store: r.Store, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups, Offsets: r.Offsets, Pops: r.Pops(),
+		Store: r.Store, Appender: r.Appender, Park: r.Park, Topics: r.Topics, Groups: r.Groups, Offsets: r.Offsets, Pops: poprig.New(r),
 		WireClock: r.Clock, Log: r.Log, Differences: r.Differences, RetryV2: func() bool { return false },
 	}), m
 }
