@@ -73,7 +73,7 @@ func newModel(rt *rapid.T, sync bool) *model {
 // evict lets the stager pass the pending records, if it runs, and empties the page cache.
 func (m *model) evict(*rapid.T) {
 	m.settle()
-	if end := m.store.LogEnd(); m.cacheBytes > 0 {
+	if end := m.store.LogEnd(); m.cacheBytes > 0 && !m.inOrder {
 		m.plain(40 << 10)
 		m.await("the stager", func() bool { return m.service.StagedTo() >= end })
 	}
