@@ -166,6 +166,22 @@ func TestSlots_FinishAStartedHandshakeFirst(t *testing.T) {
 	})
 }
 
+// The client may have sent a one-way request with its last flight.
+func TestSlots_FinishAStartedHandshakeOfAClientThatHasLeft(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, resume := &slots{free: 1}, make(chan struct{})
+		first, result := beginHandshake(t, s, func() {})
+		client := tls.Client(&heldConn{Conn: first.NetConn(), resume: resume}, &tls.Config{InsecureSkipVerify: true})
+		go func() { assert.NoError(t, errors.Join(client.Handshake(), first.NetConn().Close())) }()
+		synctest.Wait()
+		proceed := occupy(t, s)
+		close(resume)
+		synctest.Wait()
+		proceed()
+		assert.NoError(t, <-result)
+	})
+}
+
 func TestSlots_DoNoWorkForAClientThatHasLeft(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &slots{free: 1}

@@ -126,6 +126,23 @@ func TestFilters_LoseNoWakeUpWhenTheyFallBehind(t *testing.T) {
 	popped.want(t, longpoll.Arrived)
 }
 
+func TestFilters_LoseNoWakeUpOfADroppedRecordThatArrivedEarly(t *testing.T) {
+	l := startFilterLab(t)
+	const newest = 2 + longpoll.MaxUnmatched
+	l.await(longpoll.Pull, "", 1, 7)
+	ahead := make(answer, 1)
+	w := waiter(0, newest, 1000, ahead)
+	w.Filter = require.Value(filter.Compile(filter.TypeSQL92, "n = 7"))(t)
+	l.Park(w)
+	resume := l.stallAt(6)
+	l.arrive("T", newest, 7)
+	for offset := int64(2); offset < newest; offset++ {
+		l.arrive("T", offset, 6)
+	}
+	resume()
+	ahead.want(t, longpoll.Arrived)
+}
+
 func TestFilters_ResumeAPop(t *testing.T) {
 	for name, c := range map[string]struct {
 		topic     string

@@ -30,3 +30,15 @@ func TestNeverCommits_BeginsFiveMinutesAfterTheFirstMessage(t *testing.T) {
 	table.Commit(b("g"), b("T"), 1, 0)
 	assert.False(t, table.NeverCommits(b("g"), b("T")), "after a commit in another queue")
 }
+
+func TestNeverCommits_IsSavedWithoutAnotherChange(t *testing.T) {
+	t.Parallel()
+	dir, wire := t.TempDir(), clock.NewVirtual(0)
+	table := open(t, dir, wire)
+	for _, at := range []time.Duration{0, 5 * time.Minute} {
+		wire.Set(at.Milliseconds())
+		table.RecordUncommitted(b("g"), b("T"), 0, 7, true)
+		require.NoError(t, table.Save())
+	}
+	assert.True(t, open(t, dir, wire).NeverCommits(b("g"), b("T")), "after a restart")
+}

@@ -47,6 +47,17 @@ func TestPrefetch_ReadsASparseLevelBeforeItIsDue(t *testing.T) {
 	assert.AtMost(t, total.Bytes+l.cache.TakeCounts().Bytes, coldMessages*2*4096)
 }
 
+func TestPrefetch_KeepsAMissDuringARead(t *testing.T) {
+	l := coldLevelLab(t)
+	l.cache.Stall(store.CommitLogDir)
+	next := l.service.Prefetch(3, coldMessages, startMs+dayMs, func(miss func()) {
+		l.await("a read", func() bool { return l.cache.TakeCounts().Reads > 0 })
+		miss()
+		l.cache.Stall("")
+	})
+	assert.Equal(t, next, 0, "the first unit of the next read")
+}
+
 func TestPrefetch_ALevelThatWaitsForTheDiskDelaysNoOther(t *testing.T) {
 	l := coldLevelLab(t)
 	l.cache.Stall(store.CommitLogDir)

@@ -90,6 +90,15 @@ func TestExpect_KeepsWhatHasNotReturnedSinceTheLastReset(t *testing.T) {
 	assert.False(t, next.Take("G", "T", 0, 7), "the second pull is stale")
 }
 
+func TestExpect_PrefersNewerOffsetsToThoseOfThePreviousTable(t *testing.T) {
+	l := newLab(t)
+	l.table.Add("G", "T", 0, 7)
+	next := staleoffsets.NewWithClock(l.Clock)
+	next.Add("G", "T", 0, 9)
+	next.Expect(nil, l.table)
+	assert.True(t, next.Take("G", "T", 0, 9), "a pull at the newer offset is stale")
+}
+
 func TestMissing_ReportsASilentGroupOnce(t *testing.T) {
 	l := newLab(t)
 	require.Len(t, l.table.Missing(), 0, "while it may still reconnect")

@@ -47,6 +47,36 @@ func TestHeld_OrderOutlastsAnEarlierSecond(t *testing.T) {
 	require.Equal(t, l.joined("X"), "0 1 ")
 }
 
+// The first message of X is in memory, and is held because X has an older one. The record that it then waits for is older than both.
+func TestHeld_ATopicStaysHeldWhileOneOfItsMessagesIs(t *testing.T) {
+	l := coldLab(t, 0)
+	s := int64(startMs + coldFromMs)
+	l.plain(100 << 10)
+	l.send("B", "b", at(s+1050))
+	l.plain(5 << 20)
+	l.send("X", "later", at(s+100_000))
+	l.send("A", "a", at(s+100))
+	l.plain(600 << 10)
+	l.settleAt(s - 60_000)
+	l.dropCaches()
+	l.cache.Stall(store.CommitLogDir)
+	l.plain(300 << 10)
+	l.send("X", "0", at(s+1100))
+	l.send("X", "1", at(s+1900))
+	l.awaitQuiet()
+	l.clock.Set(s - 1000)
+	l.awaitQuiet()
+	l.clock.Set(s + 1200)
+	l.awaitQuiet()
+	l.cache.Stall(store.CommitLogDir + "/00000000000000000000")
+	l.await("A", func() bool { return l.count("A") == 1 })
+	l.clock.Set(s + 1900)
+	l.awaitQuiet()
+	l.cache.Stall("")
+	l.settle()
+	require.Equal(t, l.joined("X"), "0 1 ")
+}
+
 // A far message is older than an unread record, but it is in memory.
 func TestHeld_ANearMessageDoesNotOvertakeAFarOne(t *testing.T) {
 	l := coldLab(t, 0)

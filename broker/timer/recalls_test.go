@@ -123,3 +123,19 @@ func TestRecalls_File(t *testing.T) {
 		})
 	}
 }
+
+func TestRecalls_CountOnceAfterAnOlderCheckpoint(t *testing.T) {
+	const file, due = "timer/checkpoint", startMs + 60_500
+	l := parallelLab(t, func(l *lab) { l.inOrder = false })
+	for i := range 5 {
+		l.send("T", strconv.Itoa(i), at(due), key(strconv.Itoa(i)))
+	}
+	l.settleAndClose()
+	older := require.Value(l.disk.ReadFile(file))(t)
+	l.open()
+	l.send("T", "cancel", at(due), cancels("0"))
+	l.settleAndClose()
+	require.NoError(t, l.disk.WriteFile(file, older))
+	l.open()
+	l.wantReported(4)
+}
