@@ -27,6 +27,7 @@ func coldLevelLab(t *testing.T) *lab {
 		l.append("Cold", 3, fmt.Sprint(i))
 		l.append("Plain", 0, strings.Repeat("x", 60_000))
 	}
+	l.settle() // the loop reads the first record when it arrives, which would bring it back into memory
 	require.NoError(t, l.store.Flush())
 	l.cache.Evict(store.CommitLogDir, l.store.LogEnd())
 	l.cache.TakeCounts()
