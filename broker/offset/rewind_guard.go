@@ -124,7 +124,7 @@ func (t *Table) offsetAt(r Reader, logOffset int64) int64 {
 // counts as a push group until a heartbeat shows otherwise, because a rejected commit only waits for the consumer's next pull.
 func (t *Table) LowerCommit(connID uint64, group, topic []byte, queueID int32, offset int64) int64 {
 	g, r := t.guard.Load(), Reader{connID, string(group), string(topic), queueID}
-	if g == nil || offset <= g.get(r.anyConn()) {
+	if g == nil || (offset <= g.get(r.anyConn()) && !t.repeatsRejectedCommit(g, r, offset)) {
 		return offset
 	}
 	safe, stale := t.stale(g, r, offset)
@@ -136,6 +136,7 @@ func (t *Table) LowerCommit(connID uint64, group, topic []byte, queueID int32, o
 	if !stale {
 		return offset
 	}
+	t.note(lookup{r, rejectedCommit}, offset)
 	if t.progress(group, topic, queueID).reset != notReset {
 		// The reset would take a lowered commit for the client's adoption of its offset. It cannot be left to ignore the
 		// stale one either, because a pull may finish the reset first.
@@ -146,6 +147,12 @@ func (t *Table) LowerCommit(connID uint64, group, topic []byte, queueID int32, o
 			Warn("rejecting a commit that may precede the rewind; to skip messages on purpose, use wheelmq offsets reset")
 	}
 	return min(offset, t.orFirst(r, safe))
+}
+
+// repeatsRejectedCommit reports whether a push consumer still commits its old position. That another member has since pulled
+// as far does not make it current, because that member may release the queue without consuming the messages.
+func (t *Table) repeatsRejectedCommit(g *guard, r Reader, offset int64) bool {
+	return g.has(lookup{r, rejectedCommit}, offset) && offset > g.get(r) && t.isPush(r)
 }
 
 // orFirst replaces None with the queue's first offset: the group began after the end of the surviving log, and nothing tells where.

@@ -27,6 +27,7 @@ const (
 	statisticEnd                      // a queue's end in the statistics of a topic or a group
 	statisticCommit                   // a committed offset in the statistics of a group
 	lostPosition                      // not a lookup: an offset from which MoveOutOfLoss has moved a consumer
+	rejectedCommit                    // not a lookup: an offset that LowerCommit has rejected
 )
 
 // LookedUp notes that a connection has asked for an offset. Unlike Give, it does not vouch for lower offsets: an application

@@ -29,6 +29,7 @@ func rewound(t *testing.T, ownOffsets bool) *offset.Table {
 		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
 		OffsetAt: func(_ string, _ int32, logOffset int64) int64 { return min(logOffset, queueEnd) },
 		IsPull:   func(string) bool { return ownOffsets },
+		IsPush:   func(string) bool { return !ownOffsets },
 	}))(t)
 	table.Commit(b("g"), b("T"), 0, committed)
 	table.Rewind(survived, "test")
@@ -60,6 +61,24 @@ func TestRewind_MovesAPushConsumerToItsCommittedOffset(t *testing.T) {
 	assert.True(t, moved, "the consumer kept its position")
 	assert.Equal(t, to, committed)
 	assert.Equal(t, rewound(t, false).LowerCommit(1, b("g"), b("T"), 0, survived), committed, "its commit")
+}
+
+// An ordered consumer that has lost its lock pulls nothing, but repeats its commit. The member that holds the queue meanwhile may
+// pull up to that offset, and release the queue without consuming the messages.
+func TestRewind_AnotherMembersPullDoesNotValidateARejectedCommit(t *testing.T) {
+	t.Parallel()
+	const stale = 150
+	table := rewound(t, false)
+	commit := func(connID uint64) int64 { return table.LowerCommit(connID, b("g"), b("T"), 0, stale) }
+	require.Equal(t, commit(1), committed)
+
+	table.Give(reader(2), queueEnd)
+	assert.Equal(t, commit(1), committed, "the repeated commit")
+	assert.Equal(t, commit(2), stale, "the commit of the member that has pulled")
+	assert.Equal(t, commit(3), stale, "its commit after a reconnect")
+
+	table.Give(reader(1), queueEnd)
+	assert.Equal(t, commit(1), stale, "after the first member has pulled that far itself")
 }
 
 func TestRewind_ServesAConsumerThatInsistsOnItsOffset(t *testing.T) {
