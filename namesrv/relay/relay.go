@@ -179,7 +179,6 @@ func (r *Relay) pass(client, master *net.TCPConn, t *masterTerm) {
 	copies.Go(func() {
 		if _, err := io.Copy(master, client); !errors.Is(err, os.ErrDeadlineExceeded) {
 			left.Store(true)
-			r.limitRetransmissions(master)
 			_ = master.CloseWrite() // the master still reads the last oneway requests
 			_ = master.SetReadDeadline(time.Now().Add(silenceTime))
 		}
@@ -202,25 +201,12 @@ func (r *Relay) pass(client, master *net.TCPConn, t *masterTerm) {
 	}
 	if r.ctx.Err() != nil { // the master goes on, and answers the requests that have passed
 		_ = master.SetWriteDeadline(time.Now())
-		r.limitRetransmissions(master)
 		tasks.PauseOr(context.Background(), answerTime, repliesEnded)
 	} else if t.ctx.Err() != nil {
 		socket.DiscardUnsent(master) // the former master may be cut off, and the clients go on with the next one
 	}
 	_ = master.Close()
 	_ = client.SetDeadline(time.Now().Add(closeTime))
-}
-
-// limitRetransmissions keeps requests whose client is gone from waiting for the end of a partition. A connected client's requests
-// have no such limit, because the kernel would also apply it to a master that reads slowly on purpose.
-func (r *Relay) limitRetransmissions(master *net.TCPConn) {
-	raw, err := master.SyscallConn()
-	if err == nil {
-		err = socket.LimitUnacknowledged("", "", raw)
-	}
-	if err != nil && !errors.Is(err, net.ErrClosed) {
-		r.log.WithError(err).Debug("cannot limit the retransmissions to the master")
-	}
 }
 
 // dial connects to the master, and waits for the next one if it is dead.
