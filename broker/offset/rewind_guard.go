@@ -15,6 +15,9 @@ const maxGiven = 1 << 20
 // replicaConn stands for the clients of a replica, whose connections the master does not know.
 const replicaConn = math.MaxUint64
 
+// everyConn records what a reset or a proxy's pull has given to a group, and so to each of its connections.
+const everyConn = replicaConn - 1
+
 // A Reader is a connection that uses a queue for a group. Without a group it stands for all groups of the connection,
 // and without a connection for all connections of the group.
 type Reader struct {
@@ -23,9 +26,10 @@ type Reader struct {
 	QueueID      int32
 }
 
-func (r Reader) anyConn() Reader  { return Reader{0, r.Group, r.Topic, r.QueueID} }
-func (r Reader) anyGroup() Reader { return Reader{r.ConnID, "", r.Topic, r.QueueID} }
-func (r Reader) anyone() Reader   { return Reader{0, "", r.Topic, r.QueueID} }
+func (r Reader) anyConn() Reader   { return Reader{0, r.Group, r.Topic, r.QueueID} }
+func (r Reader) everyConn() Reader { return Reader{everyConn, r.Group, r.Topic, r.QueueID} }
+func (r Reader) anyGroup() Reader  { return Reader{r.ConnID, "", r.Topic, r.QueueID} }
+func (r Reader) anyone() Reader    { return Reader{0, "", r.Topic, r.QueueID} }
 
 // A guard tells the offsets that clients have learned since a rewind from those that they have kept across it.
 type guard struct {
@@ -71,6 +75,9 @@ func (t *Table) Give(r Reader, offset int64) {
 	}
 	for _, to := range [...]Reader{r, r.anyConn()} {
 		g.given[to] = max(g.given[to], offset)
+	}
+	if r.ConnID == 0 {
+		g.given[r.everyConn()] = max(g.given[r.everyConn()], offset)
 	}
 }
 
@@ -152,7 +159,7 @@ func (t *Table) LowerCommit(connID uint64, group, topic []byte, queueID int32, o
 // repeatsRejectedCommit reports whether a push consumer still commits its old position. That another member has since pulled
 // as far does not make it current, because that member may release the queue without consuming the messages.
 func (t *Table) repeatsRejectedCommit(g *guard, r Reader, offset int64) bool {
-	return g.has(lookup{r, rejectedCommit}, offset) && offset > g.get(r) && t.isPush(r)
+	return g.has(lookup{r, rejectedCommit}, offset) && offset > max(g.get(r), g.get(r.everyConn())) && t.isPush(r)
 }
 
 // orFirst replaces None with the queue's first offset: the group began after the end of the surviving log, and nothing tells where.

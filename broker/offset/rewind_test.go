@@ -81,6 +81,14 @@ func TestRewind_AnotherMembersPullDoesNotValidateARejectedCommit(t *testing.T) {
 	assert.Equal(t, commit(1), stale, "after the first member has pulled that far itself")
 }
 
+func TestRewind_AResetValidatesARejectedCommit(t *testing.T) {
+	t.Parallel()
+	table := rewound(t, false)
+	require.Equal(t, table.LowerCommit(1, b("g"), b("T"), 0, 150), committed)
+	table.Give(reader(0), 150)
+	assert.Equal(t, table.LowerCommit(1, b("g"), b("T"), 0, 150), 150)
+}
+
 func TestRewind_ServesAConsumerThatInsistsOnItsOffset(t *testing.T) {
 	t.Parallel()
 	table := rewound(t, true)
