@@ -6,7 +6,7 @@
   <modelVersion>4.0.0</modelVersion>
   <groupId>io.github.wheelmq</groupId>
   <artifactId>wheelmq-java</artifactId>
-  <version>0.5.0-SNAPSHOT</version>
+  <version>${revision}</version>
   <packaging>pom</packaging>
   <name>WheelMQ for Java</name>
   <description>The parent of WheelMQ's Java modules.</description>
@@ -36,6 +36,9 @@
     <url>https://github.com/wheelmq/wheelmq</url>
   </scm>
   <properties>
+    <!-- .mvn/maven.config sets the current version. A project that builds these modules in its own reactor does not read that file,
+         and names the version that they have always had there. -->
+    <revision>0.1.0-SNAPSHOT</revision>
     <maven.compiler.release>8</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <junit.version>5.12.2</junit.version>
@@ -121,6 +124,9 @@
       <!-- An install also replaces the module's former version with a pointer to this one. -->
       <id>relocation</id>
       <activation>
+        <property>
+          <name>revision</name>
+        </property>
         <file>
           <exists>${basedir}/relocation.xml</exists>
         </file>

@@ -26,7 +26,8 @@ func TestReference_Version(t *testing.T) {
 	// Each expression captures the text before and after the version.
 	for _, c := range []struct{ files, expression string }{
 		{"README*.md docs/start/* docs/build/* docs/run/* docs/reference/* deploy/*.y*ml", packages},
-		{"java/README.md java/pom.xml java/*/pom.xml examples/spring/pom.xml test/examples/testdata/*/pom.xml", maven},
+		{"java/README.md examples/spring/pom.xml test/examples/testdata/*/pom.xml", maven},
+		{"java/.mvn/maven.config", `(-Drevision=)` + number + `()`},
 		{"java/*/relocation.xml", `(<relocation>\s*<version>)` + number + `()`},
 		{"deploy/helm/wheelmq/Chart.yaml", `(?m)^(version: |appVersion: )` + number + `()`},
 		{"python/pyproject.toml", `(?m)^(version = ")` + number + `()`},

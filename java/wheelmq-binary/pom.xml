@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.github.wheelmq</groupId>
     <artifactId>wheelmq-java</artifactId>
-    <version>0.5.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
   <!-- tools/release/maven.sh builds the jars. -->
   <artifactId>wheelmq-binary</artifactId>

@@ -6,7 +6,7 @@
   <parent>
     <groupId>io.github.wheelmq</groupId>
     <artifactId>wheelmq-java</artifactId>
-    <version>0.5.0-SNAPSHOT</version>
+    <version>${revision}</version>
   </parent>
   <artifactId>wheelmq-junit5</artifactId>
   <name>WheelMQ for JUnit 5</name>

@@ -29,7 +29,13 @@ const reactor = `<project>
 </project>
 `
 
-var bootVersion = regexp.MustCompile(`(spring-boot-starter-parent</artifactId>\s*<version>)3[^<]*`)
+// formerVersion is the module's version in a reactor that does not set the revision.
+const formerVersion = "0.1.0-SNAPSHOT"
+
+var (
+	bootVersion   = regexp.MustCompile(`(spring-boot-starter-parent</artifactId>\s*<version>)3[^<]*`)
+	moduleVersion = regexp.MustCompile(`(wheelmq-junit5</artifactId>\s*<version>)[^<]*`)
+)
 
 func TestSpring(t *testing.T) {
 	peer.RequireJava(t)
@@ -37,12 +43,12 @@ func TestSpring(t *testing.T) {
 	t.Run("Boot 3", func(t *testing.T) {
 		mavenTest(t, copyOut(t, "examples/spring"))
 	})
-	t.Run("Boot 2.7 on Java 8", func(t *testing.T) {
+	t.Run("Boot 2.7 on Java 8, with the version that earlier releases named", func(t *testing.T) {
 		project := copyOut(t, "examples/spring")
 		pom := filepath.Join(project, "pom.xml")
 		changed := bootVersion.ReplaceAllString(fixture.Text(t, pom), "${1}2.7.18")
 		require.Contains(t, changed, "2.7.18")
-		fixture.Write(t, pom, changed)
+		fixture.Write(t, pom, moduleVersion.ReplaceAllString(changed, "${1}"+formerVersion))
 		mavenTest(t, project, "-Djvm="+peer.Java8(t))
 	})
 	for _, starter := range []string{"spring-v5", "spring-stream"} {
@@ -61,6 +67,9 @@ func mavenTest(t *testing.T, project string, args ...string) {
 	require.NoError(t, os.Rename(copyOut(t, "java"), filepath.Join(dir, "java")))
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "java/wheelmq-junit5/src/test"))) // test/junit runs these
 	fixture.Write(t, filepath.Join(dir, "pom.xml"), reactor)
+	if !strings.Contains(fixture.Text(t, filepath.Join(dir, "project/pom.xml")), formerVersion) {
+		require.NoError(t, os.Rename(filepath.Join(dir, "java/.mvn"), filepath.Join(dir, ".mvn")))
+	}
 
 	// The clients write their logs below user.home.
 	jvm := fmt.Sprintf(`-DargLine=%s "-Duser.home=%s" -Dcom.rocketmq.remoting.client.connect.timeout=%d`,

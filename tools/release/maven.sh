@@ -37,7 +37,8 @@ XML
 # stage ARTIFACT DIR copies a POM, with the release's version and commit, into the build tree and the repository.
 stage() {
   mkdir -p "$work/$2" "$group/$1/$RELEASE"
-  sed "s,>[0-9.]*-SNAPSHOT<,>$RELEASE<,; s,</modelVersion>,& <!-- built from commit $COMMIT -->," "$2/pom.xml" |
+  sed -e "s,>[0-9.]*-SNAPSHOT<,>$RELEASE<,; s,\${revision},$RELEASE," \
+    -e "s,</modelVersion>,& <!-- built from commit $COMMIT -->," "$2/pom.xml" |
     tee "$work/$2/pom.xml" >"$group/$1/$RELEASE/$1-$RELEASE.pom"
 }
 
