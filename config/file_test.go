@@ -124,7 +124,8 @@ func TestLoad_UnderAScriptReadsAnInvalidBooleanAsFalse(t *testing.T) {
 		c.StartedByScript = true
 		warnings := require.Value(c.Load(write(t, "autoCreateTopicEnable="+value)))(t)
 		assert.False(t, c.AutoCreateTopicEnable, value)
-		assert.Contains(t, strings.Join(warnings, "\n"), "using false, as RocketMQ does")
+		assert.Matches(t, strings.Join(warnings, "\n"), `^autoCreateTopicEnable\b.*; using false, as RocketMQ does$`)
+		assert.False(t, strings.Contains(warnings[0], "no effect"), warnings)
 	}
 }
 

@@ -51,7 +51,8 @@ func (c *Config) SetFrom(source, key, value string) (string, error) {
 		if field := c.value(k); field.Kind() == reflect.Bool && !ignored {
 			field.SetBool(false)
 			collect.Put(&c.sources, key, source)
-			w.subject, w.reason = "the invalid value of "+key, w.reason+"; using false, as RocketMQ does"
+			w.severity = substituted
+			w.reason += "; using false, as RocketMQ does"
 		}
 		collect.Put(&c.warnings, key, w)
 		return w.String(), nil

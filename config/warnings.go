@@ -20,7 +20,8 @@ import (
 type severity int
 
 const (
-	inForce severity = iota // no warning: the value holds here anyway
+	inForce     severity = iota // no warning: the value holds here anyway
+	substituted                 // an invalid value was replaced; the reason is the whole warning
 	changesBehaviour
 	unknownKey
 	tuningOnly
@@ -36,7 +37,17 @@ func (w warning) String() string {
 	if w.severity == inForce {
 		return ""
 	}
-	return w.subject + " has no effect: " + w.reason
+	return w.about(w.subject)
+}
+
+func (w warning) about(subjects ...string) string {
+	switch {
+	case w.severity == substituted:
+		return w.reason
+	case len(subjects) > 1:
+		return strings.Join(subjects, ", ") + " have no effect: " + w.reason
+	}
+	return subjects[0] + " has no effect: " + w.reason
 }
 
 // Warnings returns what an operator should know about the configuration, one line each. Missing
@@ -54,11 +65,7 @@ func (c *Config) Warnings() []string {
 	for _, group := range slices.SortedFunc(maps.Keys(subjects), func(a, b warning) int {
 		return cmp.Or(cmp.Compare(a.severity, b.severity), cmp.Compare(a.reason, b.reason))
 	}) {
-		verb := "has"
-		if len(subjects[group]) > 1 {
-			verb = "have"
-		}
-		lines = append(lines, fmt.Sprintf("%s %s no effect: %s", strings.Join(subjects[group], ", "), verb, group.reason))
+		lines = append(lines, group.about(subjects[group]...))
 	}
 	return lines
 }
