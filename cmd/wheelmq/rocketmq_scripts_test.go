@@ -151,3 +151,20 @@ func TestScript_MQAdminWritesShortOutputAtOnce(t *testing.T) {
 	assert.Equal(t, stdout, 1)
 	assert.Equal(t, stderr, 0)
 }
+
+func TestMQAdmin_ClonesOffsetsOnBrokersThatTheNamedTopicDoesNotUse(t *testing.T) {
+	t.Parallel()
+	l, a := newLabOfOne(t)
+	l.expect(0, "", "topics create -q 1 onlyA")
+	b := l.join("broker-b")
+	l.topic("orders")
+	l.expect(0, "", "groups create billing")
+	l.expect(0, "", "groups create audit")
+	l.topic("%RETRY%billing") // its route tells mqadmin where the group has offsets
+	commit(t, a, "billing", "onlyA", 0)
+	commit(t, b, "billing", "orders", 0)
+
+	_, output := execute("mqadmin", "cloneGroupOffset", "-n", l.nameServer.ready.NameServer, "-s", "billing", "-d", "audit", "-t", "onlyA")
+	assert.Contains(t, output, "also copied the offsets of orders")
+	l.expect(0, "broker-b", "lag audit")
+}
