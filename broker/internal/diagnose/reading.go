@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/lag"
+	"github.com/wheelmq/wheelmq/broker/internal/diagnose/outcome"
 	"github.com/wheelmq/wheelmq/broker/subscription"
 	"github.com/wheelmq/wheelmq/internal/disk/history"
 	"github.com/wheelmq/wheelmq/internal/model/expected"
@@ -66,9 +67,6 @@ func (s *Sampler) readGroup(group string, topics []string, visit func(topicReadi
 	return r
 }
 
-// runningPerMember exceeds the thread pool of a typical push consumer.
-const runningPerMember = 50
-
 // cachesPops reports whether push consumers have popped more than they can be processing. The rest waits in their caches, and counts
 // as a backlog, as it does for consumers that pull. Other consumers choose an invisible time, which is their limit.
 func cachesPops(online *client.ConsumerGroup, queues []lag.Queue) bool {
@@ -79,7 +77,7 @@ func cachesPops(online *client.ConsumerGroup, queues []lag.Queue) bool {
 	for i := range queues {
 		total += unacknowledged(&queues[i])
 	}
-	return total > runningPerMember*int64(len(online.Members))
+	return total > outcome.ManyUnacked*int64(len(online.Members))
 }
 
 // unacknowledged counts the unordered pops that members still hold.

@@ -56,12 +56,14 @@ func (b *backlog) longest() int {
 	return slices.Index(b.queues, slices.MaxFunc(b.queues, func(x, y backlogQueue) int { return cmp.Compare(x.lag, y.lag) }))
 }
 
-// explainBacklog returns a finding if it can tell why a group falls behind. b may be nil.
-func explainBacklog(b *backlog) (f finding.Finding, found bool) {
+// explainBacklog returns a finding if it can tell why a group falls behind. b may be nil. overlapAdvice is added to the advice for
+// slow listeners.
+func explainBacklog(b *backlog, overlapAdvice string) (f finding.Finding, found bool) {
 	if b == nil {
 		return f, false
 	}
-	for _, rule := range []func(*backlog) (finding.Finding, bool){heldQueue, skew, queueShortage, bottleneck} {
+	speed := func(b *backlog) (finding.Finding, bool) { return bottleneck(b, overlapAdvice) }
+	for _, rule := range []func(*backlog) (finding.Finding, bool){heldQueue, skew, queueShortage, speed} {
 		if f, found = rule(b); found {
 			return f.About(b.group, b.topic).Counting(cmp.Or(f.Messages, b.lag())), true
 		}
@@ -140,7 +142,7 @@ func queueShortage(b *backlog) (f finding.Finding, found bool) {
 }
 
 // bottleneck tells slow listeners from slow pulls by where the backlog of push consumers is: in the clients or in the broker.
-func bottleneck(b *backlog) (f finding.Finding, found bool) {
+func bottleneck(b *backlog, overlapAdvice string) (f finding.Finding, found bool) {
 	var total, buffered, unpulled int64 // the lag of all queues, and of those in each state
 	for id, q := range b.queues {
 		total += q.lag
@@ -161,6 +163,8 @@ func bottleneck(b *backlog) (f finding.Finding, found bool) {
 		}
 		if b.patienceMs >= history.BehindMs { // with short jobs, a declaration would only hide the lag
 			cure += "; " + declareJobs(b.group, b.patienceMs)
+		} else {
+			cure += overlapAdvice
 		}
 		return finding.FallsBehind.Found(
 			fmt.Sprintf("consumer group %s is behind in %s because its listeners are too slow: messages are waiting inside the clients", b.group, b.topic),

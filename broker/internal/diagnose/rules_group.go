@@ -3,7 +3,6 @@ package diagnose
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/internal/diagnose/outcome"
@@ -113,21 +112,22 @@ func lagging(g *groupSample) []finding.Finding {
 			fmt.Sprintf("consumer group %s is behind, and its queue locks are moving between members, which pauses ordered consumption", group),
 			"after a deploy, check again in two minutes; otherwise look for members that keep restarting or compete for the same queues")
 	default:
-		if cause, found := explainBacklog(g.backlog()); found {
-			return []finding.Finding{g.allowForOverlap(cause)}
+		overlap := g.overlapAdvice()
+		if cause, found := explainBacklog(g.backlog(), overlap); found {
+			return []finding.Finding{cause}
 		}
 		f = finding.FallsBehind.Found(fmt.Sprintf("consumer group %s is more than a minute behind, and shows no sign of catching up", group),
 			"add members, or make them faster; wheelmq lag "+word+" shows who owns each queue")
-		f = g.allowForOverlap(f)
+		f.Cure += overlap
 	}
 	return []finding.Finding{f.Counting(g.reading.Lag)}
 }
 
-// allowForOverlap adds the advice to declare long jobs if the members hold all of the lag. Overlapping jobs that have grown longer
-// look just like that, and they never stop the offset for long enough to be measured.
-func (g *groupSample) allowForOverlap(f finding.Finding) finding.Finding {
-	if f.Kind == finding.FallsBehind && g.jobs.holdAll && !strings.Contains(f.Cure, "expected.job.time") {
-		f.Cure += "; " + declareJobs(g.name, g.nowMs-g.reading.OldestMs)
+// overlapAdvice returns a clause that advises to declare long jobs if the members hold all of the lag, and otherwise "". Overlapping
+// jobs that have grown longer look just like that, and they never stop the offset for long enough to be measured.
+func (g *groupSample) overlapAdvice() string {
+	if !g.jobs.holdAll {
+		return ""
 	}
-	return f
+	return "; " + declareJobs(g.name, g.nowMs-g.reading.OldestMs)
 }

@@ -59,6 +59,10 @@ func TestGroupRules(t *testing.T) {
 		"is offline":                     {change: func(g *groupSample) { g.standing.Connected, g.standing.QuietMs = false, 1 }, says: "warning no-consumer"},
 		"is throttled":                   {change: func(g *groupSample) { g.throttled = true }, says: "note limited"},
 		"has long jobs and no trend yet": {change: func(g *groupSample) { g.standing.Growth, g.reading.PatienceMs = nil, 6*minuteMs }},
+		"its members hold all of the lag": {
+			change: func(g *groupSample) { g.jobs.holdAll = true },
+			says:   "shows who owns each queue; if its jobs can take this long",
+		},
 		"one queue is blocked": {
 			change: func(g *groupSample) { g.stalls = stalls{stallIn(0)} },
 			says: "host@1 has not finished message ID at offset 7 for 3 minutes -> if its jobs can take this long, " +
@@ -148,7 +152,8 @@ func TestBacklogRules(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.group, c.topic = "G", "T"
-			f, found := explainBacklog(&c.backlog)
+			f, found := explainBacklog(&c.backlog, "; "+declareJobs("G", minuteMs))
+			assert.Equal(t, strings.Count(f.Cure, "expected.job.time") == 1, f.Kind == finding.FallsBehind && name != "slow pulls", f.Cure)
 			assert.Equal(t, found, c.says != "")
 			assert.Contains(t, f.Text(), c.says)
 		})

@@ -15,8 +15,8 @@ const (
 	// A group has recovered after recoveryMs without a failure, if it has consumed recoveryMessages or has nothing left to retry.
 	recoveryMs       = 30_000
 	recoveryMessages = 10
-	// manyUnacked exceeds the thread pool of a typical consumer, whose tasks may legitimately take longer than unackedMs.
-	manyUnacked = 50
+	// ManyUnacked exceeds the thread pool of a typical consumer, whose tasks may legitimately take longer than unackedMs.
+	ManyUnacked = 50
 	unackedMs   = 2 * minuteMs
 	// expiredMs is how long a finding outlasts the last expired message.
 	expiredMs = 5 * minuteMs
@@ -57,7 +57,7 @@ func (c check) checkFailures() {
 			fmt.Sprintf("consumer group %s is not acknowledging about %s of its messages from %s within the invisible time, so they are redelivered",
 				group, roundedPercent(recent.failed, recent.consumed), now.Topic),
 			"check the consumer's log for errors, acknowledge every message, and set an invisible time that exceeds the processing time"+
-				"; for a gRPC push consumer, this follows a restart of its proxy, which renews its messages, and it ends once the consumer has caught up",
+				"; if this is a gRPC push consumer whose proxy has just restarted, wait until it has caught up",
 		).Counting(now.InFlight+retrying), nil)
 	case fails:
 		c.report(finding.ConsumerFails.Found(
@@ -65,7 +65,7 @@ func (c check) checkFailures() {
 				group, roundedPercent(recent.failed, recent.consumed), now.Topic),
 			"fix the error that the consumer logs, then skip the backoff: wheelmq groups retry "+word,
 		).Counting(retrying), nil)
-	case stuck && now.unacked >= manyUnacked:
+	case stuck && now.unacked >= ManyUnacked:
 		c.report(finding.Unacknowledged.Found(
 			fmt.Sprintf("consumer group %s has received messages from %s, but has acknowledged none for two minutes", group, now.Topic),
 			"check whether the consumer hangs, fails or omits the acknowledgment, then fix and restart it",
