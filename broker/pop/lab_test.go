@@ -209,6 +209,8 @@ func (l *lab) popAs(k pop.Key, n int, invisibleMs int64, order bool, attempt str
 	w, ok, err := l.service.Acquire(k, func() int64 { return 0 })
 	require.NoError(l.t, err)
 	require.True(l.t, ok, "somebody else pops")
+	// The processor also holds its response until a reset is saved as followed, whether or not the save succeeds.
+	defer func() { _ = l.service.UnsavedReset(k.Group).Wait() }()
 	defer w.Release()
 	now := l.clock.NowMillis()
 	if order {
