@@ -126,6 +126,7 @@
       <activation>
         <property>
           <name>revision</name>
+          <value>0.5.0-SNAPSHOT</value>
         </property>
         <file>
           <exists>${basedir}/relocation.xml</exists>

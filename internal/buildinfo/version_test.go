@@ -27,7 +27,8 @@ func TestReference_Version(t *testing.T) {
 	for _, c := range []struct{ files, expression string }{
 		{"README*.md docs/start/* docs/build/* docs/run/* docs/reference/* deploy/*.y*ml", packages},
 		{"java/README.md examples/spring/pom.xml test/examples/testdata/*/pom.xml", maven},
-		{"java/.mvn/maven.config", `(-Drevision=)` + number + `()`},
+		{"java/.mvn/maven.config java/README.md", `(-Drevision=)` + number + `()`},
+		{"java/pom.xml", `(<value>)` + number + `(-SNAPSHOT)`},
 		{"java/*/relocation.xml", `(<relocation>\s*<version>)` + number + `()`},
 		{"deploy/helm/wheelmq/Chart.yaml", `(?m)^(version: |appVersion: )` + number + `()`},
 		{"python/pyproject.toml", `(?m)^(version = ")` + number + `()`},

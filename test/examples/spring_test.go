@@ -34,7 +34,7 @@ const formerVersion = "0.1.0-SNAPSHOT"
 
 var (
 	bootVersion   = regexp.MustCompile(`(spring-boot-starter-parent</artifactId>\s*<version>)3[^<]*`)
-	moduleVersion = regexp.MustCompile(`(wheelmq-junit5</artifactId>\s*<version>)[^<]*`)
+	moduleVersion = regexp.MustCompile(`(wheelmq-junit5</artifactId>\s*<version>)([^<]*)`)
 )
 
 func TestSpring(t *testing.T) {
@@ -67,8 +67,8 @@ func mavenTest(t *testing.T, project string, args ...string) {
 	require.NoError(t, os.Rename(copyOut(t, "java"), filepath.Join(dir, "java")))
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "java/wheelmq-junit5/src/test"))) // test/junit runs these
 	fixture.Write(t, filepath.Join(dir, "pom.xml"), reactor)
-	if !strings.Contains(fixture.Text(t, filepath.Join(dir, "project/pom.xml")), formerVersion) {
-		require.NoError(t, os.Rename(filepath.Join(dir, "java/.mvn"), filepath.Join(dir, ".mvn")))
+	if named := moduleVersion.FindStringSubmatch(fixture.Text(t, filepath.Join(dir, "project/pom.xml")))[2]; named != formerVersion {
+		args = append(args, "-Drevision="+named)
 	}
 
 	// The clients write their logs below user.home.
