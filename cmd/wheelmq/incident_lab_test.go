@@ -158,7 +158,18 @@ func (l *incidentLab) restart(settings string) {
 
 func (l *incidentLab) addSlave() {
 	l.slave = l.serve(l.slaveStore, "brokerName=broker-b brokerRole=SLAVE brokerId=1")
-	l.await("cluster", " 0 B")
+	l.awaitInSync()
+}
+
+var linkIsUp = regexp.MustCompile(`(?m)^wheelmq_replica_(connected|in_sync)\{.* 1$`)
+
+// awaitInSync asks both brokers, because doctor allows a slave some time to connect and to copy its master's tables.
+func (l *incidentLab) awaitInSync() {
+	for _, s := range []*wheelmq.Instance{l.b, l.slave} {
+		require.True(l, l.poll(func() bool {
+			return len(linkIsUp.FindAllString(l.fetch(s, http.MethodGet, "/metrics", ""), -1)) == 2
+		}), "%s does not report a slave that is in sync", s.BrokerAddr())
+	}
 	l.awaitSound()
 }
 

@@ -137,7 +137,7 @@ var _ = addIncidents(map[string]incident{
 			for range 4 {
 				l.run("promote " + l.slave.BrokerAddr())
 				l.b, l.slave = l.slave, l.b
-				l.awaitSound()
+				l.awaitInSync()
 				l.monitor.scrape()
 			}
 		}},
