@@ -92,6 +92,7 @@ func (s *Service) keepOut(b *batch) {
 func (s *Service) takeIn(b *batch) {
 	if b.isOut() {
 		heap.Remove(&s.out, b.index)
+		s.changes.Add(1) // the lag counts its messages as in flight
 	}
 	if b.holder != nil {
 		delete(b.holder.batches, b)

@@ -59,6 +59,14 @@ func TestLag_OnASlaveFollowsOffsetsThatAreAppliedLate(t *testing.T) {
 	require.Equal(t, slave.Lag("L").Messages, 1, "after the offset is applied")
 }
 
+func TestLag_CountsAMessageAsWaitingOnceItsInvisibleTimeEnds(t *testing.T) {
+	_, s, c := open(t)
+	require.NoError(t, s.deliver(c, func() {}))
+	require.Equal(t, s.Lag("L").InFlight, 1)
+	s.endBatches(1, new(due.Plan))
+	require.Equal(t, s.Lag("L").InFlight, 0)
+}
+
 func (s *Service) ask(action string, names ...string) error {
 	return s.askAs("c", action, nil, names...)
 }
