@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/wheelmq/wheelmq/internal/model/breakdown"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -15,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/fastjson"
 	"github.com/wheelmq/wheelmq/store"
 )
 
@@ -360,6 +362,26 @@ func TestLanes_CountATopicBeforeItsFirstPull(t *testing.T) {
 	l.unreadTopic("U")
 	l.commit("B", "U", 0)
 	l.wantLane(lane.Open, 1, 0)
+}
+
+func TestLanes_CountTheirOwnMessagesInAHiddenQueueThatTheBaseHasPassed(t *testing.T) {
+	l := laneLab(t)
+	l.setQueues("T", 2, 2)
+	l.setLane("B", "gray", lane.Open)
+	l.setLane("B", "blue", lane.Open)
+	l.sendTo("T", 1, "hidden", message.PropertyLane, "gray")
+	l.settle()
+	l.commitIn("B", "T", 1, 1)
+	l.setQueues("T", 1, 1)
+
+	for group, want := range map[string]int64{"B_gray": 1, "B_blue": 0, "B": 0} {
+		request := headers.Of(&remoting.GetConsumeStatsRequest{ConsumerGroup: group, Topic: "T", Waiting: true})
+		var stats struct {
+			Breakdown breakdown.Table `json:"breakdown"`
+		}
+		require.NoError(t, fastjson.Unmarshal(l.call(remoting.GetConsumeStats, request, nil).Body, &stats))
+		assert.Equal(t, stats.Breakdown.Total().Unreachable, want, "unreachable messages of %s", group)
+	}
 }
 
 func TestLanes_ASlaveHasItsMasterDivideATopic(t *testing.T) {

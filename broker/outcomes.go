@@ -17,6 +17,7 @@ func (b *Broker) newOutcomeWatcher() *outcome.Watcher {
 		Meter: outcome.Meter{
 			Store: b.store, Topics: b.topics, Offsets: b.offsets, Clients: b.clients, Stats: b.stats,
 			Expired: b.expiry.Count, Closed: b.closedToConsumers,
+			IsLane: func(group string) bool { return b.lanes.BaseOf(group) != "" },
 			FirstWanted: func(group string, q *store.ConsumeQueue, from int64) int64 {
 				return b.cluster.left().FirstWanted(group, q, from)
 			},

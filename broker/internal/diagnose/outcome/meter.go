@@ -30,6 +30,7 @@ type Meter struct {
 	Expired     func(group, topic string) int64                             // messages that reads have left out
 	FirstWanted func(group string, q *store.ConsumeQueue, from int64) int64 // see lag.Left
 	Closed      func(topic string) bool                                     // consumers lack the read permission
+	IsLane      func(group string) bool
 }
 
 // Progress holds a group's readable queues by stored topic.
@@ -168,6 +169,9 @@ func (m *Meter) hiddenFrom(group string, config *topic.Config, q *store.ConsumeQ
 	}
 	if online := m.Clients.Group(name); online != nil && online.Broadcast() {
 		return q.Max() // its members keep their own offsets
+	}
+	if m.IsLane(group) {
+		return from // FirstWanted knows when it opened, and other groups pass its messages without consuming them
 	}
 	// The group is younger than the shrink, so it misses only what nobody has consumed.
 	if cached, ok := furthest[q]; ok {
