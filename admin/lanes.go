@@ -75,7 +75,7 @@ func (c *Client) KnownLanes(ctx context.Context, group string, count bool) ([]La
 // not ask.
 func (c *Client) Claims(ctx context.Context, b Broker, m *Message) (claims []lane.Claim, known bool, err error) {
 	name := lane.Trim(m.Properties[message.PropertyLane])
-	if name == "" {
+	if name == "" || m.Properties[message.PropertyFor] != "" { // a closed lane's copy for its base enters no other lane
 		return nil, true, nil
 	}
 	answer, err := c.askLanes(ctx, b, lane.Query{Message: &lane.Message{Topic: m.Topic, Lane: name, LogOffset: m.CommitLogOffset}})

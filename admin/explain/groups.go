@@ -48,8 +48,8 @@ func (x *explainer) addGroups(ctx context.Context, readers []string) error {
 		if err != nil {
 			return err
 		}
-		if cmp.Or(own.h.visible, own.h.dead[group], own.h.retries[group]) == nil && own.h.failedGroup() != group {
-			continue // its retry was parked
+		if !own.h.reaches(group) {
+			continue // its retry was parked, or only copies for other groups are left
 		}
 		g, err := own.group(ctx, group)
 		if err != nil {

@@ -62,6 +62,14 @@ func (h *history) hasOnlyAHandOver() bool {
 	return h.visible.Properties[message.PropertyFor] != "" && ok && string(source.Topic) == h.visible.Topic
 }
 
+// reaches reports whether a record of the message is left for a group. A closed lane's copy is only for the lane's base.
+func (h *history) reaches(group string) bool {
+	if h.visible != nil && h.visible.Properties[message.PropertyFor] == "" {
+		return true
+	}
+	return cmp.Or(h.handed[group], h.dead[group], h.retries[group]) != nil || h.failedGroup() == group
+}
+
 // historyOf classifies records, which must be in store order.
 func historyOf(records []admin.Message) *history {
 	h := &history{

@@ -24,3 +24,21 @@ func TestInLane_TellsTheBaseWhetherItMayStillGetTheMessage(t *testing.T) {
 		assert.True(t, g.State == OtherLane && strings.HasSuffix(g.Says, end), g)
 	}
 }
+
+func TestHandOver_ConcernsOnlyItsBaseOnceTheOriginalIsGone(t *testing.T) {
+	records := []admin.Message{
+		record("T", 0, message.PropertyLane, "gray"),
+		record("%RETRY%failing", 1),
+		record("T", 1, message.PropertyLane, "gray", message.PropertyFor, "base"),
+	}
+	assert.True(t, historyOf(records).reaches("other"), "with the original")
+
+	x := explainer{h: historyOf(records[1:])}
+	for group, want := range map[string]bool{"base": true, "failing": true, "other": false} {
+		assert.Equal(t, x.h.reaches(group), want, group)
+	}
+	// The explainer has no client, so a request to the broker would fail the test.
+	lanes, err := x.findLanes(t.Context())
+	assert.NoError(t, err)
+	assert.Len(t, lanes, 0)
+}
