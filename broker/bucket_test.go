@@ -4,6 +4,7 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	logtest "github.com/sirupsen/logrus/hooks/test"
 
@@ -52,6 +53,28 @@ func (l *lab) restoreFromBucket(atMs int64) {
 	}}
 	require.NoError(l.t, start.Prepare(context.Background()))
 	l.open(0)
+}
+
+// A restore skips offsets that were exported while a topic was being deleted, so the backup must upload them again.
+func TestBackup_KeepsOffsetsThatItExportedDuringADeletion(t *testing.T) {
+	t.Parallel()
+	l := newBackedUpLab(t)
+	l.openUntilTheEnd()
+	l.send("T", 0, "consumed", 0)
+	l.send("Deleted", 0, "x", 0)
+	l.mustEditGroup("G")
+	l.commit("G", "T", 0)
+	l.syncBackup()
+	require.NoError(t, l.broker.WithinChange(func() {
+		l.removeTopic("Deleted")
+		l.commit("G", "T", 1)
+		l.syncBackup()
+	}))
+	l.syncBackup()
+	atMs := l.clock.NowMillis()
+	l.advance(time.Second) // the upload at shutdown has every part, so the restore must end before it
+	l.restoreFromBucket(atMs)
+	require.Equal(t, l.offsetOf("G", "T", 0), 1)
 }
 
 // The disk stays as full as it was while a snapshot keeps the deleted file open.

@@ -53,6 +53,14 @@ func (b *Broker) OldestPending() (store.Pin, bool) { return b.oldestPending() }
 // ApplyChanges makes a slave apply the changes that it has published.
 func (b *Broker) ApplyChanges() { b.changes.CatchUp() }
 
+// WithinChange runs f as the body of a request that changes tables.
+func (b *Broker) WithinChange(f func()) error {
+	return b.changes.Do(func() error {
+		f()
+		return nil
+	})
+}
+
 // CountHeld counts as a drain's status does.
 func (b *Broker) CountHeld(s *remoting.DrainStatus) { b.countHeld(s) }
 

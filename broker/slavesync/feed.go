@@ -35,6 +35,14 @@ func (s *Server) Feed(more ...Part) func(all bool) (archive.Round, error) {
 			}
 		}
 		r.LogEnd = s.state.Store.MaxCommitLogOffset()
+		if s.state.Changes.LoggedAfter(settled) {
+			// Apply may skip the parts that this change has overtaken. Unlike a slave, a restore cannot request them again.
+			for i := range parts {
+				if len(parts[i].kinds) > 0 {
+					stamps[i] = ""
+				}
+			}
+		}
 		return r, nil
 	}
 }

@@ -164,3 +164,10 @@ func (s *Service) settled() int64 {
 	}
 	return s.opts.Store.LogEnd()
 }
+
+// LoggedAfter reports whether this master has written a record that ends after a log offset.
+func (s *Service) LoggedAfter(logOffset int64) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.lastEnd > logOffset
+}
