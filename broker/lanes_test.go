@@ -364,6 +364,16 @@ func TestLanes_CountATopicBeforeItsFirstPull(t *testing.T) {
 	l.wantLane(lane.Open, 1, 0)
 }
 
+func (l *lab) unreachable(group string) int64 {
+	l.t.Helper()
+	request := headers.Of(&remoting.GetConsumeStatsRequest{ConsumerGroup: group, Topic: "T", Waiting: true})
+	var stats struct {
+		Breakdown breakdown.Table `json:"breakdown"`
+	}
+	require.NoError(l.t, fastjson.Unmarshal(l.call(remoting.GetConsumeStats, request, nil).Body, &stats))
+	return stats.Breakdown.Total().Unreachable
+}
+
 func TestLanes_CountTheirOwnMessagesInAHiddenQueueThatTheBaseHasPassed(t *testing.T) {
 	l := laneLab(t)
 	l.setQueues("T", 2, 2)
@@ -375,13 +385,20 @@ func TestLanes_CountTheirOwnMessagesInAHiddenQueueThatTheBaseHasPassed(t *testin
 	l.setQueues("T", 1, 1)
 
 	for group, want := range map[string]int64{"B_gray": 1, "B_blue": 0, "B": 0} {
-		request := headers.Of(&remoting.GetConsumeStatsRequest{ConsumerGroup: group, Topic: "T", Waiting: true})
-		var stats struct {
-			Breakdown breakdown.Table `json:"breakdown"`
-		}
-		require.NoError(t, fastjson.Unmarshal(l.call(remoting.GetConsumeStats, request, nil).Body, &stats))
-		assert.Equal(t, stats.Breakdown.Total().Unreachable, want, "unreachable messages of %s", group)
+		assert.Equal(t, l.unreachable(group), want, "unreachable messages of %s", group)
 	}
+	l.wantLeft("reducing the queue count of T hides unconsumed messages: restore the previous number of queues", "B_gray T 1")
+}
+
+func TestLanes_DoNotConsumeForTheirBaseInAHiddenQueue(t *testing.T) {
+	l := laneLab(t)
+	l.setQueues("T", 2, 2)
+	l.setLane("B", "gray", lane.Open)
+	l.sendTo("T", 1, "plain")
+	l.settle()
+	l.commitIn("B_gray", "T", 1, 1)
+	l.setQueues("T", 1, 1)
+	assert.Equal(t, l.unreachable("B"), 1)
 }
 
 func TestLanes_ASlaveHasItsMasterDivideATopic(t *testing.T) {

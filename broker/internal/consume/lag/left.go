@@ -140,7 +140,7 @@ func (c *count) rest(p pair) Rest {
 	}
 	for _, q := range c.Store.Queues(p.topic) {
 		hidden := q.QueueID() >= config.ReadQueueNums
-		if hidden && c.Meter.Offsets.Query([]byte(p.group), []byte(p.topic), q.QueueID()) == offset.None {
+		if hidden && !c.hasBegun(p.group, q) {
 			continue
 		}
 		n := c.inQueue(c.readerOf(p.group, q))
@@ -150,6 +150,11 @@ func (c *count) rest(p pair) Rest {
 		}
 	}
 	return rest
+}
+
+// hasBegun reports whether a group has a position in a queue. A lane has one from the moment that it opens.
+func (c *count) hasBegun(group string, q *store.ConsumeQueue) bool {
+	return c.Meter.Offsets.Query([]byte(group), []byte(q.Topic()), q.QueueID()) != offset.None || c.Meter.Lanes.StartOf(group, q) != offset.None
 }
 
 func (c *count) inQueue(r *reader) (left int64) {

@@ -177,8 +177,8 @@ func (m *Meter) hiddenFrom(group string, config *topic.Config, q *store.ConsumeQ
 	if cached, ok := furthest[q]; ok {
 		return cached
 	}
-	m.Offsets.EachCommitted(config.TopicName, func(_ string, queueID int32, committed int64) {
-		if queueID == q.QueueID() {
+	m.Offsets.EachCommitted(config.TopicName, func(other string, queueID int32, committed int64) {
+		if queueID == q.QueueID() && !m.IsLane(other) { // a lane passes most messages without consuming them
 			from = max(from, committed)
 		}
 	})
