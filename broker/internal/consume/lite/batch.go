@@ -78,6 +78,7 @@ func (s *Service) keepOut(b *batch) {
 		heap.Fix(&s.out, b.index)
 	} else {
 		heap.Push(&s.out, b)
+		s.changes.Add(1) // a renewal may come after the batch has timed out
 		b.pair.withdraw()
 	}
 	if b.endsAt < s.loop.SleepsUntil() {

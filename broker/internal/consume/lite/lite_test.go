@@ -59,12 +59,14 @@ func TestLag_OnASlaveFollowsOffsetsThatAreAppliedLate(t *testing.T) {
 	require.Equal(t, slave.Lag("L").Messages, 1, "after the offset is applied")
 }
 
-func TestLag_CountsAMessageAsWaitingOnceItsInvisibleTimeEnds(t *testing.T) {
+func TestLag_FollowsTheInvisibleTime(t *testing.T) {
 	_, s, c := open(t)
 	require.NoError(t, s.deliver(c, func() {}))
 	require.Equal(t, s.Lag("L").InFlight, 1)
 	s.endBatches(1, new(due.Plan))
-	require.Equal(t, s.Lag("L").InFlight, 0)
+	require.Equal(t, s.Lag("L").InFlight, 0, "after it has ended")
+	require.True(t, require.Value(s.Hide(receipt(0), clock.Never, false))(t))
+	require.Equal(t, s.Lag("L").InFlight, 1, "after a late renewal")
 }
 
 func (s *Service) ask(action string, names ...string) error {
