@@ -35,12 +35,21 @@ func (h *history) parkedByLane(group string) *admin.Message {
 	if h.parked == nil || h.retries[group] == nil {
 		return nil
 	}
-	source, ok := lane.ParseSource([]byte(h.parked.Properties[lane.PropertyLeft]))
 	base, _ := topicname.CutRetry(h.parked.Properties[park.PropertyTopic])
-	if !ok || string(source.Group) != group || h.retries[base] != nil {
+	if !leftBy(h.parked, group) || h.retries[base] != nil {
 		return nil
 	}
 	return h.parked
+}
+
+// leftBy reports whether m is the copy of a message that a lane's group left when it closed.
+func leftBy(m *admin.Message, group string) bool {
+	source, ok := lane.ParseSource([]byte(m.Properties[lane.PropertyLeft]))
+	return ok && string(source.Group) == group
+}
+
+func saysHanded(m *admin.Message) string {
+	return fmt.Sprintf("was closed before consuming it, and handed it to %s at %s", m.Properties[message.PropertyFor], instant(m.StoreMs))
 }
 
 // inLane returns the state of a message that a lane keeps from a group. ok is false if the message is the group's.
@@ -50,6 +59,11 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 		return g, false
 	}
 	g = Group{Group: details.Name, State: OtherLane}
+	// The copy names its lane, so this needs no claim, which only the original has.
+	if handed := x.h.handed[declared.Base]; handed != nil && leftBy(handed, details.Name) {
+		g.Says = saysHanded(handed)
+		return g, true
+	}
 	name := lane.Trim(v.Properties[message.PropertyLane])
 	for _, claim := range x.h.lanes.claims {
 		handed := x.h.handed[claim.Base]
@@ -66,7 +80,7 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 			return g, true
 		case claim.Group != details.Name:
 		case handed != nil:
-			g.Says = fmt.Sprintf("was closed before consuming it, and handed it to %s at %s", claim.Base, instant(handed.StoreMs))
+			g.Says = saysHanded(handed)
 			return g, true
 		default:
 			return g, false

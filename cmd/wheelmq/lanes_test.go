@@ -4,13 +4,16 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/remoting/client"
 )
 
 func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
@@ -81,6 +84,36 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 	require.NoError(t, b.cmd.Process.Kill())
 	l.expect(exitDown, "except on broker-b, where it may still be open", "lanes close billing gray")
 	l.await("lanes", "billing_gray closed")
+}
+
+func TestWhy_ExplainsAClosedLanesRetryOnceTheOriginalIsGone(t *testing.T) {
+	t.Parallel()
+	l, a := newLabOfOne(t)
+	l.topicOn("broker-a", "orders", "-q 1")
+	for _, group := range []string{"billing", "audit"} {
+		l.expect(0, "", "groups create "+group)
+		commit(t, a, group, "orders", 0)
+	}
+	l.expect(0, "", "lanes open billing gray")
+	sent := printed[admin.Sent](l, "send orders first -p WMQ_LANE=gray")
+	l.await("why "+sent.MsgID, "leaves it to")
+	_, at, _ := message.ParseOffsetID(sent.OffsetMsgID)
+	callBroker(t, client.Dialer{}, a, remoting.ConsumerSendMsgBack,
+		&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: "billing_gray", DelayLevel: 1, MaxReconsumeTimes: 16}, "")
+	commit(t, a, "billing_gray", "orders", 1)
+	beforeCopy := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
+	l.await("why "+sent.MsgID, "the next attempt is in its retry topic")
+	l.expect(0, "", "lanes close billing gray --wait 2m")
+	l.await("why "+sent.MsgID, "received it from a closed lane")
+
+	l.expect(0, "purged 1 message", "topics purge orders --yes --before "+beforeCopy)
+	says := make(map[string]string)
+	for _, g := range printed[explain.Explanation](l, "why "+sent.MsgID).Groups {
+		says[g.Group] = g.Says
+	}
+	assert.Equal(t, len(says), 2, "want only billing and its lane: %v", says)
+	assert.Contains(t, says["billing"], "received it from a closed lane")
+	assert.Contains(t, says["billing_gray"], "handed it to billing")
 }
 
 func TestDrainDisplay_NamesALaneThatOnlyHandsOver(t *testing.T) {
