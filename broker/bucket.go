@@ -75,6 +75,7 @@ func (b *Broker) closeBackup() error {
 }
 
 // SyncBackup waits until a restore from backupTo would have all that the broker has acknowledged. It does nothing on a slave.
+// Progress that is larger than 100 kB, such as the offsets of a thousand groups, may be up to ten seconds older.
 func (b *Broker) SyncBackup(ctx context.Context) error {
 	if b.uploader == nil {
 		return errors.New("broker: backupTo is not set")

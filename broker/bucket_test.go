@@ -55,6 +55,15 @@ func (l *lab) restoreFromBucket(atMs int64) {
 	l.open(0)
 }
 
+// restoreAsAfterAKill restores the bucket without the upload at shutdown, which has every part.
+func (l *lab) restoreAsAfterAKill() {
+	l.t.Helper()
+	l.syncBackup()
+	atMs := l.clock.NowMillis()
+	l.advance(time.Second)
+	l.restoreFromBucket(atMs)
+}
+
 // A restore skips offsets that were exported while a topic was being deleted, so the backup must upload them again.
 func TestBackup_KeepsOffsetsThatItExportedDuringADeletion(t *testing.T) {
 	t.Parallel()
@@ -70,11 +79,28 @@ func TestBackup_KeepsOffsetsThatItExportedDuringADeletion(t *testing.T) {
 		l.commit("G", "T", 1)
 		l.syncBackup()
 	}))
-	l.syncBackup()
-	atMs := l.clock.NowMillis()
-	l.advance(time.Second) // the upload at shutdown has every part, so the restore must end before it
-	l.restoreFromBucket(atMs)
+	l.restoreAsAfterAKill()
 	require.Equal(t, l.offsetOf("G", "T", 0), 1)
+}
+
+// A restore replays the reset over the newer offsets, so the backup must upload them again.
+func TestBackup_KeepsOffsetsThatItExportedBeforeAResetWasLogged(t *testing.T) {
+	t.Parallel()
+	l := newBackedUpLab(t)
+	l.openUntilTheEnd()
+	l.send("T", 0, "a", 0)
+	l.send("T", 0, "b", 0)
+	l.mustEditGroup("G")
+	l.commit("G", "T", 1)
+	require.NoError(t, l.broker.ResetSlowly("G", "T", 0, func() {
+		for range 2 { // the first pull only learns of the reset
+			l.pullAt("G", "T", 0, 0, 32, "*")
+		}
+		l.commit("G", "T", 2)
+		l.syncBackup()
+	}))
+	l.restoreAsAfterAKill()
+	require.Equal(t, l.offsetOf("G", "T", 0), 2)
 }
 
 // The disk stays as full as it was while a snapshot keeps the deleted file open.

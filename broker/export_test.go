@@ -61,6 +61,16 @@ func (b *Broker) WithinChange(f func()) error {
 	})
 }
 
+// ResetSlowly sets an offset as a reset does, and runs between after the reset has taken effect and before it is logged.
+func (b *Broker) ResetSlowly(group, topic string, to int64, between func()) error {
+	m := offset.Move{Group: group, Topic: topic, Offsets: map[int32]int64{0: to}}
+	return b.changes.Do(func() error {
+		b.offsets.Apply(m)
+		between()
+		return b.shareMove(m)
+	})
+}
+
 // CountHeld counts as a drain's status does.
 func (b *Broker) CountHeld(s *remoting.DrainStatus) { b.countHeld(s) }
 

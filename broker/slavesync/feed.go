@@ -10,39 +10,40 @@ import (
 // backupRoundMs is the usual interval of a backup. A shorter one must not upload the large parts more often.
 const backupRoundMs = 1000
 
+// lastExport is what a feed remembers of a part.
+type lastExport struct {
+	stamp      string
+	settled    int64 // the export includes the effects of all changes below this log offset
+	restsUntil int64
+}
+
 // Feed returns the source of a backup's rounds: what a slave would get, and more parts. The master must log its changes.
 func (s *Server) Feed(more ...Part) func(all bool) (archive.Round, error) {
 	parts := slices.DeleteFunc(append(s.state.parts(), more...), func(p Part) bool { return p.logged() || p.Export == nil })
-	stamps, restsUntil := make([]string, len(parts)), make([]int64, len(parts))
+	last := make([]lastExport, len(parts))
 	return func(all bool) (archive.Round, error) {
 		r, settled, now := archive.Round{Idle: true}, s.state.Changes.Settled(), s.wireClock.NowMillis()
 		for i := range parts {
 			p := &parts[i]
 			if all || p.Drifts {
-				stamps[i] = ""
-			} else if now < restsUntil[i] {
+				last[i].stamp = ""
+			} else if now < last[i].restsUntil {
 				continue
+			} else if s.state.Changes.LoggedAfter(last[i].settled, p.kinds) {
+				// A restore skips that export or replays the change over it. Unlike a slave, it cannot request the part again.
+				last[i].stamp = ""
 			}
-			c, err := s.export(p, stamps[i])
+			c, err := s.export(p, last[i].stamp)
 			if err != nil {
 				return r, fmt.Errorf("export %s: %w", p.Name, err)
 			}
-			stamps[i] = c.Stamp
-			restsUntil[i] = now + int64(restRounds(c.Cost, backupRoundMs))*backupRoundMs
+			last[i] = lastExport{stamp: c.Stamp, settled: settled, restsUntil: now + int64(restRounds(c.Cost, backupRoundMs))*backupRoundMs}
 			if c.Body != nil {
 				r.Parts = append(r.Parts, archive.Part{Name: p.Name, Settled: settled, Body: c.Body})
 				r.Idle = r.Idle && p.Drifts
 			}
 		}
 		r.LogEnd = s.state.Store.MaxCommitLogOffset()
-		if s.state.Changes.LoggedAfter(settled) {
-			// Apply may skip the parts that this change has overtaken. Unlike a slave, a restore cannot request them again.
-			for i := range parts {
-				if len(parts[i].kinds) > 0 {
-					stamps[i] = ""
-				}
-			}
-		}
 		return r, nil
 	}
 }

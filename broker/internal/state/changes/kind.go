@@ -32,6 +32,8 @@ type kind struct {
 	then     func(c change.Read, logOffset int64) error
 	flush    func() error
 
+	logged int64 // end of the last record with this kind that this broker has written; Service.mu guards it
+
 	// Service.applying guards these.
 	last   int64 // end of the last applied record with this kind
 	copied int64 // the table has the master's rows as of this log offset

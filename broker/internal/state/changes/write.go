@@ -72,8 +72,12 @@ func (s *Service) append(changes []change.Made) bool {
 		return false
 	}
 	s.lastEnd = res.CommitLogOffset + int64(res.Size)
-	if slices.ContainsFunc(changes, func(c change.Made) bool { return s.kinds[c.Kind].once() }) {
-		s.onceEnd = s.lastEnd
+	for _, c := range changes {
+		k := s.kinds[c.Kind]
+		k.logged = s.lastEnd
+		if k.once() {
+			s.onceEnd = s.lastEnd
+		}
 	}
 	return true
 }
@@ -92,11 +96,12 @@ func (s *Service) Do(request func() error) error {
 	s.begun = append(s.begun, begin)
 	s.mu.Unlock()
 
-	err := request()
+	err := func() error {
+		defer s.end(begin) // also after a panic, which the router survives
+		return request()
+	}()
 
 	s.mu.Lock()
-	i := slices.Index(s.begun, begin)
-	s.begun = slices.Delete(s.begun, i, i+1)
 	lastEnd, refused := s.lastEnd, s.refused
 	once, standby := s.onceEnd > begin, s.standby
 	s.mu.Unlock()
@@ -116,6 +121,14 @@ func (s *Service) Do(request func() error) error {
 		return Unconfirmed(errors.New("the disk or the replicas have not confirmed the change in time"))
 	}
 	return s.unshared(s.opts.Store.Admits())
+}
+
+// end forgets a request that began at a log offset.
+func (s *Service) end(begin int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i := slices.Index(s.begun, begin)
+	s.begun = slices.Delete(s.begun, i, i+1)
 }
 
 // Confirmable returns an error if this master knows already that its replicas would not confirm a change.
@@ -165,9 +178,9 @@ func (s *Service) settled() int64 {
 	return s.opts.Store.LogEnd()
 }
 
-// LoggedAfter reports whether this master has written a record that ends after a log offset.
-func (s *Service) LoggedAfter(logOffset int64) bool {
+// LoggedAfter reports whether this master has written a record of one of some kinds that ends after a log offset.
+func (s *Service) LoggedAfter(logOffset int64, kinds []string) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.lastEnd > logOffset
+	return slices.ContainsFunc(kinds, func(name string) bool { return s.kinds[name].logged > logOffset })
 }

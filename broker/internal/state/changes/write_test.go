@@ -269,6 +269,26 @@ func TestSave_CoversNoRequestThatIsStillRunning(t *testing.T) {
 	})
 }
 
+// The router recovers from a panic, so the broker goes on running.
+func TestSettled_PassesARequestThatPanicked(t *testing.T) {
+	s := started(rig.New(t), "master")
+	func() {
+		defer func() { require.Equal(t, recover(), any("bug")) }()
+		_ = s.Do(func() error { panic("bug") })
+	}()
+	s.Share(change.Made{Kind: change.Mode, Name: "a", Row: 1})
+	require.Equal(t, s.Settled(), s.Store.LogEnd())
+}
+
+func TestLoggedAfter_CountsOnlyNewerRecordsOfTheGivenKinds(t *testing.T) {
+	s := started(rig.New(t), "master")
+	before := s.Settled()
+	s.Share(change.Made{Kind: change.Mode, Name: "a", Row: 1})
+	require.True(t, s.LoggedAfter(before, []string{change.Mode}))
+	require.True(t, !s.LoggedAfter(before, nil))
+	require.True(t, !s.LoggedAfter(s.Settled(), []string{change.Mode}))
+}
+
 func TestUnsaved_NeverOverwritesALaterFile(t *testing.T) {
 	r, u, got := rig.New(t), new(Unsaved), ""
 	r.Step("a flush reports each file that it cannot save", func(t *testing.T) {
