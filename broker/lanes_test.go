@@ -390,6 +390,24 @@ func TestLanes_CountTheirOwnMessagesInAHiddenQueueThatTheBaseHasPassed(t *testin
 	l.wantLeft("reducing the queue count of T hides unconsumed messages: restore the previous number of queues", "B_gray T 1")
 }
 
+func TestLanes_ADrainDoesNotBlameAHiddenQueueThatIsOnlyTooLongForOneCount(t *testing.T) {
+	l := laneLab(t)
+	l.setQueues("T", 2, 2)
+	l.setLane("B", "gray", lane.Open)
+	const consumed = 70_000
+	for range consumed {
+		l.sendTo("T", 1, "plain")
+	}
+	l.settle()
+	l.commitIn("B", "T", 1, consumed)
+	l.setQueues("T", 1, 1)
+
+	var first remoting.DrainStatus
+	l.broker.CountHeld(&first)
+	assert.True(t, first.Unconsumed > 0 && first.Problem == "", "the first count: %+v", first)
+	l.wantLeft()
+}
+
 func TestLanes_DoNotConsumeForTheirBaseInAHiddenQueue(t *testing.T) {
 	l := laneLab(t)
 	l.setQueues("T", 2, 2)

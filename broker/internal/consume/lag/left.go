@@ -143,9 +143,9 @@ func (c *count) rest(p pair) Rest {
 		if hidden && !c.hasBegun(p.group, q) {
 			continue
 		}
-		n := c.inQueue(c.readerOf(p.group, q))
+		n, searching := c.inQueue(c.readerOf(p.group, q))
 		rest.Messages += n
-		if hidden {
+		if hidden && !searching {
 			rest.Hidden += n
 		}
 	}
@@ -157,7 +157,8 @@ func (c *count) hasBegun(group string, q *store.ConsumeQueue) bool {
 	return c.Meter.Offsets.Query([]byte(group), []byte(q.Topic()), q.QueueID()) != offset.None || c.Meter.Lanes.StartOf(group, q) != offset.None
 }
 
-func (c *count) inQueue(r *reader) (left int64) {
+// inQueue counts what a reader has left. searching means that no record so far was wanted, and the next count reads on.
+func (c *count) inQueue(r *reader) (left int64, searching bool) {
 	at, end := c.passUnwanted(r), r.Stored.Max()
 	for last := min(end, at+longRun); at < last && left < wantedPerQueue && c.found < wantedInAll; at++ {
 		if r.wants(at) {
@@ -165,13 +166,14 @@ func (c *count) inQueue(r *reader) (left int64) {
 			c.found++
 		}
 	}
+	searching = left == 0 && at < end && c.found < wantedInAll && r.Popped.InFlight == 0
 	left += end - at
 	if !r.keepsExpired {
 		expired, _ := c.Expiry.Backlog(r.Stored, at, end)
 		left -= expired
 	}
 	// Only an unordered pop moves the offset past the messages in flight.
-	return left + r.Popped.InFlight - r.Popped.InOrder
+	return left + r.Popped.InFlight - r.Popped.InOrder, searching
 }
 
 // passUnwanted returns the offset of the first record that a reader may want.
