@@ -42,6 +42,16 @@ func (h *history) parkedByLane(group string) *admin.Message {
 	return h.parked
 }
 
+// handedBy returns the copy that a group handed to its base when it was a closing lane, or nil.
+func (h *history) handedBy(group string) *admin.Message {
+	for _, m := range h.handed {
+		if leftBy(m, group) {
+			return m
+		}
+	}
+	return nil
+}
+
 // leftBy reports whether m is the copy of a message that a lane's group left when it closed.
 func leftBy(m *admin.Message, group string) bool {
 	source, ok := lane.ParseSource([]byte(m.Properties[lane.PropertyLeft]))
@@ -60,7 +70,10 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 	}
 	g = Group{Group: details.Name, State: OtherLane}
 	// The copy names its lane, so this needs no claim, which only the original has.
-	if handed := x.h.handed[declared.Base]; handed != nil && leftBy(handed, details.Name) {
+	if handed := x.h.handedBy(details.Name); handed != nil {
+		if retry := x.h.retries[details.Name]; retry != nil && retry.StoreMs > handed.StoreMs {
+			return g, false // it was resent to the reopened lane
+		}
 		g.Says = saysHanded(handed)
 		return g, true
 	}

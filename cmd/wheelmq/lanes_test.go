@@ -88,7 +88,40 @@ func TestLanes_OpenCloseAndShowOnAllGroups(t *testing.T) {
 
 func TestWhy_ExplainsAClosedLanesRetryOnceTheOriginalIsGone(t *testing.T) {
 	t.Parallel()
-	l, a := newLabOfOne(t)
+	for name, c := range map[string]struct {
+		then     func(l *groupsLab, broker *server, id string)
+		laneSays string
+	}{
+		"closed": {func(*groupsLab, *server, string) {}, "handed it to billing"},
+		"made an ordinary group": {func(l *groupsLab, broker *server, _ string) {
+			callBroker(l.T, client.Dialer{}, broker, remoting.UpdateAndCreateSubscriptionGroup, nil,
+				`{"groupName":"billing_gray","consumeEnable":true,"retryQueueNums":1,"attributes":{"-lane.of":"","-lane.name":"","-lane.state":""}}`)
+		}, "handed it to billing"},
+		"reopened and resent": {func(l *groupsLab, _ *server, id string) {
+			l.expect(0, "", "lanes open billing gray")
+			l.expect(0, "", "resend "+id+" --group billing_gray")
+			l.await("why "+id, "had it resent")
+		}, "had it resent"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l, a := newLabOfOne(t)
+			id, beforeCopy := handOverARetry(t, l, a)
+			c.then(l, a, id)
+			l.expect(0, "purged 1 message", "topics purge orders --yes --before "+beforeCopy)
+			says := make(map[string]string)
+			for _, g := range printed[explain.Explanation](l, "why "+id).Groups {
+				says[g.Group] = g.Says
+			}
+			assert.Equal(t, len(says), 2, "want only billing and its lane: %v", says)
+			assert.Contains(t, says["billing"], "received it from a closed lane")
+			assert.Contains(t, says["billing_gray"], c.laneSays)
+		})
+	}
+}
+
+// handOverARetry closes a lane that has failed a message once. It returns a time between the original and the base's copy.
+func handOverARetry(t *testing.T, l *groupsLab, a *server) (id, beforeCopy string) {
 	l.topicOn("broker-a", "orders", "-q 1")
 	for _, group := range []string{"billing", "audit"} {
 		l.expect(0, "", "groups create "+group)
@@ -101,19 +134,11 @@ func TestWhy_ExplainsAClosedLanesRetryOnceTheOriginalIsGone(t *testing.T) {
 	callBroker(t, client.Dialer{}, a, remoting.ConsumerSendMsgBack,
 		&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: "billing_gray", DelayLevel: 1, MaxReconsumeTimes: 16}, "")
 	commit(t, a, "billing_gray", "orders", 1)
-	beforeCopy := time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
+	beforeCopy = time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
 	l.await("why "+sent.MsgID, "the next attempt is in its retry topic")
 	l.expect(0, "", "lanes close billing gray --wait 2m")
 	l.await("why "+sent.MsgID, "received it from a closed lane")
-
-	l.expect(0, "purged 1 message", "topics purge orders --yes --before "+beforeCopy)
-	says := make(map[string]string)
-	for _, g := range printed[explain.Explanation](l, "why "+sent.MsgID).Groups {
-		says[g.Group] = g.Says
-	}
-	assert.Equal(t, len(says), 2, "want only billing and its lane: %v", says)
-	assert.Contains(t, says["billing"], "received it from a closed lane")
-	assert.Contains(t, says["billing_gray"], "handed it to billing")
+	return sent.MsgID, beforeCopy
 }
 
 func TestDrainDisplay_NamesALaneThatOnlyHandsOver(t *testing.T) {
