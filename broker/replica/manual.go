@@ -244,9 +244,11 @@ func (m *Member) depose(id int64, why string) {
 // freeID returns the lowest slave id that no known broker has. A successor is about to give up its own.
 func (s *savedRole) freeID(group []peer, successor string) int64 {
 	ids := s.peersWith(group)
-	for _, other := range group {
-		if other.Address == successor {
-			delete(ids, other.addr)
+	if next := find(group, func(other peer) bool { return other.Address == successor }); next != nil {
+		delete(ids, next.addr)
+		// A former master that has been silent since it stepped down, as while it reopens its store, may have any other id.
+		if next.BrokerID > 0 && slices.Contains(slices.Collect(maps.Values(ids)), 0) {
+			return next.BrokerID
 		}
 	}
 	id := int64(1)

@@ -116,3 +116,23 @@ func TestSilenceLimits_MissesSlave(t *testing.T) {
 		assert.Equal(t, limits.missesSlave([]ha.Replica{heard, slave}), want, slave)
 	}
 }
+
+func TestFreeID(t *testing.T) {
+	at := func(addr string, id int64) peer { return peer{addr: addr, Status: Status{Address: addr, BrokerID: id}} }
+	for name, c := range map[string]struct {
+		remembered map[string]int64
+		group      []peer
+		successor  string
+		want       int64
+	}{
+		"the successor's":                  {nil, []peer{at("a", 1), at("c", 2)}, "c", 2},
+		"a lower one than the successor's": {nil, []peer{at("c", 2)}, "c", 1},
+		"not that of a silent slave":       {map[string]int64{"a": 1}, []peer{at("c", 3)}, "c", 2},
+		"not that of a silent old master":  {map[string]int64{"a": 0}, []peer{at("c", 2)}, "c", 2},
+		"the old master responds":          {map[string]int64{"a": 0}, []peer{at("a", 2), at("c", 3)}, "c", 1},
+		"without a successor":              {map[string]int64{"a": 0}, []peer{at("c", 1)}, "", 2},
+	} {
+		saved := savedRole{Peers: c.remembered}
+		assert.Equal(t, saved.freeID(c.group, c.successor), c.want, name)
+	}
+}
