@@ -28,6 +28,7 @@ type history struct {
 	givenUp *admin.Message // a transaction without an answer
 	parked  *admin.Message
 	retries map[string]*admin.Message // by group: in its retry topic
+	earlier map[string]*admin.Message // by group: its last retry before the message was resent to its topic
 	dead    map[string]*admin.Message // by group: in its dead letters
 	handed  map[string]*admin.Message // by base: the copy that a closed lane has handed over
 	lanes   laneFacts
@@ -75,6 +76,7 @@ func historyOf(records []admin.Message) *history {
 	h := &history{
 		records: records, failed: make(map[string]bool),
 		retries: make(map[string]*admin.Message), dead: make(map[string]*admin.Message), handed: make(map[string]*admin.Message),
+		earlier: make(map[string]*admin.Message),
 	}
 	for i := range records {
 		m := &records[i]
@@ -132,6 +134,7 @@ func (h *history) take(m *admin.Message) {
 	default:
 		h.visible, h.parked = m, nil
 		if _, source, resent := strings.Cut(m.Properties[message.PropertyJob], ":"); resent {
+			maps.Copy(h.earlier, h.retries)
 			clear(h.retries) // every group starts anew with this copy
 			clear(h.handed)
 			maps.DeleteFunc(h.dead, func(_ string, letter *admin.Message) bool {

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,17 +39,23 @@ func (x *explainer) asReadBy(ctx context.Context, group string, details *admin.G
 	if subscriptionTo(details, v.Topic) != nil || (x.h.failed[group] && x.h.parked != nil) {
 		return v, nil
 	}
-	for name := range strings.SplitSeq(v.Properties[lightname.PropertyNames], ",") {
-		m := inLightQueue(v, name)
+	// The resent copy of a lane's hand-over enters no light queue. Readers of the original's queues stay with their retries.
+	var retry *admin.Message
+	if v.Properties[lightname.PropertyNames] == "" {
+		retry = x.h.earlier[group]
+	}
+	dispatched := cmp.Or(retry, v)
+	for name := range strings.SplitSeq(dispatched.Properties[lightname.PropertyNames], ",") {
+		m := inLightQueue(dispatched, name)
 		if m == nil {
 			continue
 		}
 		if subscriptionTo(details, name) != nil {
-			return m, nil
+			return cmp.Or(retry, m), nil
 		}
 		// The subscriptions of an offline group may be unknown, but its offsets are stored.
 		if passed, err := x.c.Passed(ctx, x.brokers[m.Broker], group, m); passed || err != nil {
-			return m, err
+			return cmp.Or(retry, m), err
 		}
 	}
 	return v, nil

@@ -141,6 +141,41 @@ func handOverARetry(t *testing.T, l *groupsLab, a *server) (id, beforeCopy strin
 	return sent.MsgID, beforeCopy
 }
 
+// The copy that a lane hands over has no light queues, and neither has its resent dead letter.
+func TestWhy_DoesNotExpectALightQueuesReaderToReadAResentHandOver(t *testing.T) {
+	t.Parallel()
+	l, a := newLabOfOne(t)
+	fail := func(group, offsetID string, delayLevel int32) {
+		_, at, _ := message.ParseOffsetID(offsetID)
+		callBroker(t, client.Dialer{}, a, remoting.ConsumerSendMsgBack,
+			&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: group, DelayLevel: delayLevel, MaxReconsumeTimes: 16}, "")
+	}
+	l.topicOn("broker-a", "orders", "-q 1")
+	l.expect(0, "", "groups create billing")
+	l.expect(0, "", "groups create news")
+	commit(t, a, "billing", "orders", 0)
+	l.expect(0, "", "lanes open billing gray")
+	sent := printed[admin.Sent](l, "send orders first -p WMQ_LANE=gray -p INNER_MULTI_DISPATCH=%LMQ%news")
+	l.await("why "+sent.MsgID, "leaves it to")
+	fail("news", sent.OffsetMsgID, 1)
+	commit(t, a, "news", "%LMQ%news", 1)
+	l.await("why "+sent.MsgID, "the next attempt is in its retry topic")
+	commit(t, a, "news", "%RETRY%news", 1)
+
+	l.expect(0, "", "lanes close billing gray --wait 2m")
+	l.await("why "+sent.MsgID, "received it from a closed lane")
+	records := printed[explain.Explanation](l, "why "+sent.MsgID).Records
+	fail("billing", records[len(records)-1].OffsetMsgID, -1)
+	l.expect(0, "", "dlq resend billing --all --to-topic --yes")
+
+	states := make(map[string]explain.State)
+	for _, g := range printed[explain.Explanation](l, "why "+sent.MsgID).Groups {
+		states[g.Group] = g.State
+	}
+	assert.Equal(t, states["billing"], explain.Stored)
+	assert.Equal(t, states["news"], explain.Consumed)
+}
+
 func TestDrainDisplay_NamesALaneThatOnlyHandsOver(t *testing.T) {
 	var out strings.Builder
 	d := drainDisplay{out: &out, bar: newProgress(&out, "drained")}
