@@ -124,8 +124,13 @@ func (i incident) awaitFinding(l *incidentLab) string {
 	l.await("cluster --json", either(i.kind == "registration", "does not respond", `"findings": [ { "kind": "`+i.kind+`"`))
 	assert.False(l, strings.Contains(strings.Join(lines, "\n"), "all checks passed"), "%q", lines)
 	if !i.compared {
-		health := l.fetch(l.b, http.MethodGet, "/health", "")
-		assert.Contains(l, health, `"findings":[{"kind":"`+i.kind+`"`)
+		// doctor may have the finding from a slave, which measures its lag itself and can pass the limit before its master does.
+		var health string
+		found := l.poll(func() bool {
+			health = l.fetch(l.b, http.MethodGet, "/health", "")
+			return strings.Contains(health, `"findings":[{"kind":"`+i.kind+`"`)
+		})
+		assert.True(l, found, "the first finding is not %s: %s", i.kind, health)
 		assert.Equal(l, strings.HasPrefix(health, `{"state":"up"`), !strings.HasPrefix(lines[0], "d"), "%s beside %s", health, lines[0])
 		assert.False(l, strings.Contains(health, `"quote"`), health)
 		assert.Contains(l, l.fetch(l.b, http.MethodGet, "/metrics", ""), `kind="`+i.kind+`"`)
