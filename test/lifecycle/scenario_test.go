@@ -72,6 +72,9 @@ func (s *scenario) reachSteadyState() {
 	s.sendToEachQueue(history)
 	s.commitHistory()
 	s.each(func(a *application) error { return a.scaleTo(a.instances()) })
+	if s.apps[0].ownOffsets {
+		s.awaitEachQueueRead() // a new broadcasting consumer skips the messages that were sent before it found its queues
+	}
 	s.startTraffic()
 	for _, st := range lists.Where(s.streams(), func(st *stream) bool { return slices.Contains(st.kind.traffic, delayed) }) {
 		s.awaitStream(st, "a delayed message", func(messages []message) bool {
