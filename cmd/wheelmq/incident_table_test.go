@@ -38,6 +38,8 @@ type incident struct {
 
 	simulated string             // what is not as it would be in production, and why
 	scaled    map[string]float64 // multiplies metrics whose thresholds are too expensive to reach
+
+	slaveSeesFirst bool // a slave measures its lag itself, and can pass the limit before its master does
 }
 
 // incidents is the table. Each file incidents_SUBJECT_test.go adds its rows with addIncidents.
@@ -124,13 +126,12 @@ func (i incident) awaitFinding(l *incidentLab) string {
 	l.await("cluster --json", either(i.kind == "registration", "does not respond", `"findings": [ { "kind": "`+i.kind+`"`))
 	assert.False(l, strings.Contains(strings.Join(lines, "\n"), "all checks passed"), "%q", lines)
 	if !i.compared {
-		// doctor may have the finding from a slave, which measures its lag itself and can pass the limit before its master does.
-		var health string
-		found := l.poll(func() bool {
-			health = l.fetch(l.b, http.MethodGet, "/health", "")
-			return strings.Contains(health, `"findings":[{"kind":"`+i.kind+`"`)
-		})
-		assert.True(l, found, "the first finding is not %s: %s", i.kind, health)
+		first := `"findings":[{"kind":"` + i.kind + `"`
+		if i.slaveSeesFirst {
+			l.poll(func() bool { return strings.Contains(l.fetch(l.b, http.MethodGet, "/health", ""), first) })
+		}
+		health := l.fetch(l.b, http.MethodGet, "/health", "")
+		assert.Contains(l, health, first)
 		assert.Equal(l, strings.HasPrefix(health, `{"state":"up"`), !strings.HasPrefix(lines[0], "d"), "%s beside %s", health, lines[0])
 		assert.False(l, strings.Contains(health, `"quote"`), health)
 		assert.Contains(l, l.fetch(l.b, http.MethodGet, "/metrics", ""), `kind="`+i.kind+`"`)

@@ -120,7 +120,7 @@ var _ = addIncidents(map[string]incident{
 	"a slave's link is slow": {kind: "replication", says: "behind", realTime: true, slow: true, alerts: "WheelMQ_SlaveBehind WheelMQ_SlaveNotInSync",
 		simulated: "the master's flow control stands for the slow link",
 		prepare:   inOrder(restarting("haFlowControlEnable=true maxHaTransferByteInSecond=20000"), (*incidentLab).addSlave, dialing("root", "hush")),
-		cause:     inOrder(sendingMegabytes, catchingUp), mend: restarting("")},
+		cause:     inOrder(sendingMegabytes, catchingUp), mend: restarting(""), slaveSeesFirst: true},
 	"a synchronous slave is lost": {kind: "replication", says: "sends are timing out", realTime: true, alerts: "WheelMQ_SendsSlow",
 		prepare: inOrder(restarting("brokerRole=SYNC_MASTER slaveTimeout=150"), (*incidentLab).addSlave, running("config set inSyncReplicas=2")),
 		cause:   stoppingSlave, again: func(l *incidentLab) { l.send("", "x") }, pastes: "config set inSyncReplicas",
