@@ -120,6 +120,14 @@ func TestWhy_ExplainsAClosedLanesRetryOnceTheOriginalIsGone(t *testing.T) {
 	}
 }
 
+// failMessage sends a message back as a consumer does. A negative delay level makes it a dead letter.
+func failMessage(t *testing.T, s *server, group, offsetID string, delayLevel int32) {
+	t.Helper()
+	_, at, _ := message.ParseOffsetID(offsetID)
+	callBroker(t, client.Dialer{}, s, remoting.ConsumerSendMsgBack,
+		&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: group, DelayLevel: delayLevel, MaxReconsumeTimes: 16}, "")
+}
+
 // handOverARetry closes a lane that has failed a message once. It returns a time between the original and the base's copy.
 func handOverARetry(t *testing.T, l *groupsLab, a *server) (id, beforeCopy string) {
 	l.topicOn("broker-a", "orders", "-q 1")
@@ -130,9 +138,7 @@ func handOverARetry(t *testing.T, l *groupsLab, a *server) (id, beforeCopy strin
 	l.expect(0, "", "lanes open billing gray")
 	sent := printed[admin.Sent](l, "send orders first -p WMQ_LANE=gray")
 	l.await("why "+sent.MsgID, "leaves it to")
-	_, at, _ := message.ParseOffsetID(sent.OffsetMsgID)
-	callBroker(t, client.Dialer{}, a, remoting.ConsumerSendMsgBack,
-		&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: "billing_gray", DelayLevel: 1, MaxReconsumeTimes: 16}, "")
+	failMessage(t, a, "billing_gray", sent.OffsetMsgID, 1)
 	commit(t, a, "billing_gray", "orders", 1)
 	beforeCopy = time.Now().UTC().Format("2006-01-02T15:04:05.000Z")
 	l.await("why "+sent.MsgID, "the next attempt is in its retry topic")
@@ -145,11 +151,6 @@ func handOverARetry(t *testing.T, l *groupsLab, a *server) (id, beforeCopy strin
 func TestWhy_DoesNotExpectALightQueuesReaderToReadAResentHandOver(t *testing.T) {
 	t.Parallel()
 	l, a := newLabOfOne(t)
-	fail := func(group, offsetID string, delayLevel int32) {
-		_, at, _ := message.ParseOffsetID(offsetID)
-		callBroker(t, client.Dialer{}, a, remoting.ConsumerSendMsgBack,
-			&remoting.ConsumerSendMsgBackRequest{Offset: at, Group: group, DelayLevel: delayLevel, MaxReconsumeTimes: 16}, "")
-	}
 	l.topicOn("broker-a", "orders", "-q 1")
 	l.expect(0, "", "groups create billing")
 	l.expect(0, "", "groups create news")
@@ -157,7 +158,7 @@ func TestWhy_DoesNotExpectALightQueuesReaderToReadAResentHandOver(t *testing.T) 
 	l.expect(0, "", "lanes open billing gray")
 	sent := printed[admin.Sent](l, "send orders first -p WMQ_LANE=gray -p INNER_MULTI_DISPATCH=%LMQ%news")
 	l.await("why "+sent.MsgID, "leaves it to")
-	fail("news", sent.OffsetMsgID, 1)
+	failMessage(t, a, "news", sent.OffsetMsgID, 1)
 	commit(t, a, "news", "%LMQ%news", 1)
 	l.await("why "+sent.MsgID, "the next attempt is in its retry topic")
 	commit(t, a, "news", "%RETRY%news", 1)
@@ -165,7 +166,7 @@ func TestWhy_DoesNotExpectALightQueuesReaderToReadAResentHandOver(t *testing.T) 
 	l.expect(0, "", "lanes close billing gray --wait 2m")
 	l.await("why "+sent.MsgID, "received it from a closed lane")
 	records := printed[explain.Explanation](l, "why "+sent.MsgID).Records
-	fail("billing", records[len(records)-1].OffsetMsgID, -1)
+	failMessage(t, a, "billing", records[len(records)-1].OffsetMsgID, -1)
 	l.expect(0, "", "dlq resend billing --all --to-topic --yes")
 
 	states := make(map[string]explain.State)
