@@ -241,7 +241,8 @@ func (m *Member) depose(id int64, why string) {
 	m.unsaved = true
 }
 
-// freeID returns the lowest slave id that no known broker has. A successor is about to give up its own.
+// freeID returns the lowest slave id that no broker is known to have. A successor is about to give up its own, and that
+// one is returned while a former master's new id is unknown.
 func (s *savedRole) freeID(group []peer, successor string) int64 {
 	ids := s.peersWith(group)
 	if next := find(group, func(other peer) bool { return other.Address == successor }); next != nil {
