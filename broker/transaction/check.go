@@ -110,6 +110,13 @@ func (s *Service) recordCheck(offset int64, times int) {
 	s.wakeForOps()
 }
 
+// setCheckCount changes a half message's check count in memory only.
+func (s *Service) setCheckCount(offset int64, times int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.ledger.setCheckCount(offset, times)
+}
+
 // sendCheck sends CHECK_TRANSACTION_STATE (39) to one producer. The sender has precedence: its local transaction may
 // still be running, and another member that does not find it would roll the message back.
 func (w *worker) sendCheck(h *half, times int) (sent, later bool) {
@@ -158,10 +165,13 @@ func (w *worker) sendToOne(members []client.Member, h *half, times int) (sent, l
 			continue
 		}
 		w.s.awaitCheck(*m, h)
+		// The response can arrive before send returns, and must find its check counted.
+		w.s.setCheckCount(h.v.QueueOffset, times-h.checked)
 		err := w.send(m, h, times)
 		if err == nil {
 			return true, false
 		}
+		w.s.setCheckCount(h.v.QueueOffset, times-h.checked-1)
 		w.s.Responded(h.v.QueueOffset, true) // no response will come
 		w.s.opts.Log.WithError(err).WithField("group", string(h.group)).Debug("cannot send a transaction check")
 	}
