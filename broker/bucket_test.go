@@ -10,6 +10,8 @@ import (
 
 	"github.com/wheelmq/wheelmq/broker"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/clock"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/bucket/archive"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -101,6 +103,20 @@ func TestBackup_KeepsOffsetsThatItExportedBeforeAResetWasLogged(t *testing.T) {
 	}))
 	l.restoreAsAfterAKill()
 	require.Equal(t, l.offsetOf("G", "T", 0), 2)
+}
+
+// A killed process uploads nothing. A segment that its frozen store has not recorded would make that store look like an old copy.
+func TestKill_StopsTheBackup(t *testing.T) {
+	t.Parallel()
+	l := newBackedUpLab(t)
+	l.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: l.log})
+	l.openUntilTheEnd()
+	l.send("T", 0, "a", 0)
+	l.syncBackup()
+	l.broker.Kill()
+	l.syncBackup()
+	l.restart()
+	l.want("T", "a")
 }
 
 // The disk stays as full as it was while a snapshot keeps the deleted file open.

@@ -53,9 +53,13 @@ func (b *Broker) killable(fs region.FS) region.FS {
 	return b.tree
 }
 
-// Kill simulates a killed process: later saves do not reach the disk. It requires Options.Faults. The caller must
-// still call Close.
+// Kill simulates a killed process: later saves reach neither the disk nor the backup. It requires Options.Faults.
+// The caller must still call Close.
 func (b *Broker) Kill() {
+	// First, because an upload that the frozen store cannot record would make the next start take that store for an old copy.
+	if b.uploader != nil {
+		b.uploader.Abort()
+	}
 	b.killed.Store(true)
 	if b.tree != nil {
 		b.tree.Kill()
