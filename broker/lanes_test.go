@@ -221,6 +221,25 @@ func TestLanes_DeadLetterThatIsSentAgainReachesTheBase(t *testing.T) {
 	l.same(l.consumeAll("B", "T", "*"), "a")
 }
 
+// The base gets the retries that waited across the reopening. A resend is not one of them, although its original is as old.
+func TestLanes_DeadLetterThatIsResentAfterAReopeningStaysInTheLane(t *testing.T) {
+	l := grayLab(t)
+	dead := l.broker.Store().LogEnd()
+	l.gray("dead")
+	waiting := l.broker.Store().LogEnd()
+	l.gray("waiting")
+	l.must(remoting.ConsumerSendMsgBack, &remoting.ConsumerSendMsgBackRequest{Offset: dead, Group: "B_gray", DelayLevel: -1})
+	l.sendBack("B_gray", waiting)
+	l.commit("B_gray", "T", 2)
+	l.setLane("B", "gray", lane.Closed)
+	l.setLane("B", "gray", lane.Open)
+	letters, _ := l.pullAt("reader", "%DLQ%B_gray", 0, 0, 1, "*")
+	l.resend(letters[0].CommitLogOffset, "")
+	l.advance(10 * time.Second)
+	l.same(l.consumeAll("B_gray", "%RETRY%B_gray", "*"), "dead")
+	l.same(l.consumeAll("B", "T", "*"), "waiting")
+}
+
 func TestLanes_CloseAfterATimeWithoutAMember(t *testing.T) {
 	l := laneLab(t)
 	l.mustEditGroup("B_gray", "+lane.of=B", "+lane.name=gray", "+lane.idle=10m")

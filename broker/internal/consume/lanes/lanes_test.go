@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/client"
 	"github.com/wheelmq/wheelmq/broker/due"
 	"github.com/wheelmq/wheelmq/broker/internal/consume/decide"
@@ -45,6 +46,15 @@ func newLane(t *testing.T) (*rig.Rig, *Service) {
 func (s *Service) closeLane(r *rig.Rig) {
 	r.Group("L", "+lane.state=closed")
 	s.changed.Store("L", nil)
+}
+
+// putRetry stores the retry of a message that L has failed to consume once.
+func putRetry(r *rig.Rig, body, props string) *decide.Record {
+	rec := rig.Record("%RETRY%L", body, props)
+	rec.ReconsumeTimes = 1
+	res, _, err := r.Appender.Put(rec, appender.FromScheduler, nil)
+	require.NoError(r, err)
+	return &decide.Record{View: *r.At(res.CommitLogOffset), Stored: rec.Topic}
 }
 
 // work runs a pass and returns what health says.
@@ -511,8 +521,7 @@ func TestRelease_FreesTheTopicsWhileRetriesStillWait(t *testing.T) {
 			"WMQ_LANE=y ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, rig.Host, 0)): decide.Take,
 			"WMQ_LANE=x ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, stranger, 0)): decide.Take,
 		} {
-			retry.View = *r.Put("%RETRY%L", "later", props)
-			assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(retry), want, props)
+			assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(putRetry(r, "later", props)), want, props)
 		}
 	})
 	r.Step("other topics are read as by an ordinary group", func(t *testing.T) {
@@ -656,7 +665,7 @@ func TestReopening_LeavesEarlierRetriesToTheBase(t *testing.T) {
 				s.opts.DelayedIn = func([]string) map[string]int64 { return waiting }
 				retryOf := func(body string, original int64) *decide.Record {
 					props := "RETRY_TOPIC=T ORIGIN_MESSAGE_ID=" + string(message.AppendOffsetID(nil, rig.Host, original))
-					return &decide.Record{View: *r.Put("%RETRY%L", body, props), Stored: "%RETRY%L"}
+					return putRetry(r, body, props)
 				}
 				first := r.Store.LogEnd()
 				s.edit(r, "L", "+lane.state=closed")

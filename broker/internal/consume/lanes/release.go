@@ -28,6 +28,9 @@ func (s *Service) earliestSource(v *message.View) int64 {
 	if source, ok := due.SourceOf(v.Properties, s.opts.Store.Epoch()); ok {
 		at = source
 	}
+	if v.ReconsumeTimes == 0 {
+		return at // a resend begins a new delivery, although it still names its original
+	}
 	id, _ := message.PropertyGet(v.Properties, message.PropertyOriginMessageID)
 	if host, original, err := message.ParseOffsetID(string(id)); err == nil && host == v.StoreHost {
 		at = min(at, original)
