@@ -140,9 +140,8 @@ func (h *history) take(m *admin.Message) {
 			maps.DeleteFunc(h.dead, func(_ string, letter *admin.Message) bool {
 				return strconv.FormatInt(letter.CommitLogOffset, 10) == source
 			})
-		}
-		if m.LiteTopic != "" {
-			clear(h.dead) // a lite group gets its dead letters back this way
+		} else if m.LiteTopic != "" {
+			clear(h.dead) // a lite group gets its dead letters back this way, and only a job's copy names its source
 		}
 		h.setTopic(topic)
 	}

@@ -140,6 +140,17 @@ func TestHistory_FollowsUndoAndResend(t *testing.T) {
 	assert.Equal(t, h.dead["g"], nil, h)
 }
 
+func TestHistory_KeepsOtherGroupsDeadLettersWhenALiteMessageIsResent(t *testing.T) {
+	t.Parallel()
+	records := []admin.Message{record("orders", 0), record("%DLQ%resent", 1), record("%DLQ%other", 1), record("orders", 0, message.PropertyJob, "7:1")}
+	for i := range records {
+		records[i].LiteTopic, records[i].CommitLogOffset = "u1", int64(i)
+	}
+	h := historyOf(records)
+	assert.Equal(t, h.dead["resent"], nil)
+	assert.Equal(t, h.dead["other"], &records[2])
+}
+
 func TestHistory_FindsTheRetryThatAClosedLaneParked(t *testing.T) {
 	t.Parallel()
 	records := []admin.Message{
