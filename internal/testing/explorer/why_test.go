@@ -98,8 +98,9 @@ func (w *world) compareEntry(e *entry, got explain.Explanation) error {
 		if g.State == explain.Dead && w.resentCopyIsGone(e, g.Group) {
 			continue // the dead letter is still stored, and only that copy showed that it was resent
 		}
-		if e.resent && g.State == explain.OtherLane {
-			// A lane may have the resent copy.
+		released := slices.ContainsFunc(own, func(b *debt) bool { return b.group.released && !b.group.open })
+		if e.resent && (g.State == explain.OtherLane || released) {
+			// A lane may have the resent copy. So has a lane that became an ordinary group, which the model does not follow.
 			own = lists.Where(own, func(b *debt) bool { return b.state != done })
 		}
 		if len(own) > 0 && !slices.ContainsFunc(own, func(b *debt) bool { return w.agrees(b, g) }) {
