@@ -252,8 +252,13 @@ func (s *savedRole) freeID(group []peer, successor string) int64 {
 			return next.BrokerID
 		}
 	}
+	taken := slices.Collect(maps.Values(ids))
+	if successor == "" && len(ids) > len(group) {
+		// A silent broker may have been the master meanwhile, and have taken its successor's id.
+		taken = slices.AppendSeq(taken, maps.Values(s.Peers))
+	}
 	id := int64(1)
-	for taken := slices.Collect(maps.Values(ids)); slices.Contains(taken, id); {
+	for slices.Contains(taken, id) {
 		id++
 	}
 	return id

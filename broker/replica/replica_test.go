@@ -131,6 +131,8 @@ func TestFreeID(t *testing.T) {
 		"not that of a silent old master":  {map[string]int64{"a": 0}, []peer{at("c", 2)}, "c", 2},
 		"the old master responds":          {map[string]int64{"a": 0}, []peer{at("a", 2), at("c", 3)}, "c", 1},
 		"without a successor":              {map[string]int64{"a": 0}, []peer{at("c", 1)}, "", 2},
+		"not that of a silent successor":   {map[string]int64{"b": 1, "c": 2}, []peer{at("c", 0)}, "", 3},
+		"that of the only successor":       {map[string]int64{"b": 1}, []peer{at("b", 0)}, "", 1},
 	} {
 		saved := savedRole{Peers: c.remembered}
 		assert.Equal(t, saved.freeID(c.group, c.successor), c.want, name)

@@ -206,6 +206,26 @@ func TestPromote_AfterACleanStop(t *testing.T) {
 	a.awaitBodies("first", "delayed")
 }
 
+// The first master is down during two promotions, and returns while the second master is down.
+func TestPromote_LeavesAReturningMasterAnIDOfItsOwn(t *testing.T) {
+	t.Parallel()
+	a, b := startPair(t)
+	c := a.startFollower(2)
+	a.send("second")
+	b.awaitBodies("first", "second")
+	c.awaitBodies("first", "second")
+	a.stop()
+	require.NoError(t, b.promote(false))
+	c.awaitFollowing(b)
+	require.NoError(t, c.promote(false))
+	b.awaitFollowing(c)
+	b.stop()
+	a.start()
+	a.awaitFollowing(c)
+	b.start()
+	require.NotEqual(t, a.status().BrokerID, b.status().BrokerID)
+}
+
 func TestPromote_NeedsForceAfterACrash(t *testing.T) {
 	t.Parallel()
 	a, b := startPair(t)
