@@ -167,16 +167,54 @@ func TestTransaction_OrphanGoesToAnotherProducerAfterARestart(t *testing.T) {
 	})
 }
 
+// awaitCheck lets the first check of a transaction become due, and receives it.
+func (l *lab) awaitCheck(stream v2.MessagingService_TelemetryClient, id string) {
+	l.advance(10 * time.Second)
+	require.Equal(l, require.Value(stream.Recv())(l).GetRecoverOrphanedTransactionCommand().TransactionId, id)
+}
+
 func TestTransaction_CommitOverridesTheRollbackOfACheck(t *testing.T) {
 	bothConnected(t, func(l *lab, u *user) {
 		stream, _ := u.declare(v2.ClientType_PRODUCER)
 		id := u.sendHalf()
-		l.advance(10 * time.Second)
-		require.Equal(l, require.Value(stream.Recv())(l).GetRecoverOrphanedTransactionCommand().TransactionId, id)
+		l.awaitCheck(stream, id)
 		l.status(u.end(id, v2.TransactionResolution_ROLLBACK), v2.Code_OK)
 		l.status(u.end(id, v2.TransactionResolution_COMMIT), v2.Code_OK)
 		l.status(u.ack(u.receiveOne(1)), v2.Code_OK)
 		l.status(l.anotherProxy().connect().end(id, v2.TransactionResolution_COMMIT), v2.Code_OK)
+		u.nothingAfter(0)
+	})
+}
+
+// The Go client does not mark its response to a check, so only the broker can tell it from the producer's own rollback.
+func TestTransaction_CommitOverridesACheckThatTheProxyDoesNotKnow(t *testing.T) {
+	for name, forget := range map[string]func(*lab, *user, *v2.Message) *user{
+		"another proxy": func(l *lab, _ *user, _ *v2.Message) *user { return l.anotherProxy().connect() },
+		"a restart": func(l *lab, _ *user, _ *v2.Message) *user {
+			require.NoError(l, l.broker.Restart(l.Context()))
+			return l.connect(grpc.WithDefaultCallOptions(grpc.WaitForReady(true)))
+		},
+		"a retried send": func(_ *lab, u *user, m *v2.Message) *user { u.sendOnce(m); return u },
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := parallelLab(t)
+			u, m := l.connect(), withKey("k", &v2.SystemProperties{MessageType: v2.MessageType_TRANSACTION})
+			stream, _ := u.declare(v2.ClientType_PRODUCER)
+			id := u.sendOnce(m)[0].TransactionId
+			l.awaitCheck(stream, id)
+			u = forget(l, u, m)
+			l.status(u.end(id, v2.TransactionResolution_ROLLBACK), v2.Code_OK)
+			l.status(u.end(id, v2.TransactionResolution_COMMIT), v2.Code_OK)
+			u.receiveOne(1)
+		})
+	}
+}
+
+func TestTransaction_CommitFailsAfterTheProducersOwnRollback(t *testing.T) {
+	bothConnected(t, func(l *lab, u *user) {
+		id := u.sendHalf()
+		l.status(u.end(id, v2.TransactionResolution_ROLLBACK), v2.Code_OK)
+		l.status(u.end(id, v2.TransactionResolution_COMMIT), v2.Code_PRECONDITION_FAILED)
 		u.nothingAfter(0)
 	})
 }
@@ -193,9 +231,7 @@ func TestTransaction_CommitFailsAfterAClear(t *testing.T) {
 func TestTransaction_FirstCheckReachesItsSender(t *testing.T) {
 	bothConnected(t, func(l *lab, u *user) {
 		stream, _ := u.declare(v2.ClientType_PRODUCER)
-		id := u.sendHalf()
-		l.advance(10 * time.Second)
-		require.Equal(l, require.Value(stream.Recv())(l).GetRecoverOrphanedTransactionCommand().TransactionId, id)
+		l.awaitCheck(stream, u.sendHalf())
 	})
 }
 

@@ -92,8 +92,10 @@ func (s *service) endTransaction(
 	}
 	switch ended {
 	case v2.TransactionResolution_TRANSACTION_RESOLUTION_UNSPECIFIED:
-		if err = backend.Call(ctx, t.broker, client.Client, remoting.EndTransaction, request, nil); err == nil {
-			t.ended, t.byCheck = req.Resolution, request.FromTransactionCheck
+		// The check may have passed through another proxy, or through this one before a restart, so the broker decides too.
+		var result remoting.EndTransactionResponse
+		if err = backend.Call(ctx, t.broker, client.Client, remoting.EndTransaction, request, &result); err == nil {
+			t.ended, t.byCheck = req.Resolution, request.FromTransactionCheck || result.Overridable
 		}
 	case req.Resolution:
 		s.Differences.Use(difference.GRPCTransactionsFound)

@@ -23,6 +23,16 @@ func (h *EndTransactionRequest) fields(f *headerFields) {
 	f.optText("topic", &h.Topic)
 }
 
+// EndTransactionResponse is the header of the response to END_TRANSACTION. RocketMQ's is empty.
+type EndTransactionResponse struct {
+	// Overridable tells a proxy that a commit may override this rollback, although the request was not marked as the response to a check.
+	Overridable bool
+}
+
+func (h *EndTransactionResponse) fields(f *headerFields) {
+	f.mark("wheelmqOverridable", &h.Overridable)
+}
+
 // CheckTransactionStateRequest is the header of CHECK_TRANSACTION_STATE (39), which the broker
 // sends oneway to a producer; the half message is the body.
 type CheckTransactionStateRequest struct {

@@ -96,6 +96,8 @@ func (p *EndTransaction) needsDisk(at int64) bool {
 func (p *EndTransaction) done(st *endState, err error) {
 	if err != nil {
 		st.pending.Reply.Fail(err)
+	} else if st.ending.Overridable() && !st.req.FromTransactionCheck {
+		remoting.EncodeHeader(&st.pending.Reply.Ext, &remoting.EndTransactionResponse{Overridable: true})
 	}
 	p.transactions.Responded(st.req.TranStateTableOffset, st.req.FromTransactionCheck)
 	st.pending.Send()

@@ -49,6 +49,22 @@ func TestCheck_CountsBeforeItsUnmarkedRollbackArrives(t *testing.T) {
 	l.delivered("K")
 }
 
+// The count reaches the log only after the check has left.
+func TestCheck_IsAssumedIfAnInterruptionMayHaveLostItsCount(t *testing.T) {
+	for name, interrupt := range interruptions {
+		t.Run(name, func(t *testing.T) {
+			l := newLab(rig.New(t))
+			l.s.opts.OpDelayMs = maxOpDelayMs
+			h := l.prepare("K")
+			l.checkOnce(func() error { return nil })
+			interrupt(l)
+			require.NoError(t, l.end(h, message.SysFlagRollback, false))
+			require.NoError(t, l.commit(h))
+			l.delivered("K")
+		})
+	}
+}
+
 func TestCheck_DoesNotCountIfItCannotBeSent(t *testing.T) {
 	l := newLab(rig.New(t))
 	l.prepare("K")

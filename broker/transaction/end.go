@@ -46,7 +46,13 @@ type Ending struct {
 	since  int64
 	sent   sent
 	counts *topicCounts
+
+	firstCheckMs int64 // when that is due
+	overridable  bool
 }
+
+// Overridable reports whether a commit may still deliver the message after the rollback that End has served.
+func (e *Ending) Overridable() bool { return e.overridable }
 
 // End commits or rolls back a transaction (request code 37). A repeated commit succeeds and stores nothing. A commit
 // overrides a discard and the rollback of a check. If waits is true, e.Done receives the result, and e and req must stay
@@ -121,6 +127,8 @@ func (e *Ending) begin(s *Service, h *half) {
 	e.since = h.since()
 	e.sent = h.sent
 	e.counts = s.counts.of(h.realTopic)
+	e.firstCheckMs = h.due(&s.rules.Load().Times, 0)
+	e.overridable = false
 }
 
 // validateEnd checks the request in RocketMQ's order.
@@ -156,6 +164,7 @@ func (s *Service) claim(offset int64) (open bool, err error) {
 func (s *Service) rollback(e *Ending, fromCheck bool) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	e.overridable = true // until the rollback proves to be the producer's own, and ends the transaction
 	open, err := s.claim(e.offset)
 	if err != nil || !open {
 		return err
@@ -165,8 +174,9 @@ func (s *Service) rollback(e *Ending, fromCheck bool) error {
 			Info("a retried send shares this half message, so its rollback waits for the check of the transaction")
 		return nil
 	}
-	// Some gRPC clients do not mark their response to a check.
-	if fromCheck || s.ledger.checkCount(e.offset) > 0 {
+	// Some gRPC clients do not mark their response to a check, and a kill or a failover can lose the count of the latest one.
+	e.overridable = fromCheck || s.ledger.checkCount(e.offset) > 0 || s.opts.Clock.NowMillis() >= e.firstCheckMs
+	if e.overridable {
 		s.ops.rolledBackAfterCheck(e.offset)
 	}
 	s.markEnded(e.offset)
