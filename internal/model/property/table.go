@@ -10,6 +10,9 @@ const (
 	afterWait = anew | Timer | MoveRetry | Transfer
 	// retimed are the copies that forget the due time.
 	retimed = afterWait | Reschedule | ToRocketMQ
+	// afterRequest are the copies that forget a request for a keyed timer. A commit for a deleted topic is parked with its request,
+	// and an import of the redriven message would otherwise start that timer.
+	afterRequest = Named | Redrive
 	// unmarked are the copies that keep none of a scheduler's marks.
 	unmarked = anew | Retry
 	// nextRecord are the copies that forget the marks which describe one record of this store.
@@ -36,13 +39,13 @@ const SkippedBy = "WMQ_SKIPPED_BY"
 //     rule too.
 //  4. Add the property to internal/testing/explorer, or explain its omission in notDrawn there. Run "make docs".
 var Table = []Row{
-	{"WMQ_TIMER_KEY", Client, asksToWait, Named, "[replaces](../build/recurring.md) the pending message with this key"},
-	{"WMQ_TIMER_CANCEL", Client, asksToWait, Named, "cancels the pending message with the timer key without replacing it"},
-	{"WMQ_TIMER_KEEP", Client, asksToWait, Named, "keeps the schedule of a recurring message if its rule is unchanged"},
-	{"WMQ_REPEAT", Client, asksToWait, Named, "the interval or cron expression of a [recurring message](../build/recurring.md)"},
-	{"WMQ_REPEAT_UNTIL", Client, asksToWait, Named, "no run is due after this time"},
-	{"WMQ_REPEAT_TIMES", Client, asksToWait, Named, "the number of runs"},
-	{"WMQ_REPEAT_MISSED", Client, asksToWait, Named, "how missed runs are handled"},
+	{"WMQ_TIMER_KEY", Client, asksToWait, afterRequest, "[replaces](../build/recurring.md) the pending message with this key"},
+	{"WMQ_TIMER_CANCEL", Client, asksToWait, afterRequest, "cancels the pending message with the timer key without replacing it"},
+	{"WMQ_TIMER_KEEP", Client, asksToWait, afterRequest, "keeps the schedule of a recurring message if its rule is unchanged"},
+	{"WMQ_REPEAT", Client, asksToWait, afterRequest, "the interval or cron expression of a [recurring message](../build/recurring.md)"},
+	{"WMQ_REPEAT_UNTIL", Client, asksToWait, afterRequest, "no run is due after this time"},
+	{"WMQ_REPEAT_TIMES", Client, asksToWait, afterRequest, "the number of runs"},
+	{"WMQ_REPEAT_MISSED", Client, asksToWait, afterRequest, "how missed runs are handled"},
 	{"WMQ_DEDUP_KEY", Client, 0, 0, "the [deduplication](../build/duplicates.md) key, scoped to the topic"},
 	{"WMQ_LANE", Client, Steers | Identifies, 0, "the message's [lane](../build/lanes.md)"},
 	{"WMQ_SPREAD", Client, asksToWait, 0, "the [jitter](../build/pace.md#spread-a-peak) window for due times"},
@@ -59,8 +62,8 @@ var Table = []Row{
 	{"WMQ_READ_FROM", Broker, 0, anew | Retry | PopRetry, "the light queue to which a dead letter returns"},
 	{"WMQ_UNVERIFIED", Broker, 0, 0, "marks a retry written by a client without publish permission"},
 	{"WMQ_BODY_COMPRESSION", Broker, 0, 0, "the format of a body that reaches a gRPC client compressed"},
-	{"WMQ_TIMER_*", Client, asksToWait, Named, "other names with this prefix are rejected"},
-	{"WMQ_REPEAT*", Client, asksToWait, Named, "other names with this prefix are rejected"},
+	{"WMQ_TIMER_*", Client, asksToWait, afterRequest, "other names with this prefix are rejected"},
+	{"WMQ_REPEAT*", Client, asksToWait, afterRequest, "other names with this prefix are rejected"},
 
 	{"TAGS", Client, Identifies, 0, "the tag for [filters](../build/filters.md)"},
 	{"KEYS", Client, Identifies, 0, "the keys for message queries"},
