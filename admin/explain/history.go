@@ -21,6 +21,7 @@ type history struct {
 	topic   string           // the message's own
 	path    []*admin.Message // the records up to the first one in its topic
 	visible *admin.Message   // in its topic
+	lite    *admin.Message   // in its lite topic, which the resent copy of a lane's hand-over does not enter
 	waiting *admin.Message   // delayed and not yet delivered
 	recall  *admin.Message   // cancels the waiting record
 	ending  *admin.Message   // has removed the waiting record, as the broker says
@@ -133,6 +134,7 @@ func (h *history) take(m *admin.Message) {
 		h.setTopic(topic)
 	default:
 		h.visible, h.parked = m, nil
+		h.lite = cmp.Or(inLite(m), h.lite)
 		if _, source, resent := strings.Cut(m.Properties[message.PropertyJob], ":"); resent {
 			maps.Copy(h.earlier, h.retries)
 			clear(h.retries) // every group starts anew with this copy

@@ -8,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/schedule"
 	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
+	"github.com/wheelmq/wheelmq/internal/model/lightname"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -149,6 +150,17 @@ func TestHistory_KeepsOtherGroupsDeadLettersWhenALiteMessageIsResent(t *testing.
 	h := historyOf(records)
 	assert.Equal(t, h.dead["resent"], nil)
 	assert.Equal(t, h.dead["other"], &records[2])
+}
+
+func TestHistory_KeepsTheLiteRecordWhenAResentCopyEntersNoLiteTopic(t *testing.T) {
+	t.Parallel()
+	queue := lightname.OfLite("orders", "u1")
+	records := []admin.Message{
+		record("orders", 0, lightname.PropertyNames, queue, lightname.PropertyOffsets, "5"), record("orders", 0, message.PropertyJob, "7:1"),
+	}
+	records[0].LiteTopic, records[1].LiteTopic = "u1", "u1"
+	lite := historyOf(records).lite
+	assert.True(t, lite != nil && lite.Topic == queue && lite.QueueOffset == 5, "got %+v", lite)
 }
 
 func TestHistory_FindsTheRetryThatAClosedLaneParked(t *testing.T) {

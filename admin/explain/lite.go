@@ -76,7 +76,7 @@ func (x *explainer) liteGroups(ctx context.Context) ([]string, error) {
 // liteState returns the state of the message in a lite group of its topic, which does not read the topic's queues.
 func (x *explainer) liteState(ctx context.Context, details *admin.Group) (Group, error) {
 	g := Group{Group: details.Name}
-	m := inLite(x.h.visible)
+	m := x.h.lite
 	if m == nil {
 		g.State, g.Says = Filtered, "reads only lite topics, and the message has no lite topic"
 		return g, nil
