@@ -32,7 +32,8 @@ func (g *group) family() *group { return cmp.Or(g.base, g) }
 func (g *group) reads() bool { return g.base == nil || g.open }
 
 func (g *group) wants(e *entry) bool {
-	return (!g.has("filtered") || e.tag == "a") && (!g.has("lite") || e.has("lite")) && (!g.has("light") || (e.has("light") && !e.topicOnly))
+	return (!g.has("filtered") || e.tag == "a") && (!g.has("lite") || e.has("lite")) && (!g.has("light") || e.has("light")) &&
+		!(e.topicOnly && g.has("lite", "light"))
 }
 
 // A debt is an entry that the server owes to a group.

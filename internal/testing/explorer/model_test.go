@@ -217,7 +217,10 @@ func (m *message) lastRun() int64 { return m.sentAt + m.delay + (runs-1)*interva
 // catchUp does all that is due.
 func (d *model) catchUp() {
 	for _, m := range d.running() {
-		if m.due <= d.now {
+		if m.skips && !m.orphaned && d.now-m.due > minute { // an undo has restored a run that counts as missed
+			d.planRun(m, d.now-1)
+		}
+		if m.fate == pending && m.due <= d.now {
 			d.fire(m)
 		}
 	}
