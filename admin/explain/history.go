@@ -100,6 +100,9 @@ func historyOf(records []admin.Message) *history {
 func (h *history) arrived(m *admin.Message) {
 	if w := h.waiting; w != nil && m.ReconsumeTimes == w.ReconsumeTimes &&
 		(m.Topic == target(w) || m.Topic == message.TopicParked) {
+		if m.Topic == message.TopicParked && m.Properties[park.PropertyTopic] == target(w) {
+			delete(h.retries, h.failedGroup()) // the group's offset has passed its previous retry, as if that were consumed
+		}
 		h.waiting = nil
 	}
 }

@@ -163,6 +163,18 @@ func TestHistory_KeepsTheLiteRecordWhenAResentCopyEntersNoLiteTopic(t *testing.T
 	assert.True(t, lite != nil && lite.Topic == queue && lite.QueueOffset == 5, "got %+v", lite)
 }
 
+// The group's offset has passed the earlier retry, which it did not consume.
+func TestHistory_ForgetsTheRetryBeforeAParkedOne(t *testing.T) {
+	t.Parallel()
+	records := []admin.Message{
+		record("orders", 0), record("%RETRY%g", 1), record("%RETRY%other", 1),
+		record(message.TopicSchedule, 2, message.PropertyRealTopic, "%RETRY%g"), record(message.TopicParked, 2, park.PropertyTopic, "%RETRY%g"),
+	}
+	h := historyOf(records)
+	assert.Equal(t, h.retries["g"], nil)
+	assert.Equal(t, h.retries["other"], &records[2])
+}
+
 func TestHistory_FindsTheRetryThatAClosedLaneParked(t *testing.T) {
 	t.Parallel()
 	records := []admin.Message{
