@@ -81,7 +81,7 @@ func (x *explainer) inLane(details *admin.Group) (g Group, ok bool) {
 	for _, claim := range x.h.lanes.claims {
 		handed := x.h.handed[claim.Base]
 		switch {
-		case claim.Base == details.Name && handed != nil:
+		case claim.Base == details.Name && (handed != nil || x.h.retries[details.Name] != nil):
 			return g, false
 		case claim.Base == details.Name:
 			g.Says = fmt.Sprintf("leaves it to the consumer group %s of its lane %s", claim.Group, name)

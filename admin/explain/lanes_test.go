@@ -25,6 +25,16 @@ func TestInLane_TellsTheBaseWhetherItMayStillGetTheMessage(t *testing.T) {
 	}
 }
 
+// A dead letter that is resent to the base is the base's, whoever has the record in the topic.
+func TestInLane_LeavesTheBaseItsOwnRetry(t *testing.T) {
+	x := explainer{h: historyOf([]admin.Message{record("T", 0, message.PropertyLane, "gray"), record("%RETRY%G", 0)})}
+	x.h.lanes = laneFacts{claims: []lane.Claim{{Base: "G"}}, known: true}
+	var base admin.Group
+	base.Name = "G"
+	g, kept := x.inLane(&base)
+	assert.False(t, kept, g)
+}
+
 func TestHandOver_ConcernsOnlyItsBaseOnceTheOriginalIsGone(t *testing.T) {
 	records := []admin.Message{
 		record("T", 0, message.PropertyLane, "gray"),
