@@ -23,7 +23,7 @@ type outboxState struct {
 	// Open means that the timer queue may hold unconfirmed departures from the log offset From on.
 	Open bool  `json:"open,omitempty"`
 	From int64 `json:"from,omitempty"`
-	// Until has, by target group, the latest due time of the messages that have left, on the wall clock.
+	// Until has, by target group, the latest current or original due time of the messages that have left, on the wall clock.
 	Until map[string]int64 `json:"until,omitempty"`
 	// Targets has the group that gets the messages of a queue; see queue.go.
 	Targets map[string]string `json:"targets,omitempty"`
@@ -174,7 +174,24 @@ func (s *Service) noteDeparture(o *outbox, v *message.View, wallOffsetMs int64) 
 	}
 	group, target := string(name), delayed.Topic(v)
 	o.owed[group] = append(o.owed[group], departure{v.CommitLogOffset, v.Size, string(target), timer.WhyOrphaned(s.opts.Topics, v, v.CommitLogOffset)})
-	o.state.Until[group] = max(o.state.Until[group], at.OnWall(wallOffsetMs))
+	o.state.Until[group] = max(o.state.Until[group], at.OnWall(wallOffsetMs), s.originalDueMs(v, wallOffsetMs))
+}
+
+// originalDueMs returns the first due time of a departure's message if that was rescheduled here, or 0. Its recall handle is
+// valid until then, and the target may postpone the message again.
+func (s *Service) originalDueMs(departure *message.View, wallOffsetMs int64) (ms int64) {
+	sup, ok := message.SupersedesOf(departure.Properties)
+	if !ok || sup.Root == sup.LogOffset {
+		return 0
+	}
+	var first message.View
+	// Retention may have deleted the record, and the message must leave anyway.
+	_ = s.opts.Store.With(sup.Root, 0, &first, func() {
+		if due, ok := message.DueOf(first.Properties); ok {
+			ms = due.OnWall(wallOffsetMs)
+		}
+	})
+	return ms
 }
 
 func (s *Service) logLost(offset int64, err error) {

@@ -215,6 +215,23 @@ func TestFlush_NeedsAReadableStateAndAConfirmedLog(t *testing.T) {
 	})
 }
 
+// The receiver may postpone the message again, and its recall handle is valid until the original due time.
+func TestReceivers_AreRememberedUntilARescheduledMessagesOriginalDueTime(t *testing.T) {
+	g, _ := pair(rig.New(t), rig.New(t))
+	now := g.Clock.NowMillis()
+	original := g.Put(message.TopicTimer, "m", fmt.Sprint("REAL_TOPIC=T REAL_QID=0 __WMQ_DUE=", now+90_000))
+	rescheduled := message.Supersedes{Second: now/1000 + 1, LogOffset: g.Store.LogEnd(), Root: original.CommitLogOffset}
+	require.NoError(t, g.Transfer.Give(t.Context(), func() error {
+		tag := transfer.Tag("b", message.Due{Ms: now + 1000})
+		g.Put(message.TopicTimer, "m", fmt.Sprintf("REAL_TOPIC=T REAL_QID=0 __WMQ_SUP=%s __WMQ_JOB=%s", rescheduled.AppendTo(nil), tag))
+		return nil
+	}))
+	g.Advance(90_000)
+	require.EqualSlices(t, require.Value(g.Transfer.Receivers(t.Context()))(t), []string{"b"})
+	g.Advance(1)
+	require.Len(t, require.Value(g.Transfer.Receivers(t.Context()))(t), 0)
+}
+
 func TestReceivers_AreRememberedUntilTheirLatestMessageIsDue(t *testing.T) {
 	g, target := pair(rig.New(t), rig.New(t))
 	giveTimer(g, "%RETRY%G", "latest", 90_000)
