@@ -39,8 +39,8 @@ func TestCheck_CountsBeforeItsCommitArrives(t *testing.T) {
 	assert.Equal(t, string(checks), "1")
 }
 
-// Only the count shows that an unmarked rollback responds to a check, which the producer's commit overrides.
-func TestCheck_CountsBeforeItsUnmarkedRollbackArrives(t *testing.T) {
+// The Go gRPC client does not mark its response to a check.
+func TestCheck_CommitOverridesAnImmediateUnmarkedRollback(t *testing.T) {
 	l := newLab(rig.New(t))
 	h := l.prepare("K")
 	l.checkOnce(func() error { return l.end(h, message.SysFlagRollback, false) })
