@@ -172,7 +172,7 @@ func (s *Service) commitOpen(h *half, e *Ending) (waits bool, err error) {
 }
 
 // successorOf returns the queue offset of the half message that continues a transaction after h, and appends one if necessary.
-// It returns -1 if h was committed, or rolled back by its producer before any check.
+// It returns -1 if h was committed, or rolled back by its producer before the first check was due.
 func (s *Service) successorOf(h *half) (offset int64, err error) {
 	if err := s.publishEnd(h.v.QueueOffset); err != nil {
 		return 0, err
