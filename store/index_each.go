@@ -11,11 +11,14 @@ import (
 // ErrNotIndexed is wrapped by an error that says why no index can answer a search.
 var ErrNotIndexed = errors.New("no index is available")
 
+// ErrIndexDisabled is the ErrNotIndexed that does not pass.
+var ErrIndexDisabled = fmt.Errorf("%w: messageIndexEnable is false", ErrNotIndexed)
+
 // EachWithKey visits all records of a topic that Query would match for a key, the newest first, until visit returns an
 // error. The view is valid during the call. unread counts the damaged records that may have the key.
 func (s *Store) EachWithKey(topic, key string, visit func(offset int64, v *message.View) error) (unread int64, err error) {
 	if s.opts.MessageIndexDisabled {
-		return 0, fmt.Errorf("%w: messageIndexEnable is false", ErrNotIndexed)
+		return 0, ErrIndexDisabled
 	}
 	end := s.published.Load()
 	s.index.await(end)

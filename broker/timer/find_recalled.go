@@ -16,13 +16,14 @@ func (f *Finder) RecallsMayMiss() bool {
 	return f.service.doubts(doubtUnindexed) || f.service.doubts(doubtDelivered)
 }
 
+// CancelsMayMiss reports whether a send with TIMER_DEL_UNIQKEY needs CancelRescheduled. It does not wait.
+func (f *Finder) CancelsMayMiss() bool { return f.service.doubts(doubtUnindexed) }
+
 // Recall completes a recall whose cancel is stored. It removes a rescheduled message that the cancel has not found, and returns
 // ErrTooLate if the message was moved to an earlier time and delivered. After any other error, the outcome is unknown.
 func (f *Finder) Recall(ctx context.Context, h *message.RecallHandle) error {
-	if f.service.doubts(doubtUnindexed) {
-		if err := f.cancelRescheduled(ctx, h); err != nil {
-			return err
-		}
+	if err := f.CancelRescheduled(ctx, h.Topic, h.UniqKey); err != nil {
+		return err
 	}
 	if !f.service.doubts(doubtDelivered) || !f.service.opts.Enabled {
 		return nil
@@ -30,17 +31,21 @@ func (f *Finder) Recall(ctx context.Context, h *message.RecallHandle) error {
 	return f.deliveredEarly(ctx, h)
 }
 
-// cancelRescheduled cancels by ID, which a replica understands without an index of its own.
-func (f *Finder) cancelRescheduled(ctx context.Context, h *message.RecallHandle) error {
+// CancelRescheduled removes a rescheduled message that a cancel by key may not find. It cancels by ID, which a replica
+// understands without an index of its own. After an error, the outcome is unknown.
+func (f *Finder) CancelRescheduled(ctx context.Context, topic, uniqKey string) error {
+	if !f.CancelsMayMiss() {
+		return nil
+	}
 	for range busyTries {
 		if err := f.service.awaitChanges(ctx); err != nil {
 			return err
 		}
 		l := f.newLookup(ctx, func(v *message.View, _ int64) bool {
 			_, moved := f.service.firstDueMs(v)
-			return moved && isRecordOf(v, h)
+			return moved && isRecordOf(v, topic, uniqKey)
 		})
-		if err := l.ask(h.UniqKey); err != nil {
+		if err := l.ask(uniqKey); err != nil {
 			return err
 		}
 		found, err := l.find()
@@ -60,9 +65,9 @@ func (f *Finder) cancelRescheduled(ctx context.Context, h *message.RecallHandle)
 	return errChanging
 }
 
-func isRecordOf(v *message.View, h *message.RecallHandle) bool {
-	return string(message.PropertyValue(v.Properties, message.PropertyUniqKey)) == h.UniqKey &&
-		string(message.PropertyValue(v.Properties, message.PropertyRealTopic)) == h.Topic
+func isRecordOf(v *message.View, topic, uniqKey string) bool {
+	return string(message.PropertyValue(v.Properties, message.PropertyUniqKey)) == uniqKey &&
+		string(message.PropertyValue(v.Properties, message.PropertyRealTopic)) == topic
 }
 
 // awaitChanges returns when searches see all records that are stored, and those have taken effect.
@@ -79,13 +84,13 @@ func (f *Finder) deliveredEarly(ctx context.Context, h *message.RecallHandle) er
 	s, movedAt := f.service, noOffset
 	_, err := s.store.EachWithKey(message.TopicTimer, h.UniqKey, func(offset int64, v *message.View) error {
 		// The time tells the message from an earlier send with its ID.
-		if ms, ok := firstdue.Of(v.Properties); ok && isRecordOf(v, h) && s.isTimeOf(h, ms) {
+		if ms, ok := firstdue.Of(v.Properties); ok && isRecordOf(v, h.Topic, h.UniqKey) && s.isTimeOf(h, ms) {
 			movedAt = offset
 		}
 		return ctx.Err()
 	})
-	if errors.Is(err, store.ErrNotIndexed) {
-		return nil // one early delivery must not fail all other recalls
+	if errors.Is(err, store.ErrIndexDisabled) {
+		return nil // one early delivery must not fail all other recalls for days
 	}
 	if err != nil || movedAt == noOffset {
 		return err

@@ -12,7 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// maxRescheduled bounds the index to about 16 MB. Beyond it, a recall searches for its message; see Finder.Recall.
+// maxRescheduled bounds the index to about 16 MB. Beyond it, a cancel searches for its message; see Finder.CancelRescheduled.
 const maxRescheduled = 1 << 18
 
 // rescheduled maps the hash of topic and UNIQ_KEY to the current second of a rescheduled message. Recalls and cancels

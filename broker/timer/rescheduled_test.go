@@ -123,6 +123,18 @@ func TestRecall_BeyondTheIndex(t *testing.T) {
 			assert.False(t, timer.NewFinder(l.service).RecallsMayMiss(), "after the handles have expired")
 		})
 	}
+	t.Run("a cancel by key takes effect too", func(t *testing.T) {
+		l := indexedLab(t)
+		overflow(t, l)
+		f := timer.NewFinder(l.service)
+		f.Start()
+		defer func() { assert.NoError(t, f.Close()) }()
+		l.send("T", "cancel", at(originalMs), key("C"), cancels("A"))
+		require.True(t, f.CancelsMayMiss())
+		require.NoError(t, f.CancelRescheduled(t.Context(), "T", "A"))
+		l.runOut()
+		assert.Equal(t, l.joined("T"), "B ")
+	})
 	t.Run("fails if the store has no key index", func(t *testing.T) {
 		l := parallelLab(t)
 		overflow(t, l)

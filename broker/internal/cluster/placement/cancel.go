@@ -9,12 +9,14 @@ import (
 	"github.com/wheelmq/wheelmq/broker/internal/cluster/peers"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // placeCancel stores a send with TIMER_DEL_UNIQKEY at every group of its topic, because an ID does not tell where its message is.
 func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting.Handler) error {
-	if len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name) {
+	alone := len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name)
+	if alone && !s.opts.Recalls.CancelsMayMiss() {
 		return store(ex)
 	}
 	err := s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
@@ -22,12 +24,31 @@ func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting
 		if err != nil || refusal(answer) != nil {
 			return answer, err
 		}
-		return answer, s.cancelAtOthers(ctx, r, name)
+		return answer, s.completeCancel(ctx, r, name)
 	})
 	if err != nil && ex.Req.IsOneway() { // no client will repeat the cancel
 		return store(ex)
 	}
 	return err
+}
+
+// completeCancel reaches the messages that a cancel which is stored here does not.
+func (s *Service) completeCancel(ctx context.Context, r *request, name string) error {
+	here := s.cancelRescheduled(ctx, r)
+	return cmp.Or(s.cancelAtOthers(ctx, r, name), here)
+}
+
+// cancelRescheduled removes the message of a cancel from the time to which this group has rescheduled it.
+func (s *Service) cancelRescheduled(ctx context.Context, r *request) error {
+	var h remoting.SendMessageRequest
+	if err := h.Decode(&r.command.Ext); err != nil {
+		return err
+	}
+	id := message.PropertyText(h.Properties, message.PropertyTimerDelUniqKey)
+	if err := s.opts.Recalls.CancelRescheduled(ctx, string(h.Topic), id); err != nil {
+		return remoting.Errorf(remoting.ServiceNotAvailable, "cannot tell whether the cancellation has reached a rescheduled message: %v", err)
+	}
+	return nil
 }
 
 // cancelAtOthers tells all groups at once, or a silent group would use up the time of the others.

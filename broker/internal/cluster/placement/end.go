@@ -34,6 +34,9 @@ func (s *Service) EndLeaves(end *remoting.EndTransactionRequest) bool {
 	if has && commit == nil {
 		return false
 	}
+	if has && s.opts.Recalls.CancelsMayMiss() {
+		return true
+	}
 	return s.opts.Members.Any() || s.opts.Transfer.Moved() || !s.opts.Peers.Alone(message.TopicTimer)
 }
 
@@ -76,7 +79,7 @@ func (s *Service) endHere(ctx context.Context, r *request) (*remoting.Command, e
 		return nil, err
 	}
 	if key == "" {
-		if err = s.cancelAtOthers(ctx, send, commit.Topic); err != nil {
+		if err = s.completeCancel(ctx, send, commit.Topic); err != nil {
 			s.opts.Begin(&send.command, send.From) // a message that waits here may be due before the check
 		}
 	} else if _, answer, failure := s.storeIfHome(ctx, r, commit.Topic, key); failure != nil || answer != nil {

@@ -397,9 +397,13 @@ func (s *Service) serveSend(ctx context.Context, r *request) (*remoting.Command,
 			r.command.Ext.ReplaceInt(field, int64(queueID))
 		}
 	}
-	if key == "" {
-		return s.opts.Begin(&r.command, r.From)(ctx)
+	if key != "" {
+		_, answer, err := s.storeIfHome(ctx, r, name, key)
+		return answer, err
 	}
-	_, answer, err := s.storeIfHome(ctx, r, name, key)
+	answer, err := s.opts.Begin(&r.command, r.From)(ctx)
+	if err == nil && refusal(answer) == nil && s.opts.CancelsByID(h.Properties) {
+		err = s.cancelRescheduled(ctx, r)
+	}
 	return answer, err
 }

@@ -410,8 +410,29 @@ func TestCancelByID_NeedsEachGroupThatMayHoldTheMessage(t *testing.T) {
 	})
 }
 
-// recalls completes every recall with err.
+func TestCancelByID_SaysWhenItMayHaveMissedARescheduledMessage(t *testing.T) {
+	const props, unknown = "TIMER_DEL_UNIQKEY=u TIMER_DELAY_SEC=60", "cannot tell whether the cancellation has reached"
+	g, s := open(t)
+	g.Route.QueueDatas = nil
+	s.opts.Recalls = recalls{rig.ErrFailed}
+	s.opts.Begin = func(*remoting.Command, netip.AddrPort) Answer {
+		return func(context.Context) (*remoting.Command, error) { return reply(remoting.Success, "msgId=a"), nil }
+	}
+	place := func(ex *remoting.Exchange) error { return s.placeCancel(ex, "T", nil) }
+	assert.Contains(t, rig.Ask(t, place, send(g, "T", props).command), unknown)
+	forwarded := send(g, "T", props)
+	forwarded.Via = []string{"b"}
+	_, err := s.serveSend(t.Context(), forwarded)
+	assert.ErrorContains(t, err, unknown)
+	_, err = s.serveSend(t.Context(), send(g, "T", "TIMER_DELAY_SEC=60"))
+	assert.NoError(t, err, "an ordinary send")
+}
+
+// recalls completes every recall and cancel with err.
 type recalls struct{ err error }
+
+func (r recalls) CancelsMayMiss() bool                                    { return r.err != nil }
+func (r recalls) CancelRescheduled(context.Context, string, string) error { return r.err }
 
 func (recalls) RecallsMayMiss() bool                                  { return false }
 func (r recalls) Recall(context.Context, *message.RecallHandle) error { return r.err }

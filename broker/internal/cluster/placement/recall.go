@@ -12,10 +12,12 @@ import (
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
-// Recalls completes the recalls of rescheduled messages; see timer.Finder.
+// Recalls completes the recalls and cancels of rescheduled messages; see timer.Finder.
 type Recalls interface {
 	RecallsMayMiss() bool
 	Recall(ctx context.Context, h *message.RecallHandle) error
+	CancelsMayMiss() bool
+	CancelRescheduled(ctx context.Context, topic, uniqKey string) error
 }
 
 var errDeliveredEarly = &remoting.Error{
