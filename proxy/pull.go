@@ -192,13 +192,19 @@ func (s *service) getOffset(
 	if err != nil {
 		return nil, err
 	}
-	var found remoting.OffsetResponse
-	err = backend.Call(ctx, broker, client.Client, remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{
+	r := backend.NewRequest(client.Client, remoting.QueryConsumerOffset, &remoting.QueryConsumerOffsetRequest{
 		ConsumerGroup: []byte(req.Group.Name), Topic: []byte(req.MessageQueue.Topic.Name), QueueID: req.MessageQueue.Id,
-	}, &found)
-	if backend.HasCode(err, remoting.QueryNotFound) {
+	})
+	defer r.Free()
+	r.Header.Bool(remoting.FieldProxied, true)
+	switch err := r.Do(ctx, broker); {
+	case backend.HasCode(err, remoting.QueryNotFound):
 		return nil, convert.Errorf(v2.Code_OFFSET_NOT_FOUND, "group %s has no offset in this queue", req.Group.Name)
+	case err != nil:
+		return nil, err
 	}
+	var found remoting.OffsetResponse
+	err = remoting.DecodeHeader(&r.Response.Ext, &found)
 	return &v2.GetOffsetResponse{Status: convert.OK, Offset: found.Offset}, err
 }
 
