@@ -68,9 +68,9 @@ func (s *Store) commitLoop() {
 func (s *Store) commit() {
 	defer s.wakeAwaiting()
 	s.mu.Lock()
-	end, idle, abandoned := s.commitLog.end.Load(), len(s.waiting())+len(s.unanswered) == 0, s.abandoned
+	end, waiting, unanswered, abandoned := s.commitLog.end.Load(), len(s.waiting()), len(s.unanswered), s.abandoned
 	s.mu.Unlock()
-	if idle {
+	if waiting+unanswered == 0 {
 		return
 	}
 	if s.opts.SyncFlush && s.Writable() == nil && !s.breakOnError(s.commitLog.sync(end)) {
@@ -97,7 +97,9 @@ func (s *Store) commit() {
 		s.finishPut(&group[i])
 	}
 	clear(group)
-	s.answerConfirmed(c)
+	if unanswered > 0 || c.lagging { // only a commit that lags adds to them
+		s.answerConfirmed(c)
+	}
 	s.index.offer(s.published.Load())
 	if abandoned {
 		s.failPending(errAbandoned)

@@ -83,10 +83,14 @@ func (s *Store) answerConfirmed(c confirmation) {
 	}
 	s.committing = answered
 	s.mu.Unlock()
+	var cause string
+	if c.absent != PutOK && n > 0 {
+		cause = cmp.Or(s.timeoutCause(), errTooFewSlaves.Error())
+	}
 	for i := range answered {
 		w := &answered[i]
 		if w.end() > c.held {
-			w.result.Status, w.result.Reason = c.absent, cmp.Or(s.timeoutCause(), errTooFewSlaves.Error())
+			w.result.Status, w.result.Reason = c.absent, cause
 		}
 		if w.done != nil { // it has not timed out
 			w.done.PutDone(w.result)

@@ -2,6 +2,7 @@ package processor
 
 import (
 	"cmp"
+	"errors"
 	"net/netip"
 	"strconv"
 
@@ -29,6 +30,8 @@ var (
 	errRecallBroker      = &remoting.Error{Code: remoting.IllegalOperation, Remark: "recall failed, broker service not available"}
 	errRecallInstant     = &remoting.Error{Code: remoting.IllegalOperation, Remark: "recall failed, timestamp invalid"}
 )
+
+var errNotReplicated = errors.New("the recall is not replicated yet")
 
 // Recall serves RECALL_MESSAGE (370), which cancels a pending timer message. Success means that the cancellation is
 // stored as durably as a message, even if it matches nothing.
@@ -168,7 +171,7 @@ func (d *recallDone) PutDone(res store.PutResult) { d.answer(res, appender.Refus
 
 func (d *recallDone) answer(res store.PutResult, err error) {
 	if res.Status == store.FlushSlaveTimeout || res.Status == store.SlaveNotAvailable {
-		err = remoting.Errorf(remoting.FlushSlaveTimeout, "the recall is not replicated yet, so a failover may undo it: retry it")
+		err = appender.Unconfirmed(errNotReplicated)
 	}
 	if err != nil {
 		d.pending.Reply.Fail(err)
