@@ -149,6 +149,8 @@ type Config struct {
 	StartedByScript bool
 	// StoreFromRocketMQ4 is set if the store was taken over from RocketMQ 4. The server determines it at the start.
 	StoreFromRocketMQ4 bool
+	// InheritsAnySlave is set if the store last followed a master that waits for any slave. The server determines it at the start.
+	InheritsAnySlave bool
 
 	warnings map[string]warning // by key, or by place in a file
 	ignored  map[string]string  // values of the keys that this server does not support

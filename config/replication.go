@@ -103,7 +103,7 @@ func (c *Config) replicationGaps() (lines []string) {
 		applies bool
 		text    string
 	}{
-		{plain && c.BrokerRole == "SYNC_MASTER" && c.InSyncReplicas == 1 && !c.WaitsForAnySlave(false),
+		{plain && c.BrokerRole == "SYNC_MASTER" && c.InSyncReplicas == 1 && !c.WaitsForAnySlave(c.InheritsAnySlave),
 			"brokerRole=SYNC_MASTER does not wait for a slave, so SEND_OK means one copy: " +
 				"set syncReplication=ANY_SLAVE as in RocketMQ 4, or inSyncReplicas=2 as in RocketMQ 5"},
 		{plain && c.BrokerRole == "ASYNC_MASTER" && c.SyncReplication == anySlave,

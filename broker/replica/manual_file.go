@@ -66,6 +66,12 @@ func loadRole(tree region.FS, configuredID int64) (saved savedRole, err error) {
 	return saved, nil
 }
 
+// InheritsAnySlave reports whether a store last followed a master that waits for any slave. An unreadable roleFile stops the start later.
+func InheritsAnySlave(tree region.FS) bool {
+	saved, err := loadRole(tree, 0)
+	return err == nil && saved.AnySlave
+}
+
 // load reads roleFile, and decides whether the broker returns to its controllers.
 func (m *Member) load() (err error) {
 	c := m.opts.Config

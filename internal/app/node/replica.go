@@ -28,9 +28,15 @@ func (c *Config) checkReplication() error {
 // ExamineStore sets the fields of the configuration that depend on the store. Start calls it, and so must a caller that wants
 // the warnings first.
 func (c *Config) ExamineStore() {
-	onDisk := !c.WithoutBroker && (c.Test == nil || !c.Test.Memory)
-	if onDisk && !c.StoreFromRocketMQ4 && store.FromRocketMQ4(region.OS{Root: c.StorePathRootDir}) {
+	if c.WithoutBroker || (c.Test != nil && c.Test.Memory) {
+		return
+	}
+	tree := region.OS{Root: c.StorePathRootDir}
+	if !c.StoreFromRocketMQ4 && store.FromRocketMQ4(tree) {
 		c.StoreFromRocketMQ4 = true
+	}
+	if !c.InheritsAnySlave && replica.InheritsAnySlave(tree) {
+		c.InheritsAnySlave = true
 	}
 }
 

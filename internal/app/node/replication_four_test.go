@@ -13,6 +13,8 @@ import (
 	"github.com/sirupsen/logrus"
 
 	"github.com/wheelmq/wheelmq/broker/replica"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -177,4 +179,17 @@ func TestStandby_FollowsARestartedSuccessor(t *testing.T) {
 	second.start()
 	second.send("after")
 	standby.awaitBodies("after")
+}
+
+func TestExamineStore_APromotedSlaveIsNotWarnedOfOneCopy(t *testing.T) {
+	t.Parallel()
+	warns := func(role string) bool {
+		c := node.Config{Config: config.Default()}
+		c.BrokerRole, c.StorePathRootDir = "SYNC_MASTER", t.TempDir()
+		require.NoError(t, os.WriteFile(filepath.Join(c.StorePathRootDir, "wheelmqRole.json"), []byte(role), 0o600))
+		c.ExamineStore()
+		return strings.Contains(strings.Join(c.Warnings(), "\n"), "one copy")
+	}
+	assert.True(t, warns(`{"brokerId": 1, "configuredId": 1}`))
+	assert.False(t, warns(`{"brokerId": 1, "configuredId": 1, "anySlave": true}`))
 }
