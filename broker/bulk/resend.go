@@ -18,6 +18,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/property"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // Resent locates the copy of a message that was sent again.
@@ -70,7 +71,10 @@ func (s *Service) SendAgainFrom(id, origin, group, user string) (Resent, error) 
 	if err := s.save(); err != nil {
 		return sent, err
 	}
-	return sent, appender.Acknowledged(context.Background(), s.opts.Store, end)
+	if err := s.opts.Store.AwaitAcknowledged(context.Background(), end); err != nil { // a retry would send a second copy
+		return sent, remoting.Errorf(remoting.FlushSlaveTimeout, "the message was sent again, but a failover may undo it: %v", err)
+	}
+	return sent, nil
 }
 
 // Origins returns the topics that have a message which SendAgain would take for an ID.

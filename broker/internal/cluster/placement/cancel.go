@@ -11,13 +11,14 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // placeCancel stores a send with TIMER_DEL_UNIQKEY at every group of its topic, because an ID does not tell where its message is.
-func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting.Handler) error {
+func (s *Service) placeCancel(ex *remoting.Exchange, name string, storeHere remoting.Handler) error {
 	alone := len(s.opts.Members.Of(name)) == 0 && !s.opts.Transfer.Moved() && s.opts.Peers.Alone(name)
 	if alone && !s.opts.Recalls.CancelsMayMiss() {
-		return store(ex)
+		return storeHere(ex)
 	}
 	err := s.later(ex, "", func(ctx context.Context, r *request) (*remoting.Command, error) {
 		answer, err := s.opts.Begin(&r.command, r.From)(ctx)
@@ -27,25 +28,37 @@ func (s *Service) placeCancel(ex *remoting.Exchange, name string, store remoting
 		return answer, s.completeCancel(ctx, r, name)
 	})
 	if err != nil && ex.Req.IsOneway() { // no client will repeat the cancel
-		return store(ex)
+		return storeHere(ex)
 	}
 	return err
 }
 
 // completeCancel reaches the messages that a cancel which is stored here does not.
 func (s *Service) completeCancel(ctx context.Context, r *request, name string) error {
-	here := s.cancelRescheduled(ctx, r)
-	return cmp.Or(s.cancelAtOthers(ctx, r, name), here)
+	return cmp.Or(s.cancelAtOthers(ctx, r, name), s.cancelRescheduled(ctx, r))
 }
 
-// cancelRescheduled removes the message of a cancel from the time to which this group has rescheduled it.
+// cancelRescheduled removes the message of a cancel from the time to which this group has rescheduled it. The searches take
+// turns, or those of a burst would all time out together.
 func (s *Service) cancelRescheduled(ctx context.Context, r *request) error {
+	if !s.opts.Recalls.CancelsMayMiss() {
+		return nil
+	}
+	if r.command.IsOneway() { // no client waits for it, or repeats it
+		ctx = s.opts.Tasks.Context()
+	}
 	var h remoting.SendMessageRequest
 	if err := h.Decode(&r.command.Ext); err != nil {
 		return err
 	}
 	id := message.PropertyText(h.Properties, message.PropertyTimerDelUniqKey)
-	if err := s.opts.Recalls.CancelRescheduled(ctx, string(h.Topic), id); err != nil {
+	err := s.searching.Lock(ctx)
+	if err == nil {
+		err = s.opts.Recalls.CancelRescheduled(ctx, string(h.Topic), id)
+		s.searching.Unlock()
+	}
+	// A missing index would fail every cancel for days, and keep the transactions that cancel from committing.
+	if err != nil && !errors.Is(err, store.ErrIndexDisabled) {
 		return remoting.Errorf(remoting.ServiceNotAvailable, "cannot tell whether the cancellation has reached a rescheduled message: %v", err)
 	}
 	return nil

@@ -81,12 +81,13 @@ type Service struct {
 	opts               Options
 	forwarded, dropped atomic.Int64
 	held               heldAnswers
-	strangers          sync.Map // the groups that cancelAt has warned of
+	strangers          sync.Map   // the groups that cancelAt has warned of
+	searching          tasks.Lock // see cancelRescheduled
 }
 
 // New returns a Service.
 func New(opts Options) (*Service, error) {
-	s := &Service{opts: opts}
+	s := &Service{opts: opts, searching: tasks.NewLock()}
 	return s, metrics.Register(opts.Metrics, "placement",
 		metrics.Counter("wheelmq_forwarded_to_groups_total", "Sends and recalls that were passed on to another broker group.", s.forwarded.Load),
 		metrics.Counter("wheelmq_forwarded_oneway_dropped_total", "Oneway sends that did not reach their broker group.", s.dropped.Load),

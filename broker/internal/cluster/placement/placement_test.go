@@ -23,6 +23,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // names is a table of keys that may be behind.
@@ -426,7 +427,21 @@ func TestCancelByID_SaysWhenItMayHaveMissedARescheduledMessage(t *testing.T) {
 	assert.ErrorContains(t, err, unknown)
 	_, err = s.serveSend(t.Context(), send(g, "T", "TIMER_DELAY_SEC=60"))
 	assert.NoError(t, err, "an ordinary send")
+
+	s.opts.Recalls = recalls{store.ErrIndexDisabled}
+	assert.NoError(t, s.cancelRescheduled(t.Context(), forwarded), "without a key index")
+
+	late, cancel := context.WithCancel(t.Context())
+	cancel()
+	s.opts.Recalls = searchesUnlessLate{recalls{rig.ErrFailed}}
+	assert.ErrorContains(t, s.cancelRescheduled(late, forwarded), unknown)
+	forwarded.command.Flag |= remoting.FlagOneway
+	assert.NoError(t, s.cancelRescheduled(late, forwarded), "a oneway cancel has no time limit")
 }
+
+type searchesUnlessLate struct{ recalls }
+
+func (searchesUnlessLate) CancelRescheduled(ctx context.Context, _, _ string) error { return ctx.Err() }
 
 // recalls completes every recall and cancel with err.
 type recalls struct{ err error }
