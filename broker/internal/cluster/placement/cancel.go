@@ -35,7 +35,10 @@ func (s *Service) placeCancel(ex *remoting.Exchange, name string, storeHere remo
 
 // completeCancel reaches the messages that a cancel which is stored here does not.
 func (s *Service) completeCancel(ctx context.Context, r *request, name string) error {
-	return cmp.Or(s.cancelAtOthers(ctx, r, name), s.cancelRescheduled(ctx, r))
+	// Either may use up the time, so neither waits for the other.
+	here := &request{command: r.command}
+	steps := []func() error{func() error { return s.cancelAtOthers(ctx, r, name) }, func() error { return s.cancelRescheduled(ctx, here) }}
+	return cmp.Or(tasks.Map(steps, func(step func() error) error { return step() })...)
 }
 
 // cancelRescheduled removes the message of a cancel from the time to which this group has rescheduled it. The searches take
@@ -54,8 +57,8 @@ func (s *Service) cancelRescheduled(ctx context.Context, r *request) error {
 	id := message.PropertyText(h.Properties, message.PropertyTimerDelUniqKey)
 	err := s.searching.Lock(ctx)
 	if err == nil {
+		defer s.searching.Unlock()
 		err = s.opts.Recalls.CancelRescheduled(ctx, string(h.Topic), id)
-		s.searching.Unlock()
 	}
 	// A missing index would fail every cancel for days, and keep the transactions that cancel from committing.
 	if err != nil && !errors.Is(err, store.ErrIndexDisabled) {
