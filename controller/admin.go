@@ -21,14 +21,14 @@ func (c *Controller) metadata(ex *remoting.Exchange) error {
 		}
 		return p.Addr
 	}
-	leader := c.node.Leader()
-	_, leads := c.node.Term()
+	leader := c.node().Leader()
+	_, leads := c.node().Term()
 	if leader.ID == c.peers.Self.ID && !leads {
 		// Raft has chosen this controller, but its term has not begun. A client would take it for another one.
 		leader = consensus.Peer{}
 	}
 	meta := remoting.ControllerMetadata{Group: c.peers.Name, LeaderID: leader.ID, LeaderAddress: address(leader), IsLeader: leads}
-	for _, p := range c.node.Peers() {
+	for _, p := range c.node().Peers() {
 		meta.Peers += p.ID + ":" + address(p) + ";"
 	}
 	return fill(&ex.Reply, &meta, nil)
@@ -55,6 +55,12 @@ func (c *Controller) syncStateData(ex *remoting.Exchange) error {
 	if err != nil {
 		return err
 	}
+	for _, b := range c.rejected() {
+		if info, ok := infos[b.BrokerName]; ok {
+			info.Rejected = append(info.Rejected, b.BrokerAddr)
+			infos[b.BrokerName] = info
+		}
+	}
 	return fill(&ex.Reply, nil, remoting.BrokerReplicasInfo{ReplicasInfoTable: infos})
 }
 
@@ -73,18 +79,18 @@ func (c *Controller) importGroup(ex *remoting.Exchange, req *remoting.BrokerGrou
 }
 
 func (c *Controller) changePeer(_ *remoting.Exchange, req *remoting.ChangePeerRequest) (err error) {
-	if _, leads := c.node.Term(); !leads {
+	if _, leads := c.node().Term(); !leads {
 		return remoting.Errorf(remoting.ControllerNotLeader, "%v", consensus.ErrNotLeader)
 	}
 	if req.Address == "" {
-		err = c.node.Remove(req.ID)
+		err = c.node().Remove(req.ID)
 	} else {
-		err = c.node.Add(consensus.Peer{ID: req.ID, Addr: req.Address})
+		err = c.node().Add(consensus.Peer{ID: req.ID, Addr: req.Address})
 	}
 	if err != nil {
 		return remoting.Errorf(remoting.SystemError, "%v", err)
 	}
-	c.opts.Log.WithField("controllers", c.node.Peers()).Info("controller membership changed")
+	c.opts.Log.WithField("controllers", c.node().Peers()).Info("controller membership changed")
 	return nil
 }
 

@@ -48,13 +48,17 @@ type Options struct {
 type Controller struct {
 	opts     Options
 	peers    config.ControllerGroup
-	node     *consensus.Node
+	current  atomic.Pointer[consensus.Node] // a recovery replaces it
 	table    *table
 	liveness *election.Liveness
 
 	// deciding is held from reading a group until the group's change is applied. Reads take the lock too, or a read could
 	// renew the lease of a master whose successor is being committed.
 	deciding sync.Mutex
+
+	replacing sync.Mutex // guards closed, and changes of current
+	closed    bool
+	rejoining tasks.Failure
 
 	unclean, notifies atomic.Bool // enableElectUncleanMaster, notifyBrokerRoleChanged
 	elections         atomic.Int64
@@ -79,20 +83,23 @@ func (c *Controller) Start() (err error) {
 	if c.peers, err = cfg.ControllerGroup(); err != nil {
 		return err
 	}
-	c.node, err = consensus.Open(consensus.Options{
+	node, err := consensus.Open(consensus.Options{
 		ControllerGroup: c.peers, Dir: c.directory(), Machine: c.table, Dialer: c.opts.Dialer, Log: c.opts.Log,
 		ElectionTimeout: time.Duration(cfg.JRaftElectionTimeoutMs) * time.Millisecond,
 	})
 	if err != nil {
 		return fmt.Errorf("controller: %w", err)
 	}
+	c.current.Store(node)
 	if err := c.report(); err != nil {
-		return errors.Join(err, c.node.Close())
+		return errors.Join(err, c.node().Close())
 	}
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.wg.Go(c.watch)
 	return nil
 }
+
+func (c *Controller) node() *consensus.Node { return c.current.Load() }
 
 // directory returns the place of this controller's state. It warns if a first start finds other state beside it.
 func (c *Controller) directory() string {
@@ -109,8 +116,11 @@ func (c *Controller) directory() string {
 // Close stops the controller. Call it before closing the port, or it takes the closed connections for dead brokers.
 // A leader first passes on its leadership.
 func (c *Controller) Close() error {
-	c.node.Resign()
-	err := c.node.Close()
+	c.replacing.Lock()
+	c.closed = true
+	c.replacing.Unlock()
+	c.node().Resign()
+	err := c.node().Close()
 	c.deciding.Lock() // lets a decision finish starting its notifications
 	c.cancel()
 	c.deciding.Unlock()
@@ -120,7 +130,7 @@ func (c *Controller) Close() error {
 
 // ConnClosed ends the life of the broker that sent heartbeats over conn. It does not block.
 func (c *Controller) ConnClosed(conn remoting.Conn) {
-	c.node.ConnClosed(conn)
+	c.node().ConnClosed(conn)
 	if c.liveness.ConnClosed(conn.ID(), time.Now()) {
 		c.kick.Wake()
 	}
@@ -130,7 +140,7 @@ func (c *Controller) ConnClosed(conn remoting.Conn) {
 func (c *Controller) asLeader(f func(consensus.Term) (committed bool, err error)) error {
 	term, committed, err := c.exclusively(f)
 	if err == nil && !committed {
-		err = c.node.Confirm(term)
+		err = c.node().Confirm(term)
 	}
 	if errors.Is(err, consensus.ErrNotLeader) {
 		return remoting.Errorf(remoting.ControllerNotLeader, "%v", err)
@@ -143,7 +153,7 @@ func (c *Controller) asLeader(f func(consensus.Term) (committed bool, err error)
 func (c *Controller) exclusively(f func(consensus.Term) (bool, error)) (consensus.Term, bool, error) {
 	c.deciding.Lock()
 	defer c.deciding.Unlock()
-	term, leads := c.node.Term()
+	term, leads := c.node().Term()
 	if !leads {
 		return term, false, consensus.ErrNotLeader
 	}
@@ -154,29 +164,41 @@ func (c *Controller) exclusively(f func(consensus.Term) (bool, error)) (consensu
 // decide applies a rule to a copy of a group and commits what it changed. It returns the group and the rule's verdict,
 // or nil and the reason why this controller cannot decide.
 func (c *Controller) decide(name string, rule func(*election.Group, election.View) error) (g *election.Group, verdict error) {
-	err := c.asLeader(func(term consensus.Term) (bool, error) {
-		before := c.table.get(name)
-		g = c.table.get(name)
-		if verdict = rule(g, c.view(g, term)); reflect.DeepEqual(before, g) {
-			return false, nil
-		}
-		if len(g.Members) > len(before.Members) && c.table.full() {
-			g, verdict = before, remoting.Errorf(remoting.ControllerInvalidRequest, "the controller has reached its limit of brokers")
-			return false, nil
-		}
-		entry, err := json.Marshal(g)
-		if err == nil {
-			err = c.node.Commit(term, entry)
-		}
-		if err == nil {
-			c.changed(before, g, c.view(g, term))
-		}
-		return true, err
-	})
-	if err != nil {
+	d := decision{name: name, rule: rule}
+	if err := c.asLeader(func(term consensus.Term) (bool, error) { return c.commit(term, &d) }); err != nil {
 		return nil, err
 	}
-	return g, verdict
+	return d.group, d.verdict
+}
+
+// A decision is the application of a rule to a group.
+type decision struct {
+	name string
+	rule func(*election.Group, election.View) error
+
+	group   *election.Group // afterwards
+	verdict error
+}
+
+// commit makes a decision, and reports whether it has tried to commit a change. The caller holds deciding.
+func (c *Controller) commit(term consensus.Term, d *decision) (bool, error) {
+	before, g := c.table.get(d.name), c.table.get(d.name)
+	d.group, d.verdict = g, d.rule(g, c.view(g, term))
+	if reflect.DeepEqual(before, g) {
+		return false, nil
+	}
+	if len(g.Members) > len(before.Members) && c.table.full() {
+		d.group, d.verdict = before, remoting.Errorf(remoting.ControllerInvalidRequest, "the controller has reached its limit of brokers")
+		return false, nil
+	}
+	entry, err := json.Marshal(g)
+	if err == nil {
+		err = c.node().Commit(term, entry)
+	}
+	if err == nil {
+		c.changed(before, g, c.view(g, term))
+	}
+	return true, err
 }
 
 func (c *Controller) view(g *election.Group, term consensus.Term) election.View {

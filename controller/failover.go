@@ -23,8 +23,9 @@ const (
 // watch replaces dead masters, and finds one for a group that has none.
 func (c *Controller) watch() {
 	for tasks.PauseOr(c.ctx, scanInterval, c.kick) {
+		c.rejoinIfReplaced()
 		c.liveness.Retain(c.table.has, time.Now())
-		term, leads := c.node.Term()
+		term, leads := c.node().Term()
 		if !leads {
 			continue
 		}
@@ -46,7 +47,7 @@ func (c *Controller) replaceMaster(name string) {
 }
 
 func (c *Controller) elect(req *remoting.ElectMasterRequest) (*election.Group, error) {
-	if term, leads := c.node.Term(); leads {
+	if term, leads := c.node().Term(); leads {
 		g := c.table.get(req.BrokerName)
 		switch v := c.view(g, term); {
 		case !req.DesignateElect:

@@ -55,7 +55,7 @@ func TestClose_PassesOnTheLeadership(t *testing.T) {
 		successor := l.running[3-leader-down]
 		l.stops[leader]()
 		defer l.start(leader)
-		return successor.node.Leader().ID == successor.peers.Self.ID
+		return successor.node().Leader().ID == successor.peers.Self.ID
 	})
 }
 

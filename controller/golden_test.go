@@ -74,7 +74,7 @@ func TestRecording_GetsRocketMQsAnswers(t *testing.T) {
 			require.NoError(l, conns[r.Conn].Notify(l.ctx, r.Header.Code, headers.Map(r.Header.ExtFields), nil))
 			continue
 		case r.Header.Code == remoting.ControllerGetSyncStateData: // the recording omits the second broker's heartbeats
-			heartbeat.Header.ExtFields["brokerId"] = "2"
+			heartbeat.Header.ExtFields["brokerId"], heartbeat.Header.ExtFields["brokerAddr"] = "2", second.port.Addr().String()
 			require.Value(conns[2].Call(l.ctx, remoting.BrokerHeartbeat, headers.Map(heartbeat.Header.ExtFields), nil))(l)
 		}
 		reply = require.Value(conns[r.Conn].Exchange(l.ctx, r.Header.Code, headers.Map(r.Header.ExtFields), []byte(r.Body)))(l)

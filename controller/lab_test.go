@@ -102,7 +102,7 @@ func (l *lab) retry(f func() error) {
 
 func (l *lab) leader() (i int) {
 	await.Until(l, "a leader", func() bool {
-		i = slices.IndexFunc(l.running, func(c *Controller) bool { _, leads := c.node.Term(); return leads })
+		i = slices.IndexFunc(l.running, func(c *Controller) bool { _, leads := c.node().Term(); return leads })
 		return i >= 0
 	})
 	return i

@@ -14,14 +14,16 @@ import (
 // wait for it.
 func (c *Controller) Routes() []remoting.Route {
 	const golden, admin = "controller/golden_test.go", "controller/admin_test.go"
+	const recovery = "controller/recover_test.go"
 	routes := []remoting.Route{
 		{Code: remoting.BrokerHeartbeat, Handler: rpc.Handler(c.heartbeat), Since: "5.0", Test: golden},
+		{Code: remoting.ControllerApply, Handler: rpc.Handler(c.apply), Since: ownRequest, Test: recovery},
 		{Code: remoting.ControllerGetMetadataInfo, Handler: c.metadata, Since: "5.0", Test: golden},
 		{Code: remoting.GetControllerConfig, Handler: c.getConfig, Since: "5.0", Test: admin},
 		{Code: remoting.UpdateControllerConfig, Handler: c.updateConfig, Since: "5.0", Test: admin, Status: remoting.Partial,
 			Note: "changes enableElectUncleanMaster and notifyBrokerRoleChanged until the next start"},
 		{Code: remoting.ControllerRaft, Class: remoting.Query, Since: ownRequest, Test: "controller/consensus/node_test.go",
-			Handler: func(ex *remoting.Exchange) error { return c.node.Serve(ex) }},
+			Handler: func(ex *remoting.Exchange) error { return c.node().Serve(ex) }},
 	}
 	for _, r := range []remoting.Route{
 		{Code: remoting.ControllerGetNextBrokerID, Handler: rpc.Handler(c.nextID), Since: "5.1", Test: golden},
@@ -33,6 +35,7 @@ func (c *Controller) Routes() []remoting.Route {
 		{Code: remoting.ControllerGetSyncStateData, Handler: c.syncStateData, Since: "5.0", Test: golden},
 		{Code: remoting.CleanBrokerData, Handler: rpc.Handler(c.clean), Since: "5.0", Test: admin},
 		{Code: remoting.ControllerImportGroup, Handler: rpc.Handler(c.importGroup), Since: ownRequest, Test: admin},
+		{Code: remoting.ControllerRecover, Handler: c.serveRecover, Since: ownRequest, Test: recovery},
 		{Code: remoting.ControllerChangePeer, Handler: rpc.Handler(c.changePeer), Since: ownRequest, Test: admin},
 	} {
 		r.Class = remoting.Admin
@@ -63,9 +66,16 @@ func fill(reply *remoting.Reply, header remoting.Header, body any) (err error) {
 
 // heartbeat runs on the event loop, so it precedes later requests and the close of its connection.
 func (c *Controller) heartbeat(ex *remoting.Exchange, h *remoting.ControllerHeartbeatRequest) error {
-	if c.table.has(h.BrokerName, h.BrokerID) {
-		c.liveness.Beat(*h, ex.Conn.ID(), time.Now())
+	// After a loss of the controllers' state, an empty broker can have the id of one that still runs.
+	if !c.table.holds(&h.BrokerIdentity) {
+		return c.apply(ex, h)
 	}
+	c.liveness.Beat(*h, ex.Conn.ID(), time.Now())
+	return nil
+}
+
+func (c *Controller) apply(_ *remoting.Exchange, h *remoting.ControllerHeartbeatRequest) error {
+	c.liveness.Apply(*h, time.Now())
 	return nil
 }
 

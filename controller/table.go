@@ -11,6 +11,7 @@ import (
 	"github.com/wheelmq/wheelmq/controller/consensus"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 // table is the replicated state machine. An entry of its log is a whole group in JSON, and a snapshot is one such line
@@ -46,6 +47,14 @@ func (t *table) has(name string, id int64) bool {
 	defer t.mu.RUnlock()
 	r, ok := t.rows[name]
 	return ok && r.group.Has(id)
+}
+
+// holds reports whether a broker is a member under its id and address. A heartbeat may lack the address.
+func (t *table) holds(b *remoting.BrokerIdentity) bool {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	r, ok := t.rows[b.BrokerName]
+	return ok && r.group.Has(b.BrokerID) && (b.BrokerAddr == "" || b.BrokerAddr == r.group.Members[b.BrokerID].Address)
 }
 
 // all returns the groups in the order of their names. The caller must not change them.

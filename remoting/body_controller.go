@@ -33,6 +33,8 @@ type ReplicasInfo struct {
 	MasterInfo
 	InSyncReplicas    []ReplicaIdentity `json:"inSyncReplicas"`
 	NotInSyncReplicas []ReplicaIdentity `json:"notInSyncReplicas"`
+	// Rejected is WheelMQ's: the addresses of running brokers that have messages, but are not members.
+	Rejected []string `json:"wheelmqRejected,omitempty"`
 }
 
 // BrokerReplicasInfo answers CONTROLLER_GET_SYNC_STATE_DATA (1006).

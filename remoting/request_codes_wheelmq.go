@@ -25,6 +25,8 @@ const (
 	ControllerRaft        int32 = 9030 // between controllers
 	ControllerChangePeer  int32 = 9031
 	ControllerImportGroup int32 = 9032 // the header is a BrokerGroup, the body a ReplicasInfo
+	ControllerRecover     int32 = 9033 // package internal/failover/recovery defines the bodies
+	ControllerApply       int32 = 9034 // the heartbeat of a broker with messages that is not a member of its group
 )
 
 // VerifySignature asks a WheelMQ broker whether a user has signed a text. RocketMQ does not know it.

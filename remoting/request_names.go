@@ -128,6 +128,8 @@ var requestNames = map[int32]string{
 	ControllerApplyBrokerID:              "CONTROLLER_APPLY_BROKER_ID",
 	ControllerRaft:                       "CONTROLLER_RAFT",
 	ControllerChangePeer:                 "CONTROLLER_CHANGE_PEER",
+	ControllerRecover:                    "CONTROLLER_RECOVER",
+	ControllerApply:                      "CONTROLLER_APPLY",
 	ControllerImportGroup:                "CONTROLLER_IMPORT_GROUP",
 	GetReplicaStatus:                     "GET_REPLICA_STATUS",
 	GetFindings:                          "GET_FINDINGS",

@@ -157,7 +157,7 @@ var nameServerRules = byCode(
 		remoting.BrokerHeartbeat, remoting.WipeWritePermOfBroker, remoting.AddWritePermOfBroker,
 		remoting.RegisterTopicInNamesrv, remoting.PutKVConfig, remoting.DeleteKVConfig, remoting.UpdateNamesrvConfig,
 		1001, 1002, 1003, 1009, 1010, 1011, 1012, 1013, 1014, 1015, 1016, 1017, 1018,
-		remoting.ControllerRaft, remoting.ControllerChangePeer, remoting.ControllerImportGroup),
+		remoting.ControllerRaft, remoting.ControllerChangePeer, remoting.ControllerImportGroup, remoting.ControllerRecover, remoting.ControllerApply),
 	added(cluster(update)).on(remoting.ForgetAbsentGroup),
 	added(deleteRoute).on(remoting.DeleteTopicInNamesrv),
 	added(cluster(get)).on(remoting.GetFindings),

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
+	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/ha"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
@@ -78,6 +79,9 @@ func (m *Member) Status() Status {
 		return s
 	}
 	s.LogID, s.ConfirmOffset = strconv.FormatUint(v.broker.Store().Epoch(), 16), v.broker.Store().Published()
+	if v.epochs != nil {
+		s.LogEpoch = v.epochs.Last()
+	}
 	if v.unconfirmed() {
 		s.ConfirmOffset = v.broker.Store().Confirmed()
 	}
@@ -259,6 +263,11 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	now, contact := p.verdict.Load(), p.contact.Load()
 	s.Controller = contact.leader
 	s.addError(contact.err, "failover is unavailable until a majority of the controllers in controllerAddr respond")
+	for _, addr := range now.rejected {
+		if addr != s.Address && (s.Role == Master || now.MasterBrokerID == 0) {
+			s.add(health.Degraded, controller.RejectedRemedy, "the broker at %s has messages, but is not a member of the group", addr)
+		}
+	}
 	if server := p.m.view().server; s.Role == Master {
 		present := len(s.InSyncSet)
 		if server != nil {

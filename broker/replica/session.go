@@ -1,8 +1,11 @@
 package replica
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -28,7 +31,7 @@ type session struct {
 
 	lease     lease
 	joined    atomic.Pointer[time.Time] // when the controller registered the broker; nil before
-	displaced atomic.Bool               // another broker has registered under this one's id
+	displaced atomic.Bool               // another broker has registered under this one's id, or the id was removed
 	suspended atomic.Pointer[time.Time] // until when the broker sends no heartbeats
 	heartbeat atomic.Pointer[remoting.ControllerHeartbeatRequest]
 	verdict   atomic.Pointer[verdict] // never nil
@@ -57,7 +60,8 @@ func newSession(m *Member) *session {
 func (s *session) start(beside func(context.Context)) {
 	s.client = controller.New(controller.Options{
 		Addrs: s.m.opts.Config.Controllers(), Dialer: s.m.opts.Dialer, Heartbeat: s.beat, HeartbeatInterval: s.interval,
-		OnClosed: func(string) { s.dropLease() },
+		Application: s.apply,
+		OnClosed:    func(string) { s.dropLease() },
 	})
 	var ctx context.Context
 	ctx, s.stop = context.WithCancel(s.m.ctx)
@@ -111,6 +115,16 @@ func (s *session) beat() (remoting.ControllerHeartbeatRequest, bool) {
 	return *last, s.alive()
 }
 
+// apply returns the application of a broker with messages that sends no heartbeats. It begins before the first response, so that
+// it precedes the first election.
+func (s *session) apply() (h remoting.ControllerHeartbeatRequest, ok bool) {
+	last := s.heartbeat.Load()
+	if last == nil || last.MaxOffset == 0 || s.m.opts.Config.AsyncLearner || (s.joined.Load() != nil && !s.displaced.Load()) {
+		return h, false
+	}
+	return *last, last.BrokerID != 0
+}
+
 // broken reports whether the broker could not be a master.
 func (m *Member) broken(v *view) bool {
 	if v.broker == nil {
@@ -143,16 +157,41 @@ func (s *session) round(ctx context.Context, started time.Time) (err error) {
 	if err == nil {
 		err = s.poll(ctx)
 	}
-	if code := controller.Code(err); code == remoting.ControllerBrokerMetadataNotExist ||
-		code == remoting.ControllerBrokerNeedToBeRegistered {
+	code := controller.Code(err)
+	unknown := code == remoting.ControllerBrokerMetadataNotExist || code == remoting.ControllerBrokerNeedToBeRegistered
+	switch {
+	case (unknown || s.displaced.Load()) && s.m.view().isBlank():
+		return cmp.Or(s.giveUpID(), err)
+	case unknown:
 		return forgotten("the controller does not know this broker: %v", err)
+	case code == remoting.ControllerMasterNotAvailable:
+		return failure(health.Down, controller.RejectedRemedy, "%v", err)
 	}
 	return err
 }
 
 func forgotten(format string, args ...any) error {
-	return failure(health.Degraded, "check controllerAddr; if the controllers have lost their state, see "+
-		"\"Lost controllers\" in docs/runbooks/no-master.md", format, args...)
+	return failure(health.Degraded, "check controllerAddr, and "+controller.RejectedRemedy, format, args...)
+}
+
+var errRemoved = failure(health.Down, controller.RejectedRemedy,
+	"this broker was removed from its group, and its store may have messages that the group lacks")
+
+// isBlank reports whether the broker has never had a part in its group's log, so that it loses nothing with its id.
+func (v *view) isBlank() bool {
+	return v.broker != nil && v.logEnd() == 0 && v.epochs.Last() == 0 && v.role != Master && v.follower == nil
+}
+
+// giveUpID lets the broker join as a new one.
+func (s *session) giveUpID() error {
+	if err := s.identity.tree.Remove(identityFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("replica: %w", err)
+	}
+	s.joined.Store(nil)
+	s.displaced.Store(false)
+	s.verdict.Store(new(verdict))
+	s.m.update(func(v *view) { v.id = 0 })
+	return nil
 }
 
 // join registers the broker, under a new id if it has none.
@@ -192,6 +231,9 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 		return err
 	}
 	holder := member(slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas), id)
+	if v := s.m.view(); holder.BrokerID == 0 && group.MasterEpoch > v.epochs.Last() && !v.isBlank() {
+		return errRemoved
+	}
 	if holder.Alive && holder.BrokerAddress != s.m.opts.Address {
 		return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,
 			"%s has this broker's id %d", holder.BrokerAddress, id)
@@ -240,6 +282,9 @@ func (s *session) poll(ctx context.Context) error {
 	next.learners = v.learners
 	s.displaced.Store(holder != s.m.opts.Address)
 	s.verdict.Store(next)
+	if holder == "" {
+		return errRemoved
+	}
 	if s.displaced.Load() {
 		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
 			"%s has this broker's id %d", holder, v.id)

@@ -36,13 +36,17 @@ type verdict struct {
 	controller.State
 	members  []remoting.ReplicaIdentity
 	learners map[string]int64 // by address; the controller cannot tell them from the other members
+	rejected []string         // see remoting.ReplicasInfo
 }
 
 // newVerdict also returns the address that the controller has for id. If that is not the broker's own, whatever the
-// controller says about the id is meant for another broker.
+// controller says about the id is meant for another broker. It is empty if the id was removed from the group: that broker
+// must not follow, because it may have acknowledged messages that a recovered master lacks.
 func newVerdict(state controller.State, group remoting.ReplicasInfo, id int64, own string) (v *verdict, holder string) {
-	v = &verdict{State: state, members: slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas)}
-	holder = cmp.Or(member(v.members, id).BrokerAddress, own)
+	v = &verdict{State: state, members: slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas), rejected: group.Rejected}
+	if holder = member(v.members, id).BrokerAddress; len(v.members) == 0 {
+		holder = own
+	}
 	if id == v.MasterBrokerID {
 		holder = cmp.Or(v.MasterAddress, own)
 	}

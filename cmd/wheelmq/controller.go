@@ -34,6 +34,7 @@ func controllerCommand() *cobra.Command {
 		askControllers("export [BROKERNAME...]", "Export broker groups as JSON; RocketMQ's controller requires their names",
 			cobra.ArbitraryArgs, exportGroups),
 		askControllers("import FILE", "Import exported broker groups", cobra.ExactArgs(1), importGroups),
+		recoverCommand(),
 	)
 	return cmd
 }

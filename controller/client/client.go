@@ -37,6 +37,8 @@ type Options struct {
 	// Heartbeat, if set, returns the next heartbeat, or false to send none. It is called concurrently.
 	Heartbeat         func() (remoting.ControllerHeartbeatRequest, bool)
 	HeartbeatInterval time.Duration // 1 s if zero
+	// Application, if set, is like Heartbeat for the time in which a broker with messages is not a member of its group.
+	Application func() (remoting.ControllerHeartbeatRequest, bool)
 	// OnClosed, if set, is called when the connection to any controller has ended. That controller may now elect
 	// another master. OnClosed must not block.
 	OnClosed func(addr string)

@@ -102,12 +102,17 @@ func (c *Client) keepAlive(l *link, conn *wire.Conn) {
 
 // beat sends one heartbeat. A failed write closes the connection, which keepAlive reports.
 func (c *Client) beat(conn *wire.Conn) {
-	if c.opts.Heartbeat == nil {
+	c.notify(conn, remoting.BrokerHeartbeat, c.opts.Heartbeat)
+	c.notify(conn, remoting.ControllerApply, c.opts.Application)
+}
+
+func (c *Client) notify(conn *wire.Conn, code int32, next func() (remoting.ControllerHeartbeatRequest, bool)) {
+	if next == nil {
 		return
 	}
-	if h, ok := c.opts.Heartbeat(); ok {
+	if h, ok := next(); ok {
 		ctx, cancel := context.WithTimeout(c.ctx, probeTimeout)
 		defer cancel()
-		_ = conn.Notify(ctx, remoting.BrokerHeartbeat, rpc.Ext(&h), nil)
+		_ = conn.Notify(ctx, code, rpc.Ext(&h), nil)
 	}
 }

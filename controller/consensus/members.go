@@ -80,7 +80,7 @@ func (n *Node) found() error {
 		switch s, err := n.ask(p, callTimeout); {
 		case err != nil:
 			return fmt.Errorf("the first startup requires all controllers, and %s at %s failed: %w", p.ID, p.Addr, err)
-		case s.LastIndex > 1:
+		case s.LastIndex > 1, s.LastIndex > 0 && !slices.Contains(s.Members, n.opts.Self.ID) && n.transport.incarnation > 0:
 			return n.notAMember(p)
 		case !slices.Equal(s.Configured, ids(n.opts.Peers)):
 			return fmt.Errorf("%s lists the controllers %v: configure the same list on every controller", p.ID, s.Configured)
@@ -150,6 +150,8 @@ func (n *Node) Silent() []string {
 func (n *Node) Health() health.Result {
 	var reason, command string
 	switch peers, silent, waiting := n.Peers(), n.Silent(), n.waiting.Load(); {
+	case n.transport.replaced():
+		reason = errReplaced.Error()
 	case len(peers) == 0 && waiting != nil:
 		reason = (*waiting).Error()
 	case len(peers) == 0:
@@ -159,9 +161,14 @@ func (n *Node) Health() health.Result {
 	case n.Leader().ID == "":
 		reason = fmt.Sprintf("the controllers have no leader, so failover is unavailable: %d of %v must run and reach each other",
 			len(peers)/2+1, ids(peers))
+		command = "wheelmq controller recover -a " + n.opts.Self.Addr
+		reason += fmt.Sprintf("; if they are lost for good, run %v", command)
 	case len(silent) > 0:
 		command = fmt.Sprintf("wheelmq controller remove %s -a %s", silent[0], n.opts.Self.Addr)
 		reason = fmt.Sprintf("the controllers %v do not respond: start them, or run %v", silent, command)
+	case len(n.vacant()) > 0:
+		reason = fmt.Sprintf("the controllers %v have not rejoined since the recovery: start them, or remove them from controllerDLegerPeers",
+			ids(n.vacant()))
 	default:
 		return health.Result{State: health.Up}
 	}

@@ -63,6 +63,8 @@ type Node struct {
 	term    atomic.Pointer[Term]  // the latest in which this node led
 	waiting atomic.Pointer[error] // why a new node has no group yet
 
+	recovers atomic.Bool // Recover has begun
+
 	leaderConn atomic.Uint64 // id of the connection that the leader sends on
 	suspect    tasks.Signal  // signals that it closed
 
@@ -72,16 +74,29 @@ type Node struct {
 }
 
 // Open recovers a node from its directory and starts it. The caller passes the peers' requests to Serve.
-func Open(opts Options) (*Node, error) {
+func Open(opts Options) (*Node, error) { return open(opts, 0, nil) }
+
+// open saves incarnation unless it is 0. prepare, if not nil, runs before raft starts.
+func open(opts Options, incarnation uint64, prepare func(*raft.Config, *storage, *transport) error) (*Node, error) {
 	n := &Node{opts: opts, opened: make(chan struct{}), suspect: tasks.NewSignal()}
 	cfg := raftConfig(opts)
 	var err error
 	if n.storage, err = openStorage(opts.Dir, cfg.Logger); err != nil {
 		return nil, fmt.Errorf("open %s: %w", opts.Dir, err)
 	}
+	if incarnation == 0 {
+		incarnation, err = n.storage.incarnation()
+	} else {
+		err = n.storage.log.SetUint64([]byte(incarnationField), incarnation)
+	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
-	n.transport = newTransport(n.ctx, opts, n.replicatesTo)
-	n.raft, err = raft.NewRaft(cfg, fsm{opts.Machine}, n.storage.log, n.storage.log, n.storage.snapshots, n.transport)
+	n.transport = newTransport(n.ctx, opts, incarnation, n.replicatesTo)
+	if err == nil && prepare != nil {
+		err = prepare(cfg, n.storage, n.transport)
+	}
+	if err == nil {
+		n.raft, err = raft.NewRaft(cfg, fsm{opts.Machine}, n.storage.log, n.storage.log, n.storage.snapshots, n.transport)
+	}
 	if err != nil {
 		n.cancel()
 		return nil, errors.Join(fmt.Errorf("recover %s: %w", opts.Dir, err), n.storage.log.Close())
@@ -90,6 +105,7 @@ func Open(opts Options) (*Node, error) {
 	n.wg.Go(n.form)
 	n.wg.Go(n.followLeadership)
 	n.wg.Go(n.replaceDeadLeaders)
+	n.wg.Go(n.refill)
 	return n, nil
 }
 
@@ -121,6 +137,7 @@ func (n *Node) Close() error {
 
 // followLeadership begins a Term when the Machine has caught up with the log.
 func (n *Node) followLeadership() {
+	n.askAll() // one of them may know of a later incarnation
 	for {
 		select {
 		case leads := <-n.raft.LeaderCh():
@@ -152,7 +169,7 @@ func awaitUntil(ctx context.Context, f raft.Future) error {
 }
 
 func (n *Node) leadsIn(term uint64) bool {
-	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
+	return n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term && !n.transport.replaced()
 }
 
 // Term returns the current Term if the node believes that it leads. Commit or Confirm proves it.

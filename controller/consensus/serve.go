@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -42,9 +43,16 @@ func (n *Node) answer(ex *remoting.Exchange) (any, error) {
 	if err := json.Unmarshal(ex.Req.Body, &e); err != nil {
 		return nil, err
 	}
-	switch {
-	case e.Group != n.opts.Name || e.To != n.opts.Self.ID:
+	if e.Group != n.opts.Name || e.To != n.opts.Self.ID {
 		return nil, fmt.Errorf("this is controller %q of group %q, not %.64q of %.64q", n.opts.Self.ID, n.opts.Name, e.To, e.Group)
+	}
+	n.transport.heard(e.Incarnation)
+	ex.Reply.Ext.String(incarnationField, strconv.FormatUint(n.transport.latest.Load(), 10))
+	switch {
+	case n.transport.replaced():
+		return nil, errReplaced
+	case e.forRaft() && e.Incarnation != n.transport.incarnation:
+		return nil, errors.New("the sender has the state from before the recovery of its group")
 	case e.Append != nil && slices.Contains(e.Append.Entries, nil):
 		return nil, errors.New("an entry is null")
 	case e.Append != nil:

@@ -4,7 +4,9 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -24,6 +26,8 @@ const (
 type envelope struct {
 	Group string `json:"group"`
 	To    string `json:"to"`
+	// Incarnation is the latest that the sender knows of. Only a node of that incarnation sends raft's requests.
+	Incarnation uint64 `json:"incarnation,omitempty"`
 
 	Append     *raft.AppendEntriesRequest   `json:"append,omitempty"`
 	PreVote    *raft.RequestPreVoteRequest  `json:"preVote,omitempty"`
@@ -31,6 +35,10 @@ type envelope struct {
 	TimeoutNow *raft.TimeoutNowRequest      `json:"timeoutNow,omitempty"`
 	Install    *raft.InstallSnapshotRequest `json:"install,omitempty"`
 	Snapshot   []byte                       `json:"snapshot,omitempty"`
+}
+
+func (e *envelope) forRaft() bool {
+	return e.Append != nil || e.PreVote != nil || e.Vote != nil || e.TimeoutNow != nil || e.Install != nil
 }
 
 // transport implements raft.Transport and raft.WithPreVote.
@@ -41,15 +49,20 @@ type transport struct {
 	persists func(p Peer, term uint64) bool // whether entries for a peer are still wanted
 	pool     conns.Pool
 
-	mu       sync.Mutex           // guards followed
+	incarnation uint64        // see recover.go
+	latest      atomic.Uint64 // the highest incarnation that it has heard of
+
+	mu       sync.Mutex           // guards followed, and changes of latest
 	followed map[string]time.Time // when the last request was sent whose term the peer accepted
 }
 
-func newTransport(ctx context.Context, opts Options, persists func(Peer, uint64) bool) *transport {
-	return &transport{
-		ctx: ctx, opts: opts, inbox: make(chan raft.RPC), persists: persists,
+func newTransport(ctx context.Context, opts Options, incarnation uint64, persists func(Peer, uint64) bool) *transport {
+	t := &transport{
+		ctx: ctx, opts: opts, incarnation: incarnation, inbox: make(chan raft.RPC), persists: persists,
 		pool: conns.Pool{AtTimeout: conns.Redial}, followed: make(map[string]time.Time),
 	}
+	t.heard(incarnation)
+	return t
 }
 
 // resolve prefers the configured address to the one in the log, so that an operator can move a controller.
@@ -63,7 +76,10 @@ func (t *transport) resolve(id raft.ServerID, addr raft.ServerAddress) Peer {
 func (t *transport) call(to Peer, timeout time.Duration, request envelope, response any) error {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	request.Group, request.To = t.opts.Name, to.ID
+	request.Group, request.To, request.Incarnation = t.opts.Name, to.ID, t.latest.Load()
+	if request.forRaft() && request.Incarnation != t.incarnation {
+		return errReplaced
+	}
 	body, err := json.Marshal(request)
 	if err != nil {
 		return err
@@ -72,9 +88,15 @@ func (t *transport) call(to Peer, timeout time.Duration, request envelope, respo
 	if err != nil {
 		return err
 	}
-	reply, err := conn.Call(ctx, remoting.ControllerRaft, new(remoting.ExtWriter), body)
+	reply, err := conn.Exchange(ctx, remoting.ControllerRaft, new(remoting.ExtWriter), body)
 	if err != nil {
 		return err
+	}
+	text, _ := reply.Ext.Get(incarnationField)
+	incarnation, _ := strconv.ParseUint(string(text), 10, 64) // 0 from a release that has none
+	t.heard(incarnation)
+	if reply.Code != remoting.Success {
+		return &remoting.Error{Code: reply.Code, Remark: reply.Remark}
 	}
 	return json.Unmarshal(reply.Body, response)
 }

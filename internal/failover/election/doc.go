@@ -7,7 +7,8 @@
 // Invariants:
 //   - Every change of the master increases MasterEpoch, and every change of the in-sync set increases InSyncEpoch.
 //   - [Group.Alter] accepts a new set only from the master, and only with both current epochs.
-//   - A new master comes from the in-sync set, unless the election is the group's first, unclean or forced.
+//   - A new master comes from the in-sync set, unless the election is the group's first, unclean or forced, or a recovery.
+//   - Only force elects an empty broker while one with messages applies for membership (applicants.go).
 //   - An election keeps a master that could still hold a lease, unless the request designates or forces another broker.
 //
 // Example: broker 1 is master in epoch 4, the set is {1, 2}, and the heartbeat timeout is 10 s. Broker 1 stops sending

@@ -22,6 +22,7 @@ func (g *Group) NeedsElection(v View, unclean bool) bool {
 
 // electable returns the living brokers among ids. An empty log disqualifies, unless the group is known to have no messages.
 func (g *Group) electable(ids []int64, v View) []int64 {
+	ids = slices.DeleteFunc(slices.Clone(ids), func(id int64) bool { return v[id].rival != "" })
 	for id, s := range v {
 		if member := slices.Contains(g.InSync, id); (s.confirmed && (s.alive || member)) || (s.unheard && member) {
 			return slices.DeleteFunc(v.Living(ids), func(id int64) bool { return v[id].maxOffset == 0 })
@@ -75,6 +76,9 @@ func (g *Group) Candidates(v View, unclean bool) []int64 {
 func (g *Group) checkLog(req *remoting.ElectMasterRequest, v View) error {
 	id := req.BrokerID
 	switch latest := v.latest(g.IDs(), id); {
+	case g.MasterEpoch == 0 && !req.Force && v[latest].rival != "":
+		return remoting.Errorf(remoting.ControllerMasterNotAvailable,
+			"no empty broker is elected for %s, because the broker at %s has messages and is not a member", g.Name, v[latest].rival)
 	case req.Force && g.Master != NoMaster:
 		// The broker's log differs from the master's, so the lengths cannot be compared.
 	case req.Force:

@@ -42,6 +42,8 @@ type sign struct {
 	topics       int32
 	timeoutMs    int64
 	keepsSetFrom int32 // see remoting.ControllerHeartbeatRequest
+
+	rival string // the address of an applicant of the group, if this broker's log is empty
 }
 
 // ahead reports whether one broker has more than another: a later log, or more topics if both logs are empty.
@@ -92,14 +94,17 @@ type groupPulses struct {
 // Liveness is this controller's own table of heartbeats; it is not replicated. Silence counts against a master only for
 // the time in which this controller led, ran and heard the group.
 type Liveness struct {
-	mu      sync.Mutex
-	groups  map[string]*groupPulses
-	active  time.Time // the last call
-	resumed time.Time // the first call after a stall
+	mu         sync.Mutex
+	groups     map[string]*groupPulses
+	applicants map[applicantKey]*pulse
+	active     time.Time // the last call
+	resumed    time.Time // the first call after a stall
 }
 
 // NewLiveness returns an empty table.
-func NewLiveness() *Liveness { return &Liveness{groups: make(map[string]*groupPulses)} }
+func NewLiveness() *Liveness {
+	return &Liveness{groups: make(map[string]*groupPulses), applicants: make(map[applicantKey]*pulse)}
+}
 
 // enter locks the table and notices a stall.
 func (l *Liveness) enter(now time.Time) {
@@ -173,6 +178,7 @@ func (l *Liveness) Answered(name string, id int64, log remoting.EpochCache, now 
 func (l *Liveness) Retain(isMember func(name string, id int64) bool, now time.Time) {
 	l.enter(now)
 	defer l.mu.Unlock()
+	l.expireApplicants(now)
 	maps.DeleteFunc(l.groups, func(name string, g *groupPulses) bool {
 		maps.DeleteFunc(g.brokers, func(id int64, _ *pulse) bool { return !isMember(name, id) })
 		return len(g.brokers) == 0
@@ -208,6 +214,13 @@ func (l *Liveness) View(g *Group, leadsSince, now time.Time) View {
 			expected: !alive && !closed && now.Sub(pulses.since) < settleTime,
 			unheard:  p.heard.IsZero(), confirmed: p.ConfirmOffset > 0, keepsSetFrom: p.KeepsSetFrom,
 			epoch: p.Epoch, maxOffset: p.MaxOffset, priority: p.ElectionPriority, timeoutMs: p.TimeoutMillis, topics: p.Topics,
+		}
+	}
+	rival := l.rival(g, v, now)
+	for id, s := range v {
+		if s.maxOffset <= 0 {
+			s.rival = rival
+			v[id] = s
 		}
 	}
 	return v

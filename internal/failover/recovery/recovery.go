@@ -1,0 +1,113 @@
+// Package recovery plans the return of broker groups after a majority of their controllers is lost. It uses no socket.
+//
+// A surviving controller describes what it last knew in a [Survey]. Its table may be outdated, because the lost majority could
+// decide without it. So the table only says which brokers to ask, and their own logs decide which one is the basis of the group.
+package recovery
+
+import (
+	"cmp"
+	"slices"
+)
+
+// A Survey is the response to CONTROLLER_RECOVER without a body.
+type Survey struct {
+	Controller string   `json:"controller"` // the id of the one that answers
+	Leads      bool     `json:"leads"`
+	Silent     []string `json:"silent"` // the ids of the other controllers that do not respond
+	// Better is the address of a controller that leads or has a longer log. The other fields are then empty.
+	Better string  `json:"better,omitempty"`
+	Groups []Group `json:"groups"`
+}
+
+// A Group is a broker group as a controller knows it.
+type Group struct {
+	Name    string   `json:"name"`
+	Cluster string   `json:"cluster"`
+	Epoch   int32    `json:"epoch"`
+	Brokers []Broker `json:"brokers"`
+}
+
+// A Broker is a member of a group, or an applicant: a broker with messages that the controllers reject.
+type Broker struct {
+	ID        int64  `json:"id"`
+	Address   string `json:"address"`
+	Applicant bool   `json:"applicant,omitempty"`
+	// Log is what the broker says about itself. It is nil if nobody with this id answers at the address.
+	Log *Log `json:"log,omitempty"`
+}
+
+// A Log describes a broker's store.
+type Log struct {
+	Generation int64 `json:"generation,omitempty"`
+	Epoch      int32 `json:"epoch"` // the last one in the log
+	End        int64 `json:"end"`
+	Leads      bool  `json:"leads,omitempty"`
+	Standby    bool  `json:"standby,omitempty"`
+}
+
+// A Change makes one broker the basis of its group. A list of them is the body of CONTROLLER_RECOVER.
+type Change struct {
+	Name    string `json:"name"`
+	Cluster string `json:"cluster"`
+	Master  Broker `json:"master"`
+	// Adopted are the applicants that become members. If there are any, they include the master.
+	Adopted []Broker `json:"adopted,omitempty"`
+	// Removed are the members that may have messages which the master lacks. They keep their stores, and cannot return with them.
+	Removed []Broker `json:"removed,omitempty"`
+}
+
+// Basis returns the surviving broker with the latest log. A replacement that has copied nothing is no survivor, and a standby
+// needs a site failover.
+func (g *Group) Basis() (basis Broker, ok bool) {
+	survivors := slices.DeleteFunc(slices.Clone(g.Brokers), func(b Broker) bool {
+		return b.Log == nil || b.Log.Standby || (b.Log.End == 0 && b.Log.Epoch == 0)
+	})
+	if len(survivors) == 0 {
+		return basis, false
+	}
+	return slices.MaxFunc(survivors, func(a, b Broker) int { return a.Log.compare(b.Log) }), true
+}
+
+// compare prefers a running master to the slaves of its epoch, which may have been asked a moment later.
+func (l *Log) compare(other *Log) int {
+	return cmp.Or(cmp.Compare(l.Generation, other.Generation), cmp.Compare(min(l.End, 1), min(other.End, 1)),
+		cmp.Compare(l.Epoch, other.Epoch), cmp.Compare(l.rank(), other.rank()), cmp.Compare(l.End, other.End))
+}
+
+func (l *Log) rank() int {
+	if l.Leads {
+		return 1
+	}
+	return 0
+}
+
+// Plan returns the change that a group needs. It needs none if nobody survives, or if all members answer and the table is current.
+func (g *Group) Plan() (c Change, needed bool) {
+	basis, ok := g.Basis()
+	if !ok {
+		return c, false
+	}
+	c = Change{Name: g.Name, Cluster: g.Cluster, Master: basis}
+	for _, b := range g.Brokers {
+		switch {
+		// If the basis is an applicant, the controllers have lost the group, and its present members have joined since.
+		case !b.Applicant && (b.Log == nil || basis.Applicant):
+			c.Removed = append(c.Removed, b)
+		// Any other applicant was removed earlier. As a member it would cut its log to the master's.
+		case b.Applicant && b.Log != nil && basis.Applicant && sameGroup(basis, b):
+			c.Adopted = append(c.Adopted, b)
+		}
+	}
+	return c, len(c.Removed)+len(c.Adopted) > 0 || basis.Log.Epoch > g.Epoch
+}
+
+// EpochGap is the least distance between the epochs before and after a recovery, which the lost members will not have covered.
+const EpochGap = 1000
+
+// sameGroup reports whether an applicant was in the group when the basis was. A copy of the basis's store has its id.
+func sameGroup(basis, b Broker) bool {
+	if b.ID == basis.ID {
+		return b.Address == basis.Address
+	}
+	return b.Log.Generation == basis.Log.Generation && basis.Log.Epoch-b.Log.Epoch < EpochGap/2
+}
