@@ -123,6 +123,14 @@ func hasFlag(cmd *cobra.Command, name string) bool {
 	return flag != nil && flag.Name == name
 }
 
+// A notHTTPError rejects the address of a command that cannot work through name servers.
+type notHTTPError struct{ hostPorts, command string }
+
+func (e *notHTTPError) Error() string {
+	return fmt.Sprintf("%s is a name server, or does not respond to HTTP: wheelmq %s requires the HTTP port of one server, as --http HOST:PORT",
+		e.hostPorts, e.command)
+}
+
 // fillFlags sets --http or --namesrv.
 func (a address) fillFlags(cmd *cobra.Command) error {
 	flags := cmd.Flags()
@@ -135,7 +143,7 @@ func (a address) fillFlags(cmd *cobra.Command) error {
 	defer cancel()
 	if a.scheme == "" && !a.isHTTP(ctx, credentialsOf(cmd), hasFlag(cmd, "namesrv")) {
 		if !hasFlag(cmd, "namesrv") {
-			return fmt.Errorf("%s is a name server, or does not respond to HTTP: wheelmq %s requires the HTTP port of one server, as --http HOST:PORT", a.hostPorts, cmd.Name())
+			return &notHTTPError{a.hostPorts, cmd.Name()}
 		}
 		return flags.Set("namesrv", a.hostPorts)
 	}

@@ -51,7 +51,7 @@ func startTrio(t *testing.T) *trio {
 		first, err := freeport.Take(4) // VIP port, relay, broker, replication
 		require.NoError(t, err)
 		addr := freeport.Address(first + 2)
-		c.args[addr] = append(compose.Services[host].Command, "brokerIP1=127.0.0.1", "--bind=127.0.0.1", "--http-port=0",
+		c.args[addr] = append(compose.Services[host].Command, "brokerIP1=127.0.0.1", "--bind=127.0.0.1", "--http-port="+freePort(t),
 			"--store="+t.TempDir(), "--namesrv-port="+ports[host], "--namesrv="+c.nameServers, fmt.Sprint("listenPort=", first+2),
 			fmt.Sprint("masterRelay=broker-a=:", first+1), "trustedProxies=127.0.0.1", "controllerHeartBeatTimeoutMills=20000",
 			"tls.server.mode=enforcing", "tls.server.certPath="+cert.CertPath, "tls.server.keyPath="+cert.KeyPath,
@@ -135,9 +135,17 @@ func TestCluster_GivesAHintThatWorksUnderAContext(t *testing.T) {
 	expect(t, 0, "saved", "context add three "+c.nameServers+" --access-key inner --secret-key inner-secret --tls-insecure")
 	expect(t, 0, "now connect to", "context use three")
 	expect(t, exitUnreachable, "needs TLS, pass --tls", "timers list -n "+c.controllers)
-	expect(t, exitUnreachable, "require TLS, pass --context", "controller export --timeout 100ms -a "+c.controllers)
+	expect(t, 0, "broker-a", "controller export -a "+c.controllers)
+	expect(t, 0, "master", "cluster -a "+c.controllers)
+	expect(t, 0, c.servers[slave.Address].ready.HTTP+" (context three) up", "healthcheck --path /ready")
+	// With one address that the cluster does not report, no controller gets the context's TLS settings or credentials.
+	expect(t, exitUnreachable, "require TLS, pass --context", "controller export --timeout 100ms -a "+c.controllers+";127.0.0.1:"+freePort(t))
 
 	require.NoError(t, c.servers[slave.Address].cmd.Process.Kill())
+	await.Until(t, "a failed health check", func() bool {
+		code, output := execute("healthcheck", "--path", "/live")
+		return code == 1 && strings.Contains(output, c.servers[slave.Address].ready.NameServer+": ")
+	})
 	hint := regexp.MustCompile(`controller forget .* --context three`)
 	await.Until(t, "the hint of doctor", func() bool {
 		_, output := execute("doctor")

@@ -28,17 +28,20 @@ const appliedContext = "applied"
 var userFlagNames = []string{"access-key", "secret-key"}
 
 // applyContext sets the flags that the command line lacks from the chosen context. A context's credentials go only to its
-// own address.
+// own address, and to the servers that are reported there.
 func applyContext(cmd *cobra.Command) error {
 	if err := refuseEmpty(cmd, "context"); err != nil {
 		return err
 	}
 	elsewhere := changedFlags(cmd, append([]string{"store", "controller"}, addressFlags...))
 	name := flagText(cmd, "context")
+	onlyControllers := slices.Equal(elsewhere, []string{"controller"})
+	// Credentials in the environment were meant for the typed controllers.
+	hasUser := len(changedFlags(cmd, userFlagNames)) > 0 || (name == "" && onlyControllers && os.Getenv(accessKeyEnv) != "")
 	switch {
 	case name != "" && len(elsewhere) > 0 && elsewhere[0] != "controller":
 		return fmt.Errorf("--context and --%s are mutually exclusive: specify only one address", elsewhere[0])
-	case name == "" && len(elsewhere) > 0:
+	case name == "" && len(elsewhere) > 0 && (!onlyControllers || !contextHasControllers(cmd)):
 		return nil
 	}
 	name = cmp.Or(name, os.Getenv(contextEnv))
@@ -58,7 +61,6 @@ func applyContext(cmd *cobra.Command) error {
 	if err != nil {
 		return err
 	}
-	hasUser := len(changedFlags(cmd, userFlagNames)) > 0
 	for flag, value := range saved {
 		if !hasFlag(cmd, flag) || cmd.Flag(flag).Changed || (hasUser && slices.Contains(userFlagNames, flag)) {
 			continue
@@ -80,7 +82,8 @@ func contextOf(cmd *cobra.Command) string {
 	return strings.Join(cmd.Flag("context").Annotations[appliedContext], "")
 }
 
-// withContext adds --context to some commands within a text, because their -a turns the context off. commands has one a line.
+// withContext adds --context to some commands within a text, because they may be run in a shell where it is not current.
+// commands has one a line.
 func withContext(cmd *cobra.Command, text, commands string) string {
 	for command := range strings.SplitSeq(commands, "\n") {
 		if command != "" && contextOf(cmd) != "" {

@@ -71,7 +71,8 @@ func askControllers(use, short string, args cobra.PositionalArgs,
 		cmd.SetContext(ctx)
 		err = do(cmd, controllerClient{c, dialer}, args)
 		if errors.Is(err, controllers.ErrNoLeader) && dialer.TLS == nil {
-			err = fmt.Errorf("%w; if the controllers require TLS, pass --context or --tls-ca, or --tls for a public CA: -a ignores the current context", err)
+			err = fmt.Errorf("%w; if the controllers require TLS, pass --context or --tls-ca, or --tls for a public CA; "+
+				"the current context applies only if its cluster responds and reports these addresses", err)
 		}
 		return withExitCode(err)
 	}

@@ -15,8 +15,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 type healthcheckFlags struct {
@@ -25,6 +27,7 @@ type healthcheckFlags struct {
 	timeout     time.Duration
 	json        bool
 	credentials credentialFlags
+	nameServers []string // of a context that has no HTTP port
 }
 
 func healthcheckCommand() *cobra.Command {
@@ -32,7 +35,8 @@ func healthcheckCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "healthcheck", Short: "Check the health of a running server", Args: noArgs,
 		Long: `Check the health of a running server through its HTTP port, and report any unhealthy components.
-Intended for container health checks. Exit codes: 0 up or degraded, 1 down or unreachable.`,
+Intended for container health checks. Exit codes: 0 up or degraded, 1 down or unreachable.
+With a context of name servers, check those of its servers that run on this machine, or all if none does.`,
 		Example: "  wheelmq healthcheck\n  wheelmq healthcheck --path /ready --http 127.0.0.1:9878",
 	}
 	cmd.Flags().SortFlags = false
@@ -43,11 +47,58 @@ Intended for container health checks. Exit codes: 0 up or degraded, 1 down or un
 	cmd.Flags().BoolVar(&f.json, "json", false, "print the raw JSON response")
 	f.credentials.add(cmd)
 	addServerFlag(cmd)
+	cmd.PersistentPreRunE = func(cmd *cobra.Command, args []string) error {
+		err := chooseServer(cmd, args) // this hook replaces the root's
+		if notHTTP, ok := errors.AsType[*notHTTPError](err); ok && contextOf(cmd) != "" {
+			f.nameServers, err = strings.Split(notHTTP.hostPorts, ";"), nil
+		}
+		return err
+	}
 	cmd.RunE = f.run
 	return cmd
 }
 
 func (f *healthcheckFlags) run(cmd *cobra.Command, _ []string) error {
+	if f.nameServers == nil {
+		return f.check(cmd)
+	}
+	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
+	defer cancel()
+	var failures []error
+	for _, nameServer := range ownServers(ctx, f.nameServers) {
+		err := f.useHTTPPortOf(cmd.Context(), nameServer)
+		if err == nil {
+			cmd.PrintErrln(oneLine("server: " + f.addr + " (context " + contextOf(cmd) + ")"))
+			err = f.check(cmd)
+		}
+		if err != nil {
+			failures = append(failures, fmt.Errorf("%s: %v", nameServer, err)) // drops the exit code, as check does
+		}
+	}
+	return errors.Join(failures...)
+}
+
+// useHTTPPortOf selects the server that a name server is part of.
+func (f *healthcheckFlags) useHTTPPortOf(ctx context.Context, nameServer string) error {
+	dialer, err := f.credentials.dialer()
+	if err != nil {
+		return err
+	}
+	c := admin.New(admin.Options{Dialer: dialer, Timeout: f.timeout})
+	defer c.Close()
+	settings, err := settingsAt(ctx, c, nameServer, remoting.GetNamesrvConfig)
+	if err != nil {
+		return fmt.Errorf("%w; to check a server that is still starting, pass --http HOST:PORT", err)
+	}
+	if settings["httpPort"] == "" {
+		return errors.New("this name server does not report the HTTP port of a broker: specify one as --http HOST:PORT")
+	}
+	f.addr = net.JoinHostPort(hostOf(nameServer), settings["httpPort"])
+	return nil
+}
+
+// check prints the health of the server at f.addr.
+func (f *healthcheckFlags) check(cmd *cobra.Command) error {
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
 	report, body, err := f.ask(ctx)

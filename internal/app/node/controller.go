@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/controller"
@@ -47,6 +48,25 @@ func (c *Config) httpPort() int {
 		}
 	}
 	return c.HTTPPort
+}
+
+// reportPorts adds the process's other ports to a name server's settings. The command line finds them there even while no
+// broker is registered.
+func (c *Config) reportPorts(settings map[string]string) {
+	if port := c.httpPort(); port > 0 && !c.WithoutBroker {
+		settings["httpPort"] = strconv.Itoa(port)
+	}
+	addrs := c.Controllers()
+	if group, err := c.ControllerGroup(); err == nil && c.runsController() {
+		for _, p := range group.Peers {
+			if !slices.Contains(addrs, p.Addr) {
+				addrs = append(addrs, p.Addr)
+			}
+		}
+	}
+	if len(addrs) > 0 {
+		settings["controllerAddr"] = strings.Join(addrs, ";")
+	}
 }
 
 func (c *Config) checkController() error {

@@ -229,6 +229,7 @@ func (n *node) startNameServer() error {
 	}
 	opts.Settings = n.cfg.NameServerSettings()
 	opts.Settings["listenPort"] = fmt.Sprint(n.ports.namesrv)
+	n.cfg.reportPorts(opts.Settings)
 	if n.faults != nil {
 		opts.Missing = n.faults.BrokerMissing
 	}
