@@ -235,6 +235,9 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 		return errRemoved
 	}
 	if holder.Alive && holder.BrokerAddress != s.m.opts.Address {
+		if s.m.view().isBlank() {
+			return cmp.Or(s.giveUpID(), fmt.Errorf("%s has this broker's id %d", holder.BrokerAddress, id))
+		}
 		return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,
 			"%s has this broker's id %d", holder.BrokerAddress, id)
 	}

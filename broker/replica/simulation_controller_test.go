@@ -94,7 +94,7 @@ func (c *simController) connClosed(conn *simConn) {
 func (c *simController) elect(req remoting.ElectMasterRequest) error {
 	w, g := c.w, c.w.group
 	for _, b := range w.brokers {
-		if b.running && b.pausedUntil <= w.now && w.chance(70) { // the canvass
+		if b.running && b.pausedUntil <= w.now && g.Members[b.id].Address == b.address && w.chance(70) { // the canvass
 			log := remoting.EpochCache{MaxOffset: b.end(), EpochList: []remoting.EpochEntry{{Epoch: b.logEpoch()}}}
 			c.liveness.Answered(g.Name, b.id, log, w.time())
 		}
@@ -123,6 +123,18 @@ func (c *simController) claim(address string) (int64, error) {
 	}
 	id := g.LastID + 1
 	return id, g.ApplyID(&remoting.ApplyBrokerIDRequest{BrokerID: id, CheckCode: address})
+}
+
+func (w *world) holds(b *remoting.BrokerIdentity) bool {
+	return w.group.Members[b.BrokerID].Address == b.BrokerAddr
+}
+
+func (c *simController) heartbeat(h remoting.ControllerHeartbeatRequest, joined bool, conn *simConn) {
+	if joined && c.w.holds(&h.BrokerIdentity) {
+		c.liveness.Beat(h, conn.id, c.w.time())
+	} else if h.BrokerID != 0 && c.w.planted != applicantsAreIgnored {
+		c.liveness.Apply(h, c.w.time())
+	}
 }
 
 func (c *simController) state() controller.State {

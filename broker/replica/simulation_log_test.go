@@ -176,6 +176,9 @@ func (b *simBroker) agree(l *simLink, theirs []record, epochs []truncation.Epoch
 		b.disconnect()
 		return
 	}
+	if b.lost && b.w.recoveredEpoch > 0 && truncation.Last(epochs).Epoch >= b.w.recoveredEpoch {
+		b.w.fail("a lost broker follows the recovered master: %s has %v", b.address, b.records)
+	}
 	if b.w.planted == slaveCutsToItsConfirmOffset {
 		keep = min(keep, b.published)
 	}

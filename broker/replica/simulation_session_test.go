@@ -2,6 +2,7 @@ package replica
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/wheelmq/wheelmq/config"
@@ -24,6 +25,7 @@ type simBroker struct {
 	w       *world
 	address string
 	config  *config.Config
+	lost    bool // given up by the operator, with its store
 
 	// The store outlives a crash.
 	storedID  int64
@@ -142,11 +144,11 @@ func (b *simBroker) beat(c *simController, request func()) {
 	number, joined, keepsSet := conn.sent, b.joined, keepsSetFrom(b.config)
 	w.send(&b.process, &c.process, func() {
 		inOrder := number > conn.heard && !conn.closed
-		if inOrder && joined {
-			c.liveness.Beat(remoting.ControllerHeartbeatRequest{
-				BrokerIdentity: remoting.BrokerIdentity{BrokerName: w.group.Name, BrokerID: id},
+		if inOrder {
+			c.heartbeat(remoting.ControllerHeartbeatRequest{
+				BrokerIdentity: remoting.BrokerIdentity{BrokerName: w.group.Name, BrokerID: id, BrokerAddr: b.address},
 				Epoch:          epoch, MaxOffset: end, ConfirmOffset: published, TimeoutMillis: heartbeatTimeout, KeepsSetFrom: keepsSet,
-			}, conn.id, w.time())
+			}, joined, conn)
 		}
 		conn.heard = max(conn.heard, number)
 		// A request can be overtaken, as on a connection that was replaced. A lease does not outlast that.
@@ -189,7 +191,18 @@ func (b *simBroker) round() {
 	}
 }
 
-var errStaysMaster = errors.New("the restarted master is not replaced yet")
+var (
+	errStaysMaster = errors.New("the restarted master is not replaced yet")
+	errIDTaken     = errors.New("another broker has this id")
+)
+
+// giveUpIDIfBlank follows a rejection.
+func (b *simBroker) giveUpIDIfBlank() {
+	if b.end() == 0 && b.logEpoch() == 0 && b.role != Master && b.upstream == (upstream{}) {
+		b.id, b.storedID, b.joined = 0, 0, false
+		b.verdict = new(verdict)
+	}
+}
 
 func (b *simBroker) join() {
 	id, patient := b.id, b.w.now-b.started < 2*heartbeatTimeout
@@ -199,12 +212,18 @@ func (b *simBroker) join() {
 			return err
 		}
 		group := b.w.group.Describe(c.view())
+		if holder := member(slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas), id); holder.Alive && holder.BrokerAddress != b.address {
+			return errIDTaken
+		}
 		if patient && replaceable(group, id) && (c.elect(remoting.ElectMasterRequest{BrokerID: id}) != nil || b.w.group.Master == id) {
 			return errStaysMaster
 		}
 		return nil
 	}, func(err error) {
 		if err != nil {
+			if errors.Is(err, errIDTaken) {
+				b.giveUpIDIfBlank()
+			}
 			b.roundEnds = 0
 			return
 		}
@@ -212,7 +231,10 @@ func (b *simBroker) join() {
 		b.call(b.roundEnds, func(*simController) error {
 			return b.w.group.Register(&remoting.RegisterReplicaRequest{BrokerID: id, BrokerAddress: b.address})
 		}, func(err error) {
-			b.joined, b.joinedAt = err == nil, b.w.now
+			if b.joined, b.joinedAt = err == nil, b.w.now; err != nil {
+				b.giveUpIDIfBlank()
+				return
+			}
 			b.poll()
 		})
 	})
@@ -235,12 +257,17 @@ func (b *simBroker) poll() {
 			asked = b.lease.ask(w.time(), millis(heartbeatTimeout))
 		}
 		b.lease.answer(asked, state.MasterInfo, b.id, true)
-		b.verdict, _ = newVerdict(state, group, b.id, b.address)
+		var holder string
+		if b.verdict, holder = newVerdict(state, group, b.id, b.address); holder != b.address {
+			b.giveUpIDIfBlank()
+		}
 		b.commit()
 		if w.chance(80) { // else the Member is busy until the next tick
 			b.step()
 		}
-		b.askForElection()
+		if holder == b.address {
+			b.askForElection()
+		}
 	})
 }
 

@@ -42,9 +42,11 @@ const (
 	powerCut
 	// leaseOnly: without allAckInSyncStateSet messages may be lost, but two masters never acknowledge.
 	leaseOnly
+	// lostMajority: after any faults, two of three brokers and most or all controllers are lost.
+	lostMajority
 )
 
-var scenarios = []scenario{oneStaysDead, oneStaysDead, oneStaysDead, growing, growing, pair, powerCut, leaseOnly, leaseOnly}
+var scenarios = []scenario{oneStaysDead, oneStaysDead, oneStaysDead, growing, growing, pair, powerCut, leaseOnly, leaseOnly, lostMajority, lostMajority}
 
 // A planted fault makes the simulation misuse one rule.
 type planted int
@@ -57,6 +59,8 @@ const (
 	setShrinksToTheMaster
 	firstElectionDoesNotWait
 	masterShowsItsTail
+	recoveryKeepsLostMembers
+	applicantsAreIgnored
 )
 
 // Times are in ms.
@@ -72,7 +76,7 @@ func simulate(seed uint64, fault planted, log func(string, ...any)) *world {
 	w.group = &election.Group{Name: "g", Members: map[int64]election.Member{}}
 	w.note("scenario %d", w.scenario)
 	w.begin()
-	if w.scenario == oneStaysDead || w.scenario == powerCut {
+	if w.scenario == oneStaysDead || w.scenario == powerCut || w.scenario == lostMajority {
 		needsTwoCopies := func(b *simBroker) bool { return b.term != nil && b.term.quorum.Rules.KeepsSet() }
 		w.expect("the group forms", func() bool {
 			return w.whole() && len(w.acked) > 0 && slices.ContainsFunc(w.brokers, needsTwoCopies)
@@ -88,7 +92,13 @@ func simulate(seed uint64, fault planted, log func(string, ...any)) *world {
 			w.after(w.between(0, faultsLast), nil, w.injectFault)
 		}
 	}
-	w.runUntil(w.now+faultsLast, func() bool { return false })
+	if w.scenario == lostMajority {
+		w.after(w.between(0, faultsLast), nil, w.rememberTable)
+	}
+	w.wait(faultsLast)
+	if w.scenario == lostMajority && w.violation == "" {
+		w.loseMajority()
+	}
 
 	w.repair()
 	w.after(recoveryTime/3, nil, w.forceIfAllAreEmpty)
@@ -192,7 +202,7 @@ func (w *world) cutPower() {
 }
 
 func (w *world) restart(b *simBroker) {
-	if b != w.dead {
+	if b != w.dead && !b.lost {
 		b.start()
 	}
 }
@@ -282,6 +292,8 @@ func TestSimulation_FindsPlantedFaults(t *testing.T) {
 		setShrinksToTheMaster:          "no progress",
 		firstElectionDoesNotWait:       "lost",
 		masterShowsItsTail:             "taken back",
+		recoveryKeepsLostMembers:       "a lost broker follows",
+		applicantsAreIgnored:           "lost",
 	} {
 		seed, violation := search(1, 50_000, fault, want)
 		t.Logf("fault %d, seed %d: %s", fault, seed, violation)

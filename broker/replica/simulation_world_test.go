@@ -43,6 +43,9 @@ type world struct {
 	lastConn    uint64
 	lastRecord  record
 
+	survivingTable *election.Group // in the scenario lostMajority
+	recoveredEpoch int32           // 0 before a recovery
+
 	acked      []record // the log up to the last acknowledged record
 	read       []record // the longest log that consumers could read
 	ackedEpoch int32
@@ -169,6 +172,9 @@ func startsWith(log, prefix []record) bool {
 // judgeAck checks that a master may acknowledge its log up to end. A replaced master may still answer for records that
 // its successors have.
 func (w *world) judgeAck(b *simBroker, end int64) {
+	if b.lost { // frozen brokers that wake up together are a second group until they ask a controller
+		return
+	}
 	w.acks++
 	log, epoch := b.records[:end:end], b.term.epoch
 	if w.scenario == leaseOnly {
@@ -185,7 +191,7 @@ func (w *world) judgeAck(b *simBroker, end int64) {
 	w.ackedEpoch = max(w.ackedEpoch, epoch)
 	w.judgeSet()
 	for _, other := range w.brokers {
-		if other.term != nil && other.term.epoch > epoch && !startsWith(other.records, log) {
+		if !other.lost && other.term != nil && other.term.epoch > epoch && !startsWith(other.records, log) {
 			w.fail("two masters: what %s acknowledges is lost, because %s leads without it", b.address, other.address)
 		}
 	}
@@ -194,7 +200,7 @@ func (w *world) judgeAck(b *simBroker, end int64) {
 // judgeRead checks that no offset changes its record once a master or a slave has shown it.
 func (w *world) judgeRead(b *simBroker) {
 	switch log := b.records[:b.confirmed:b.confirmed]; {
-	case w.scenario == leaseOnly:
+	case w.scenario == leaseOnly, b.lost:
 	case startsWith(log, w.read):
 		w.read = log
 	case !startsWith(w.read, log):
@@ -205,7 +211,8 @@ func (w *world) judgeRead(b *simBroker) {
 // judgeSet checks that every broker in sync has everything. That finds a fault long before an election would.
 func (w *world) judgeSet() {
 	for _, b := range w.brokers {
-		if w.scenario != powerCut && slices.Contains(w.group.InSync, b.id) && !startsWith(b.records, w.acked) {
+		inSync := slices.Contains(w.group.InSync, b.id) && w.group.Members[b.id].Address == b.address
+		if w.scenario != powerCut && !b.lost && inSync && !startsWith(b.records, w.acked) {
 			w.fail("messages could be lost: %s is in sync with %v, but %v was acknowledged", b.address, b.records, w.acked)
 		}
 	}
@@ -213,6 +220,12 @@ func (w *world) judgeSet() {
 
 // judgeLead checks that a new master has everything. One that is replaced already can do no harm.
 func (w *world) judgeLead(b *simBroker, epoch int32) {
+	if b.lost {
+		if w.recoveredEpoch > 0 && epoch >= w.recoveredEpoch {
+			w.fail("two masters: the lost broker %s leads in epoch %d", b.address, epoch)
+		}
+		return
+	}
 	w.begunEpoch = max(w.begunEpoch, epoch)
 	if epoch > w.ackedEpoch && !startsWith(b.records, w.acked) {
 		w.fail("messages are lost: %s leads with %v, but %v was acknowledged", b.address, b.records, w.acked)
@@ -220,7 +233,7 @@ func (w *world) judgeLead(b *simBroker, epoch int32) {
 }
 
 func (w *world) judgeCut(b *simBroker, at int64) {
-	if at < b.end() && at < int64(len(w.acked)) && b.records[at] == w.acked[at] {
+	if !b.lost && at < b.end() && at < int64(len(w.acked)) && b.records[at] == w.acked[at] {
 		w.fail("%s cuts an acknowledged record at %d", b.address, at)
 	}
 }

@@ -10,6 +10,8 @@
 //   - others: one group whose name server and controllers run separately. It is subjected to kills, freezes, partitions,
 //     full disks, clock steps, two simultaneous faults, power losses, corruption and deleted log files.
 //
+// All but the digit 9 also lose two of three brokers and most controllers with their disks, and are recovered as the manual says.
+//
 // With -clients the first two topologies get official gRPC clients with default settings, and the digit 2 also Java's
 // clients. They must be served within 10 s of a healthy majority, or 35 s if their route names another master. A client that
 // needs an unresponsive server depends on its timeouts alone. It must recover, but its wait has no limit while that server

@@ -58,11 +58,11 @@ func (s shape) families() [][]fault {
 	case s.once:
 		return [][]fault{lostAnswers, doubtfulKeys, newHomes, groupFaults, power}
 	case s.twoGroups:
-		return [][]fault{drains, drains, groupFaults, groupFaults, power}
+		return [][]fault{drains, drains, groupFaults, groupFaults, power, lostMajorities}
 	case s.combined:
-		return [][]fault{endedServers, cutOffServers, cutOffServers, silentServers, pairs}
+		return [][]fault{endedServers, cutOffServers, cutOffServers, silentServers, pairs, lostMajorities}
 	}
-	return [][]fault{kills, successions, freezes, partitions, fullDisks, clockSteps, pairs, power, damages, deletions}
+	return [][]fault{kills, successions, freezes, partitions, fullDisks, clockSteps, pairs, power, damages, deletions, lostMajorities}
 }
 
 // plan draws n faults whose names contain a text, or none. It takes one of each family before it takes a second.

@@ -104,10 +104,13 @@ func (g *Group) Plan() (c Change, needed bool) {
 // EpochGap is the least distance between the epochs before and after a recovery, which the lost members will not have covered.
 const EpochGap = 1000
 
+// Between reports whether a recovery may lie between two epochs. The lost members may have covered a part of the gap.
+func Between(earlier, later int32) bool { return int64(later)-int64(earlier) >= EpochGap/2 }
+
 // sameGroup reports whether an applicant was in the group when the basis was. A copy of the basis's store has its id.
 func sameGroup(basis, b Broker) bool {
 	if b.ID == basis.ID {
 		return b.Address == basis.Address
 	}
-	return b.Log.Generation == basis.Log.Generation && basis.Log.Epoch-b.Log.Epoch < EpochGap/2
+	return b.Log.Generation == basis.Log.Generation && !Between(b.Log.Epoch, basis.Log.Epoch)
 }

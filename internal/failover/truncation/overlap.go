@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"math"
+
+	"github.com/wheelmq/wheelmq/internal/failover/recovery"
 )
 
 // Errors after which a slave cannot follow with the log that it has.
@@ -87,6 +89,10 @@ func (o *Overlap) applyEpochs(own []Epoch, m Master) error {
 	}
 	if newest := max(m.Elected, ownEpoch); epoch < newest {
 		return fmt.Errorf("it is the master of epoch %d, but the group has reached epoch %d", epoch, newest)
+	}
+	// A slave that was cut off may still follow the address of the survivor, although the recovery has removed it.
+	if m.Elected > 0 && recovery.Between(m.Elected, epoch) {
+		return fmt.Errorf("it is the master of epoch %d, and the controller has not confirmed this slave since epoch %d", epoch, m.Elected)
 	}
 	o.To = min(o.To, SharedEnd(own, m.Epochs))
 	o.mayCut = ownEpoch > 0

@@ -33,6 +33,7 @@ func TestFind_WhatASlaveCompares(t *testing.T) {
 		"not in the same epoch":    {first, Master{Epochs: first}, Unknown, "diverge at offset 0"},
 		"a deposed master":         {first, Master{End: 400, Epochs: first, Elected: 2, Native: true}, Unknown, "reached epoch 2"},
 		"a slave of a later epoch": {secondAt(200), Master{End: 400, Epochs: first}, Unknown, "reached epoch 2"},
+		"a recovered master":       {first, Master{End: 400, Epochs: []Epoch{{Epoch: 1}, {Epoch: 1001, StartOffset: 200}}, Elected: 1}, Unknown, "not confirmed"},
 		"RocketMQ omits an epoch":  {first, Master{End: 400, Epochs: first, Elected: 2}, Unknown, "[290, 300) <nil>"},
 		"RocketMQ's first epoch":   {first, Master{End: 400, Epochs: secondAt(150)[1:]}, 200, "[150, 200) <nil>"},
 	} {
