@@ -46,7 +46,7 @@ UNITS = $(filter-out $(SCENARIOS:./%=$(MODULE)/%),$(shell go list -e -f '{{if or
 
 # The suites in test/ that also run against RocketMQ, and those that do not.
 SUITES := ./java ./compat ./cpp ./proxy ./auth ./mqadmin ./cases ./crash ./readme ./metrics ./peer ./cli ./golden/... ./sqlfilter ./wire
-OWN_SUITES := ./mixed ./kubernetes ./chaos ./ha/... ./release ./bench ./interchange ./backup ./junit ./schema ./pace ./console \
+OWN_SUITES := ./mixed ./kubernetes ./chaos ./ha/... ./manual ./release ./bench ./interchange ./backup ./junit ./schema ./pace ./console \
 	./frameworks ./promise ./faults ./embed ./examples ./virtual/... ./testapi ./proxy/replay ./proxy/reports
 # Those of make test-integration.
 CLIENT_SUITES := ./java ./compat ./cases ./golden/... ./wire
