@@ -102,3 +102,13 @@ func TestAges_GrowWhileAStandbyIsAway(t *testing.T) {
 		assert.Equal(t, a.note(1, false, 0), 1200, "since it last had the whole log")
 	})
 }
+
+func TestDescribeSites_ASlaveThatLastSawItsMasterAtTheOtherSiteIsAStandby(t *testing.T) {
+	for learnerID, want := range map[int64]bool{0: true, 9: false} {
+		var s Status
+		var v view
+		v.role, v.learners = Slave, map[string]int64{"site2:10911": learnerID}
+		new(Member).describeSites(&s, &v)
+		assert.Equal(t, s.Standby, want, "with a learner that had the ID %d", learnerID)
+	}
+}

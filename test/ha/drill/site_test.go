@@ -151,7 +151,7 @@ func TestFirstSiteReturns_WithoutALink(t *testing.T) {
 	stop(d.servers...)
 	d.network.Cut(d.spare.Host, hosts(d.servers...)...)
 	start(d.servers...)
-	d.awaitOutput("wheelmq cluster", "generation 1, according to|cannot reach a master")
+	d.awaitOutput("wheelmq cluster", "has only a standby here, which cannot reach a master")
 	d.network.Heal()
 	d.failBack()
 	d.end()
@@ -163,6 +163,15 @@ func TestSiteFailover_AndBack(t *testing.T) {
 	d.addStandby()
 	d.failOver()
 	start(d.servers...)
+	// What a broker has learned outlasts a restart without the link.
+	const movedOn = "accepts no sends and delivers nothing"
+	first := d.servers[0]
+	d.awaitOutput("wheelmq cluster", first.IP+":10911.*"+movedOn)
+	stop(first)
+	d.network.Cut(d.spare.Host, first.Host)
+	start(first)
+	d.awaitOutput("wheelmq healthcheck --tls-ca server.pem --http "+first.IP+":9878", movedOn)
+	d.network.Heal()
 	d.failBack(d.servers...)
 	d.returnToControllers(0)
 	d.endWithFailover()
