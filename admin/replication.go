@@ -357,8 +357,12 @@ func (c *Client) ReplicaStatus(ctx context.Context, addr string) (status replica
 
 // ChangeRole sends PromoteBroker or DemoteBroker to a WheelMQ broker.
 func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change replica.Change) (status replica.Status, err error) {
-	const work = 30 * time.Second
+	const work, interval = 30 * time.Second, 200 * time.Millisecond
 	err = c.post(ctx, addr, code, change, work, &status)
+	// After a hand-over, the former master reopens its store, and the slaves reconnect.
+	for end := time.Now().Add(work); hasCode(err, remoting.ServiceNotAvailable) && time.Now().Before(end) && tasks.Pause(ctx, interval); {
+		err = c.post(ctx, addr, code, change, work, &status)
+	}
 	if hasCode(err, remoting.RequestCodeNotSupported) {
 		err = remoting.Errorf(remoting.SystemError, "%s is not a WheelMQ broker; for RocketMQ's, use mqadmin electMaster", addr)
 	} else if gone, ok := errors.AsType[*UnreachableError](err); ok && errors.Is(gone, context.DeadlineExceeded) {

@@ -22,6 +22,8 @@ const (
 	flushTimeout = time.Second
 	// catchUpTimeout bounds each of the two waits of a hand-over: for the log, and for the tables.
 	catchUpTimeout = 3 * time.Second
+	// rejoinTimeout is how long after a hand-over a slave may still be on its way to the new master.
+	rejoinTimeout = 10 * time.Second
 	// routesTimeout is shorter than the time for which sends are held.
 	routesTimeout = 500 * time.Millisecond
 )
@@ -32,6 +34,7 @@ var errHandingOver = errors.New("the master is handing over to a slave")
 // makes that a slave, and it fails if a message could be lost. With change.Force a master stops waiting for its slaves
 // to get the end of its log.
 func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
+	began := m.view().handOverAt // a failed attempt may be a hand-over of its own
 	_, err := m.become(ctx, Master, change.Force, func(ctx context.Context) error {
 		if change.Site && !change.Force && m.opts.Config.HAListenPort != config.NoHAPort {
 			if err := m.probePort(); err != nil {
@@ -40,11 +43,20 @@ func (m *Member) Promote(ctx context.Context, change Change) (Status, error) {
 		}
 		return m.policy().promote(ctx, change)
 	})
+	// The request cannot wait here: a former master reopens its store, which waits for the requests. The caller repeats it.
+	if errors.Is(err, errReopening) || (err != nil && !change.Site && time.Since(began) < rejoinTimeout) {
+		return m.Status(), notYetError{err}
+	}
 	if err == nil && !m.AwaitInherited() && change.Force {
 		err = m.duringTurn(ctx, m.forceInherited)
 	}
 	return m.Status(), err
 }
+
+// A notYetError is a failure that is expected to pass within seconds.
+type notYetError struct{ error }
+
+func (e notYetError) Unwrap() error { return e.error }
 
 // Demote makes this broker a slave once another one has everything. A controller then elects that one; without a
 // controller the group has no master until the next Promote.

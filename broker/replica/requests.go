@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"net"
 	"strings"
 
@@ -55,7 +56,9 @@ func withBody[T any](ctx context.Context, do func(context.Context, T) (Status, e
 			}
 		}
 		status, err := do(ctx, request)
-		if err != nil {
+		if _, passes := errors.AsType[notYetError](err); passes {
+			return remoting.Errorf(remoting.ServiceNotAvailable, "%v", err)
+		} else if err != nil {
 			return remoting.Errorf(remoting.SystemError, "%v", err)
 		}
 		return answer(ex, status)
