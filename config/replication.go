@@ -120,6 +120,8 @@ func (c *Config) replicationGaps() (lines []string) {
 		{plain && c.MinInSyncReplicas > 1, "minInSyncReplicas has no effect without enableControllerMode"},
 		{plain && c.ControllerAddr != "", "controllerAddr has no effect without enableControllerMode"},
 		{!plain && c.HAMasterAddress != "", "haMasterAddress has no effect: the controller elects the master"},
+		{c.isOneOfTwoControllers(), "two controllers tolerate the loss of neither, so losing either server stops the sends of " +
+			"a broker group: run a third controller on a third machine"},
 		{!plain && !c.AllAckInSyncStateSet, "allAckInSyncStateSet=false: a failover can lose acknowledged messages"},
 	} {
 		if gap.applies {
@@ -127,4 +129,10 @@ func (c *Config) replicationGaps() (lines []string) {
 		}
 	}
 	return lines
+}
+
+// isOneOfTwoControllers reports whether this server embeds a controller that has exactly one peer.
+func (c *Config) isOneOfTwoControllers() bool {
+	group, _ := c.ControllerGroup() // a shared file lists the peers without the server's own ID
+	return c.EnableControllerInNamesrv && len(group.Peers) == 2
 }
