@@ -39,7 +39,7 @@ func (b *Broker) noticeStartDeliverTime(rec *message.Record, origin appender.Ori
 // noticeMisspeltProperty returns the hook that notices a near miss of one of WheelMQ's properties. It refuses nothing,
 // because the name may be the application's own.
 func (b *Broker) noticeMisspeltProperty() appender.Hook {
-	var finder misspelt.Finder
+	finder := misspelt.Finder{NowMs: b.opts.Clock.NowMillis}
 	return func(rec *message.Record, origin appender.Origin) error {
 		if rec.Ordinary || rec.OnlyTimer || origin != appender.FromClient {
 			return nil

@@ -338,6 +338,21 @@ func TestSeries_ThatNeverRuns_IsNoticedUntilItIsKept(t *testing.T) {
 	}
 }
 
+func TestSeries_ThatNeverRuns_IsNoticedAsLongAsItIsPutOff(t *testing.T) {
+	const gapMs = 30 * 3600_000 // longer than other notices last
+	l := parallelLab(t)
+	now := clock.NewVirtual(0)
+	l.notices.Clock = now
+	for i := range int64(6) {
+		l.expectBy(i*gapMs, "", min(i, 1))
+		now.Set(i * gapMs)
+		notices := map[string]string{}
+		l.notices.AddTo(notices)
+		assert.Equal(t, strings.Contains(fmt.Sprint(notices), "never runs"), i > 2, "before send %d", i)
+		l.send("T", "m", name("sync"), repeats("@every 40h"))
+	}
+}
+
 func TestSeries_ThatShareAnID_AreNoticed(t *testing.T) {
 	for _, c := range []struct {
 		body, rule string

@@ -19,7 +19,7 @@ type putOffSeries struct {
 type putOff struct {
 	firstMs  int64 // when the first of the sends would have had its run
 	lastSend int64
-	noticed  bool
+	gapMs    int64 // the longest time between two of the sends
 }
 
 // note takes a send with the plan p that replaces old, whose run was aheadMs away. Instances that start together put a run off
@@ -34,12 +34,12 @@ func (s *putOffSeries) note(board *notice.Board, old *named, p *plan, aheadMs in
 	row, known := s.byName[old.name]
 	if !known || old.plan.run > 1 || old.plan.taken > row.lastSend {
 		board.WithdrawAbout(notice.SeriesPutOff, old.name)
-		row = putOff{firstMs: p.taken + aheadMs}
+		row = putOff{firstMs: p.taken + aheadMs, lastSend: p.taken}
 	}
-	if p.taken >= row.firstMs && !row.noticed {
+	row.gapMs = max(row.gapMs, p.taken-row.lastSend)
+	if p.taken >= row.firstMs {
 		topic, key := old.split()
-		board.PostAbout(notice.SeriesPutOff, old.name, key, topic, p.rule)
-		row.noticed = true
+		board.PostRecurring(notice.SeriesPutOff, old.name, row.gapMs, key, topic, p.rule)
 	}
 	if s.byName == nil {
 		s.byName = make(map[string]putOff)

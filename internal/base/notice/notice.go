@@ -1,5 +1,5 @@
 // Package notice reports client settings and message properties that do not have their intended effect. Each notice is
-// logged once, and ends a day after its last occurrence.
+// logged once, and ends a day after its last occurrence. A caller must therefore post it again while its cause lasts.
 package notice
 
 import (
@@ -60,11 +60,13 @@ type Board struct {
 type noticed struct {
 	subject, text string
 	lastMs        int64
+	gapMs         int64 // how long the cause may go without an occurrence, if that is known
 }
 
 const (
 	// keptMs lets the notice about a daily job last until its next run.
-	keptMs = 25 * 3600_000
+	keptMs  = 24*3600_000 + slackMs
+	slackMs = 3600_000
 	// renewMs is how often Post notes that a mistake goes on.
 	renewMs = 60_000
 )
@@ -76,7 +78,7 @@ func (b *Board) nowMs() int64 {
 	return b.Clock.NowMillis()
 }
 
-func (b *Board) hasEnded(n noticed) bool { return b.nowMs()-n.lastMs >= keptMs }
+func (b *Board) hasEnded(n noticed) bool { return b.nowMs()-n.lastMs >= max(keptMs, n.gapMs+slackMs) }
 
 // maxCases is the number of subjects that a Board keeps of each kind.
 const maxCases = 20
@@ -115,17 +117,22 @@ func (b *Board) Withdraw(kind Kind) {
 
 // PostAbout logs and keeps a notice beside the latest ones about other subjects, so that one program's slip does not hide another's.
 func (b *Board) PostAbout(kind Kind, subject string, example ...any) {
+	b.PostRecurring(kind, subject, 0, example...)
+}
+
+// PostRecurring is PostAbout for a cause whose occurrences are up to gapMs apart, which may be more than a day.
+func (b *Board) PostRecurring(kind Kind, subject string, gapMs int64, example ...any) {
 	if b == nil {
 		return
 	}
 	text := fmt.Sprintf(kinds[kind].text, example...)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !slices.ContainsFunc(b.cases[kind], func(n noticed) bool { return n.subject == subject && n.text == text }) {
+	if !slices.ContainsFunc(b.cases[kind], func(n noticed) bool { return n.subject == subject && !b.hasEnded(n) }) {
 		b.Log.Warn(text)
 	}
 	cases := slices.DeleteFunc(b.cases[kind], func(n noticed) bool { return n.subject == subject })
-	cases = append(cases, noticed{subject, text, b.nowMs()})
+	cases = append(cases, noticed{subject, text, b.nowMs(), gapMs})
 	b.cases[kind] = cases[max(0, len(cases)-maxCases):]
 }
 

@@ -48,3 +48,21 @@ func TestBoard_EndsANoticeADayAfterItsLastOccurrence(t *testing.T) {
 	b.Post(Namespace, "fourth")
 	assert.Contains(t, after(0)["wheelmqNoticeNamespace"], `"fourth"`)
 }
+
+func TestBoard_KeepsANoticeUntilARareCauseIsOverdue(t *testing.T) {
+	const weekMs = 7 * 24 * 3600_000
+	now, log := clock.NewVirtual(0), testlog.Record()
+	b := &Board{Log: log.Log, Clock: now}
+	listedAt := func(ms int64) int {
+		now.Set(ms)
+		table := make(map[string]string)
+		b.AddTo(table)
+		return len(table)
+	}
+	b.PostRecurring(EmptyTimerKey, "orders", weekMs, "orders")
+	assert.Equal(t, listedAt(weekMs), 1)
+	b.PostRecurring(EmptyTimerKey, "orders", weekMs, "orders")
+	assert.Equal(t, listedAt(2*weekMs), 1)
+	assert.Equal(t, listedAt(2*weekMs+slackMs), 0)
+	assert.Equal(t, log.Logged("orders"), 1)
+}

@@ -80,35 +80,53 @@ const (
 	maxNameBytes = 64
 )
 
-// Finder searches the properties of sends. It allocates only for a name that it has not seen. The zero value is ready,
-// and is safe for concurrent use.
+// repeatMs is how often a Finder returns a name that is still in use.
+const repeatMs = 60_000
+
+// Finder searches the properties of sends. It allocates only for a name that it has not seen. It is safe for concurrent use.
 type Finder struct {
+	NowMs func() int64
+
 	mu   sync.Mutex
-	seen map[string]bool
+	seen map[string]*seenName
 }
 
-// Find returns a misspelt name in props that it has not returned before, and the property that was meant, or nil.
+type seenName struct {
+	meant  string // "" if the name is no slip
+	nextMs int64  // when it is returned again
+}
+
+// Find returns a misspelt name in props that it has not returned in the last minute, and the property that was meant, or nil.
 func (f *Finder) Find(props []byte) (name []byte, meant string) {
 	message.PropertyEach(props, func(each, _ []byte) {
-		if name != nil || len(each) > maxNameBytes || !message.ResemblesOwnProperty(each) || !f.isNew(each) {
+		if name != nil || len(each) > maxNameBytes || !message.ResemblesOwnProperty(each) {
 			return
 		}
-		if meant = cmp.Or(Meant(string(each)), begunLike(string(each))); meant != "" {
+		if meant = f.due(each); meant != "" {
 			name = each
 		}
 	})
 	return name, meant
 }
 
-func (f *Finder) isNew(name []byte) bool {
+// due returns the property that was meant, if name is a slip that is due to be returned.
+func (f *Finder) due(name []byte) (meant string) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.seen[string(name)] || len(f.seen) == maxNames {
-		return false
+	s := f.seen[string(name)]
+	if s == nil {
+		if len(f.seen) == maxNames {
+			return ""
+		}
+		if f.seen == nil {
+			f.seen = make(map[string]*seenName)
+		}
+		s = &seenName{meant: cmp.Or(Meant(string(name)), begunLike(string(name)))}
+		f.seen[string(name)] = s
 	}
-	if f.seen == nil {
-		f.seen = make(map[string]bool)
+	if s.meant == "" || f.NowMs() < s.nextMs {
+		return ""
 	}
-	f.seen[string(name)] = true
-	return true
+	s.nextMs = f.NowMs() + repeatMs
+	return s.meant
 }

@@ -2,11 +2,14 @@ package misspelt
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/message"
 )
+
+func newFinder() *Finder { return &Finder{NowMs: func() int64 { return 0 }} }
 
 func properties(names ...string) (props []byte) {
 	for _, name := range names {
@@ -15,16 +18,18 @@ func properties(names ...string) (props []byte) {
 	return props
 }
 
-func TestFinder_FindsEachSlipOnce(t *testing.T) {
-	var f Finder
-	for _, want := range []string{"WMQ_TIMER_CANCLE WMQ_TIMER_CANCEL", "WMQ_CRON WMQ_REPEAT", " "} {
+func TestFinder_FindsEachSlipOnceAMinute(t *testing.T) {
+	var now int64
+	f := Finder{NowMs: func() int64 { return now }}
+	for i, want := range slices.Repeat([]string{"WMQ_TIMER_CANCLE WMQ_TIMER_CANCEL", "WMQ_CRON WMQ_REPEAT", " "}, 2) {
+		now = int64(i) * 20_000
 		name, meant := f.Find(properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_CANCLE", "WMQ_TTL", "WMQ_CRON"))
 		assert.Equal(t, string(name)+" "+meant, want)
 	}
 }
 
 func TestFinder_PassesOtherPropertiesWithoutAllocating(t *testing.T) {
-	var f Finder
+	f := newFinder()
 	props := properties("TAGS", "WMQ_TIMER_KEY", "WMQ_TIMER_RUN", "WMQ_Customer", "WMQ_URL", "wmq-trace", "WMQ")
 	allocations := testing.AllocsPerRun(100, func() {
 		if name, _ := f.Find(props); name != nil {
@@ -35,7 +40,7 @@ func TestFinder_PassesOtherPropertiesWithoutAllocating(t *testing.T) {
 }
 
 func TestFinder_RemembersABoundedNumberOfNames(t *testing.T) {
-	var f Finder
+	f := newFinder()
 	for i := range 2 * maxNames {
 		f.Find(properties(fmt.Sprint("WMQ_ORDER_", i)))
 	}
@@ -47,7 +52,7 @@ func TestFinder_SuspectsANameWithAKnownStem(t *testing.T) {
 		"WMQ_TTL_SECONDS": "WMQ_TTL", "WMQ_SPREAD_OVER": "WMQ_SPREAD", "WMQ_DEDUP": "WMQ_DEDUP_KEY", "WMQ_LANE_TAG": "WMQ_LANE",
 		"WMQ_TTL_FROM": "", "WMQ_TTL_EXPIRED": "", "WMQ_SPREAD_BY": "", "WMQ_DEDUP_NAME": "", fmt.Sprintf("WMQ_TTL%058d", 0): "",
 	} {
-		_, meant := new(Finder).Find(properties(name))
+		_, meant := newFinder().Find(properties(name))
 		assert.Equal(t, meant, want, name)
 	}
 }
