@@ -43,6 +43,8 @@ type Group struct {
 	Attributes  []attribute.Setting `json:"attributes,omitempty"`
 	// Lanes is for the result of Client.Lanes, which a caller may add.
 	Lanes []Lane `json:"lanes,omitempty"`
+	// FormerMembers is for the result of Client.FormerMembers, which a caller may add.
+	FormerMembers []remoting.FormerMember `json:"formerMembers,omitempty"`
 }
 
 // ClientsLimitRetries reports whether the group's online members are remoting push consumers whose own retry limits apply.

@@ -174,6 +174,22 @@ type ConsumerConnection struct {
 	SubscriptionTable map[string]SubscriptionData `json:"subscriptionTable"`
 }
 
+// FieldFormer asks GET_CONSUMER_CONNECTION_LIST for FormerMembers instead. RocketMQ ignores it.
+const FieldFormer = "wheelmqFormer"
+
+// FormerMembers lists the members that have recently left a consumer group, the latest first.
+type FormerMembers struct {
+	Members []FormerMember `json:"wheelmqFormer"`
+}
+
+// A FormerMember is one stay of a client in a consumer group. Its times are in Unix milliseconds.
+type FormerMember struct {
+	ClientID string `json:"clientId"`
+	Addr     string `json:"addr"`
+	JoinedMs int64  `json:"joinedMs"`
+	LeftMs   int64  `json:"leftMs"`
+}
+
 // ProducerConnection is the body of GET_PRODUCER_CONNECTION_LIST (204).
 type ProducerConnection struct {
 	ConnectionSet []Connection `json:"connectionSet"`

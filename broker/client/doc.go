@@ -6,6 +6,9 @@
 // The [Registry] notifies every member of a group's change before the heartbeat, disconnect or expiry that caused it
 // completes. One goroutine sleeps until the longest-silent member expires.
 //
+// Joins and departures are logged with a rate limit, and the latest departures stay in memory, so that an operator can find a
+// process that took a group's messages and left.
+//
 // A planned stop saves the members of each group and sends no notifications for the connections it closes. After the
 // restart those members are expected until their next heartbeat. Clients rebalance by the broker's member list, and
 // the Go client gives up all its queues when that list is empty.

@@ -3,6 +3,7 @@ package client
 import (
 	"cmp"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/filter"
@@ -26,6 +27,7 @@ type Member struct {
 	Version  int32
 	// LastUpdate is the last heartbeat, ms of the wire clock, when the snapshot was taken.
 	LastUpdate int64
+	addr       netip.AddrPort // outlasts the connection
 
 	// These are set for consumers.
 	identity

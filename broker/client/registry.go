@@ -72,6 +72,7 @@ type Registry struct {
 	channels  map[string]map[uint64]*producerChannel // producers by client ID
 	expected  expected
 	churn     recent.Table[string, string] // by consumer group, with the client ID of the last departure
+	history   history
 	// producing and consuming name the groups of each connection.
 	producing, consuming multimap.Map[uint64, string]
 	subscribers          multimap.Map[string, string] // consumer groups by topic
@@ -81,6 +82,7 @@ type Registry struct {
 	senders     map[senderKey]*sender // of half messages; guarded by mu
 	sendersKept int                   // by the last sweep
 
+	memberLog  memberLog
 	requesters requesters
 	calls      calls
 	saved      *savedSubscriptions
@@ -105,6 +107,7 @@ func New(opts Options) (*Registry, error) {
 		channels:   make(map[string]map[uint64]*producerChannel),
 		senders:    make(map[senderKey]*sender),
 		requesters: newRequesters(),
+		memberLog:  memberLog{log: opts.Log, clock: opts.WireClock, wake: tasks.NewSignal()},
 		kick:       tasks.NewSignal(),
 		tasks:      tasks.New(opts.WireClock),
 	}
@@ -122,6 +125,7 @@ func (r *Registry) Start() {
 	r.expect()
 	r.ExpectFilters()
 	r.tasks.Repeat(r.kick, r.expire)
+	r.tasks.Repeat(r.memberLog.wake, r.memberLog.write)
 	if r.opts.Config != nil {
 		r.saved.saver.Start()
 	}
@@ -130,6 +134,7 @@ func (r *Registry) Start() {
 // Close stops the registry, cancels calls to clients and saves its files.
 func (r *Registry) Close() error {
 	r.tasks.Stop()
+	r.memberLog.write()
 	_ = r.saved.saver.Save() // the saver logs a failure, and heartbeats bring the subscriptions again
 	r.saveLeaving()
 	return nil
@@ -140,7 +145,7 @@ func (r *Registry) Close() error {
 func (r *Registry) Heartbeat(conn remoting.Conn, beat *Beat) (subChanged bool) {
 	member := Member{
 		Conn: conn, ClientID: beat.ClientID, Language: beat.Language, Version: beat.Version,
-		LastUpdate: r.opts.WireClock.NowMillis(),
+		LastUpdate: r.opts.WireClock.NowMillis(), addr: conn.RemoteAddr(),
 	}
 	var changes []change
 	var conflicts []conflict
@@ -176,7 +181,11 @@ func (r *Registry) addConsumer(
 		r.consumers[c.Group] = group
 	}
 	r.expected.remove(c.Group, member.ClientID)
-	changed = group.join(member, c)
+	replaced := group.members[member.Conn.ID()]
+	if changed = group.join(member, c); changed {
+		r.noteLeave(c.Group, replaced)
+		r.memberLog.add("a consumer joined its group", c.Group, &member, member.LastUpdate)
+	}
 	group.identify(group.members[member.Conn.ID()], beat, c.Subscriptions)
 	r.consuming.Add(member.Conn.ID(), c.Group)
 	differs = group.fingerprint != beat.Fingerprint
@@ -275,6 +284,7 @@ func (r *Registry) leaveConsumers(changes []change, name string, connIDs ...uint
 	before := len(group.members)
 	for _, id := range connIDs {
 		r.noteDeparture(name, group.members[id])
+		r.noteLeave(name, group.members[id])
 		delete(group.members, id)
 		delete(group.byMember, id)
 		r.consuming.Remove(id, name)
@@ -319,13 +329,14 @@ func (r *Registry) isObsolete(group, topic string) bool {
 	return online == nil || online.Subscription([]byte(topic)) == nil
 }
 
-// DeleteGroup removes a group's saved subscriptions and expected members.
+// DeleteGroup removes a group's saved subscriptions, and its expected and former members.
 func (r *Registry) DeleteGroup(group string) {
 	r.saved.forget(group)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	delete(r.expected.groups, group)
 	r.churn.Delete(group)
+	r.history.forget(group)
 }
 
 // Groups returns the names of the consumer groups that are online and subscribe to a

@@ -84,6 +84,9 @@ func (c *ConsumerAdmin) memberIDs(conn uint64, group string) (ids []string, over
 }
 
 func (c *ConsumerAdmin) consumerConnections(ex *remoting.Exchange, req *remoting.GetConsumerConnectionListRequest) error {
+	if _, former := ex.Req.Ext.Get(remoting.FieldFormer); former {
+		return encodeBody(ex, &remoting.FormerMembers{Members: c.Clients.FormerMembers(req.ConsumerGroup)})
+	}
 	group := c.Clients.Group([]byte(req.ConsumerGroup))
 	if group == nil {
 		return remoting.Errorf(remoting.ConsumerNotOnline, "the consumer group[%s] not online", req.ConsumerGroup)

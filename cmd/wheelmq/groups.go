@@ -22,7 +22,7 @@ func groupsCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "groups [GROUP]", Short: "List, describe and manage consumer groups",
 		Args: cobra.MaximumNArgs(1),
-		Long: "List the consumer groups, or show the members and subscriptions of one group.\n\n" + askCodes,
+		Long: "List the consumer groups, or show the members, subscriptions and former members of one group.\n\n" + askCodes,
 	}
 	f.add(cmd)
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -97,6 +97,9 @@ func groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name
 	if err != nil {
 		return err
 	}
+	if g.FormerMembers, err = c.FormerMembers(ctx, name); err != nil {
+		return err
+	}
 	g.Lanes, err = c.KnownLanes(ctx, name, true)
 	return printAnswer(cmd, &g, err, func(out *table) {
 		out.row("mode:", consumeMode(&g))
@@ -127,6 +130,13 @@ func groupDetails(ctx context.Context, cmd *cobra.Command, c *admin.Client, name
 			out.row("wants:", s.Topic, s.Text, s.Type)
 		}
 		out.obstacle(g.Refused)
+		if len(g.FormerMembers) > 0 {
+			out.row()
+			out.row("FORMER MEMBER", "ADDRESS", "JOINED", "LEFT")
+		}
+		for _, m := range g.FormerMembers {
+			out.row(m.ClientID, m.Addr, instantText(m.JoinedMs), instantText(m.LeftMs))
+		}
 	})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/breakdown"
 	"github.com/wheelmq/wheelmq/internal/model/diskuse"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
+	"github.com/wheelmq/wheelmq/remoting"
 )
 
 var readGroupTopics = operations.Define("console-group-topics", func(_ context.Context, t operations.Target, group string) ([]string, error) {
@@ -32,6 +33,7 @@ type groupDetail struct {
 	NoBreakdown     []string
 	Blocked         []admin.QueueLag
 	Members         listing[admin.Member]
+	Former          listing[remoting.FormerMember]
 	Subscriptions   listing[admin.Subscription]
 	Topics          []string
 	Attributes      attributeCard
@@ -51,6 +53,12 @@ func loadGroup(r *request) (any, error) {
 	d.Attributes = attributeCard{Of: control.Owner{Group: group.Name}, Rows: group.Attributes, Names: subscription.Attributes().Names()}
 	if d.Lanes, err = r.admin.KnownLanes(r.ctx, group.Name, r.Tab == "lanes"); err != nil {
 		return nil, err
+	}
+	if r.Tab == "members" {
+		if d.FormerMembers, err = r.admin.FormerMembers(r.ctx, group.Name); err != nil {
+			return nil, err
+		}
+		d.Former = paginateBy(r, "former", d.FormerMembers)
 	}
 	d.Breakdown, d.Total = paginateBy(r, "states", lag.Breakdown), lag.Breakdown.Total()
 	d.NoBreakdown = lag.NoBreakdown
