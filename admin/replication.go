@@ -360,7 +360,9 @@ func (c *Client) ChangeRole(ctx context.Context, addr string, code int32, change
 	const work, interval = 30 * time.Second, 200 * time.Millisecond
 	err = c.post(ctx, addr, code, change, work, &status)
 	// After a hand-over, the former master reopens its store, and the slaves reconnect.
-	for end := time.Now().Add(work); hasCode(err, remoting.ServiceNotAvailable) && time.Now().Before(end) && tasks.Pause(ctx, interval); {
+	waiting, cancel := context.WithTimeout(ctx, work)
+	defer cancel()
+	for hasCode(err, remoting.ServiceNotAvailable) && tasks.Pause(waiting, interval) {
 		err = c.post(ctx, addr, code, change, work, &status)
 	}
 	if hasCode(err, remoting.RequestCodeNotSupported) {

@@ -47,11 +47,14 @@ func (l *memberLog) add(text, group string, m *Member, nowMs int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if nowMs >= l.endMs {
-		l.endMs, l.lines, l.byHost = nowMs+logWindowMs, 0, make(map[groupHost]int)
+		l.endMs = nowMs + logWindowMs
+		l.lines = 0
+		l.byHost = make(map[groupHost]int)
 	}
 	key := groupHost{group, m.addr.Addr()}
 	if l.byHost[key] >= maxLinesOfHost || l.lines >= maxLines || len(l.pending) >= maxLines {
-		if l.omitted++; l.omitted == 1 {
+		l.omitted++
+		if l.omitted == 1 {
 			l.reportMs = l.endMs
 		}
 	} else {
