@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/message"
@@ -27,6 +28,9 @@ type ClusterFindings struct {
 	Misspelled []replica.Problem
 	// Shared names the topics that span clusters, which may be intended.
 	Shared []replica.Problem
+
+	closed   [][]string // the groups of each of Closed
+	readOnly []string   // the groups whose routes are read-only
 }
 
 // SurveyClusters compares the registered groups by their brokerClusterName. It skips what the user may not read.
@@ -40,7 +44,7 @@ func (c *Client) SurveyClusters(ctx context.Context) (found ClusterFindings, err
 		cluster := registered[name].Cluster
 		clusters[cluster] = append(clusters[cluster], name)
 	}
-	if found.Closed, err = c.closedClusters(ctx, clusters, registered); err != nil {
+	if err = c.findClosed(ctx, &found, clusters, registered); err != nil {
 		return found, err
 	}
 	names := slices.Sorted(maps.Keys(clusters))
@@ -71,21 +75,21 @@ func (c *Client) SurveyClusters(ctx context.Context) (found ClusterFindings, err
 	return found, nil
 }
 
-// closedClusters reads the route of a topic that only a drain or brokerPermission makes read-only.
-func (c *Client) closedClusters(
-	ctx context.Context, clusters map[string][]string, registered map[string]remoting.BrokerData,
-) (problems []replica.Problem, err error) {
+// findClosed reads the route of a topic that only a drain, brokerPermission or mqadmin wipeWritePerm makes read-only.
+func (c *Client) findClosed(ctx context.Context, found *ClusterFindings, clusters map[string][]string, registered map[string]remoting.BrokerData) error {
 	var route remoting.TopicRouteData
-	err = c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: message.TopicTimer}, &route)
+	err := c.readNameServer(ctx, remoting.GetRouteInfoByTopic, &remoting.GetRouteInfoRequest{Topic: message.TopicTimer}, &route)
 	readOnly := make(map[string]bool)
 	for _, q := range route.QueueDatas {
 		readOnly[q.BrokerName] = q.Perm&permWrite == 0
 	}
 	for _, cluster := range slices.Sorted(maps.Keys(clusters)) {
 		masters := slices.DeleteFunc(slices.Clone(clusters[cluster]), func(name string) bool { return registered[name].BrokerAddrs[masterID] == "" })
+		found.readOnly = append(found.readOnly, slices.DeleteFunc(slices.Clone(masters), func(name string) bool { return !readOnly[name] })...)
 		if len(masters) > 0 && !slices.ContainsFunc(masters, func(name string) bool { return !readOnly[name] }) {
 			first := plaintext.ShellWord(masters[0])
-			problems = append(problems, replica.Problem{
+			found.closed = append(found.closed, masters)
+			found.Closed = append(found.Closed, replica.Problem{
 				State: health.Down,
 				What:  "no broker group of " + cluster + " accepts sends; being drained or read-only: " + strings.Join(masters, ", "),
 				Remedy: fmt.Sprintf("reopen a group that should remain in service, for example with wheelmq drain %s --cancel "+
@@ -93,7 +97,38 @@ func (c *Client) closedClusters(
 			})
 		}
 	}
-	return problems, unless(err, remoting.TopicNotExist, remoting.NoPermission, remoting.SystemError) // the last: it is still starting
+	return unless(err, remoting.TopicNotExist, remoting.NoPermission, remoting.SystemError) // the last: it is still starting
+}
+
+// closedFindings tells the groups that have closed themselves from those that only their routes close.
+func (c *Client) closedFindings(t *Topology, found ClusterFindings) (list []finding.Finding) {
+	var wiped []string
+	for _, r := range t.routedMasters() {
+		if !slices.Contains(found.readOnly, r.BrokerName) || !r.registersWritable() {
+			continue
+		}
+		wiped = append(wiped, r.BrokerName)
+		kind := finding.Closed
+		if slices.Contains(slices.Concat(found.closed...), r.BrokerName) {
+			kind = finding.NoSends
+		}
+		list = append(list, kind.Found(
+			fmt.Sprintf("%s accepts sends, but its routes are read-only, because mqadmin wipeWritePerm has removed the permission on the name server", r.BrokerName),
+			fmt.Sprintf("when its maintenance is over, run mqadmin addWritePerm -n %s -b %s",
+				plaintext.ShellWord(strings.Join(c.allNameServers(), ";")), plaintext.ShellWord(r.BrokerName))))
+	}
+	for i, groups := range found.closed {
+		if !slices.ContainsFunc(groups, func(name string) bool { return slices.Contains(wiped, name) }) {
+			list = append(list, findingsOf(finding.NoSends, found.Closed[i])...)
+		}
+	}
+	return list
+}
+
+// registersWritable reports whether a master is known to be neither drained nor read-only.
+func (r *Replica) registersWritable() bool {
+	closed := func(f finding.Finding) bool { return f.Kind == finding.Drain || f.Kind == finding.Unchecked }
+	return r.Role == replica.Master && r.permission&permWrite != 0 && !slices.ContainsFunc(r.findings, closed)
 }
 
 // SharedTopics returns the sorted topics that a cluster has in common with each of some others. It omits the topics of

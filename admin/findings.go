@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -127,7 +128,7 @@ func (r *Replica) label() string {
 // findingsOf converts problems.
 func findingsOf(kind finding.Kind, problems ...replica.Problem) (list []finding.Finding) {
 	for _, p := range problems {
-		f := kind.Found(p.What, p.Remedy)
+		f := cmp.Or(p.Kind, kind).Found(p.What, p.Remedy)
 		f.Severity, f.Command = finding.Severity(p.State), p.Command
 		list = append(list, f)
 	}
@@ -136,7 +137,7 @@ func findingsOf(kind finding.Kind, problems ...replica.Problem) (list []finding.
 
 // absentFindings names the groups whose last broker has gone, unless a controller has told of them.
 func (c *Client) absentFindings(ctx context.Context, t *Topology) (list []finding.Finding, _ error) {
-	groups, err := c.BrokerGroups(ctx, nil)
+	groups, err := c.BrokerGroups(ctx, c.rememberedGroups(ctx, t))
 	for _, absent := range groups {
 		told := slices.ContainsFunc(t.Groups, func(g *ReplicaGroup) bool { return g.Name == absent.Name })
 		if len(absent.Addrs) == 0 && !told && c.covers(absent.Cluster) {
@@ -145,6 +146,28 @@ func (c *Client) absentFindings(ctx context.Context, t *Topology) (list []findin
 		}
 	}
 	return list, err
+}
+
+// rememberedGroups returns the groups with which the masters share keys. Unlike a name server, a master remembers them after a restart.
+func (c *Client) rememberedGroups(ctx context.Context, t *Topology) map[string]remoting.BrokerData {
+	if c.fixed != nil { // no name server could confirm them
+		return nil
+	}
+	masters := slices.DeleteFunc(t.routedMasters(), func(r *Replica) bool { return !r.Writable || r.settings == nil })
+	// A master that fails is a finding already, and an older one remembers nothing.
+	statuses, _ := askAll(masters, func(r *Replica) (status remoting.DrainStatus, err error) {
+		err = c.post(ctx, r.Address, remoting.GetDrainStatus, map[string]bool{"peersOnly": true}, 0, &status)
+		return status, err
+	})
+	groups := make(map[string]remoting.BrokerData)
+	for i, status := range statuses {
+		for _, name := range status.Peers {
+			if !slices.Contains(status.Left, name) {
+				groups[name] = remoting.BrokerData{BrokerName: name, Cluster: masters[i].Cluster}
+			}
+		}
+	}
+	return groups
 }
 
 func (c *Client) covers(cluster string) bool { return c.cluster == "" || c.cluster == cluster }

@@ -64,6 +64,7 @@ type Replica struct {
 	elected     bool // so has the controller
 	controlled  bool // the controller has set BrokerID and InSync
 	learner     bool
+	permission  int // brokerPermission
 	findings    []finding.Finding
 	controllers []string
 	settings    map[string]string // of a WheelMQ broker
@@ -161,7 +162,7 @@ func (c *Client) compareGroups(ctx context.Context, t *Topology) ([]finding.Find
 		notes[i].Severity = finding.Note
 	}
 	absent, err := c.absentFindings(ctx, t)
-	return slices.Concat(absent, findingsOf(finding.NoSends, clusters.Closed...), findingsOf(finding.Settings, clusters.Misspelled...),
+	return slices.Concat(absent, c.closedFindings(t, clusters), findingsOf(finding.Settings, clusters.Misspelled...),
 		findingsOf(finding.Access, ofUsers...), c.laneFindings(ctx, t), c.nameServerFindings(ctx, t),
 		c.nameServerDifferences(ctx, t), c.unreadFindings(ctx, t), notes), err
 }
@@ -211,6 +212,7 @@ func (c *Client) askReplica(ctx context.Context, r *Replica) error {
 	if keys["enableControllerMode"] == "true" {
 		r.Mode, r.controllers = replica.Controlled, (&config.Replication{ControllerAddr: keys["controllerAddr"]}).Controllers()
 	}
+	r.permission, _ = strconv.Atoi(keys["brokerPermission"]) // an unknown one allows nothing
 	r.learner = keys["asyncLearner"] == "true"
 	status, err := c.ReplicaStatus(ctx, r.Address)
 	if hasCode(err, remoting.RequestCodeNotSupported) {
@@ -324,6 +326,9 @@ func (c *Client) askLeader(ctx context.Context, t *Topology, addr string) error 
 	for name, info := range got.ReplicasInfoTable {
 		if slices.Contains(t.foreign, name) {
 			continue
+		}
+		for _, rejected := range info.Rejected {
+			t.Findings = append(t.Findings, finding.Rejected(name, rejected))
 		}
 		for i, m := range slices.Concat(info.InSyncReplicas, info.NotInSyncReplicas) {
 			r := t.replica(name, m.BrokerAddress)

@@ -26,8 +26,13 @@ func (t *Topology) problemWithCommand(kind finding.Kind, what, remedy, command s
 
 // assess compares the servers' answers. It finds what no single server can see, and adds what each reports.
 func (t *Topology) assess(compared ...finding.Finding) {
-	t.Findings = compared
-	if len(t.Groups) == 0 {
+	t.Findings = append(t.Findings, compared...)
+	t.Findings = slices.DeleteFunc(t.Findings, t.isReportedByItsBroker)
+	switch {
+	case len(t.Groups) > 0, t.has(finding.NoMajority):
+	case t.has(finding.BrokerRejected):
+		t.problem(finding.NoMaster, "no broker is registered, and no empty one is elected while a broker with messages is rejected", finding.RejectedRemedy)
+	default:
 		t.problem(finding.NoMaster, "no broker is registered",
 			"start one, or check /health on a running broker; brokers that are waiting for a master appear here with --controller")
 	}
@@ -37,13 +42,18 @@ func (t *Topology) assess(compared ...finding.Finding) {
 		for _, r := range g.Replicas {
 			r.compareWith(masters)
 		}
-		t.assessMasters(g, masters)
+		if len(masters) > 1 || !t.lacksMajority(g) {
+			t.assessMasters(g, masters)
+		}
 		for _, r := range g.Replicas {
-			t.assessReplica(r, len(masters) > 0)
+			if r.Error == "" || !t.lacksMajority(g) {
+				t.assessReplica(r, len(masters) > 0)
+			}
 		}
 		t.assessSettings(g)
 	}
 	t.assessControllers()
+	t.reportCausesOnce()
 	arranged, advised := finding.Arrange(t.Findings), make(map[string]bool)
 	t.Findings = []finding.Finding{}
 	for _, f := range arranged {
@@ -60,37 +70,6 @@ func (t *Topology) assess(compared ...finding.Finding) {
 			t.Problems = append(t.Problems, p)
 		} else {
 			t.Notes = append(t.Notes, p)
-		}
-	}
-}
-
-func (t *Topology) assessControllers() {
-	leaders := t.leaders()
-	if len(t.Controllers) > 0 && len(leaders) == 0 {
-		t.problem(finding.Controllers, "the controllers have no leader, so failover is unavailable", "start a majority of the controllers")
-	}
-	for _, c := range t.Controllers {
-		if c.Error != "" && c.ID == "" && len(leaders) > 0 { // the leader has no such member, so it cannot remove it
-			t.problem(finding.Controllers, "controller: "+c.Error, "start it; if it was removed, remove it from controllerAddr")
-		} else if c.Error != "" {
-			t.problemWithCommand(finding.Controllers, "controller: "+c.Error,
-				"start it, or run ", "wheelmq controller remove "+plaintext.ShellWord(cmp.Or(c.ID, "ID"))+t.controllerFlag())
-		} else if c.KnowsNoLeader && len(leaders) > 0 {
-			t.problem(finding.Controllers, "the controller at "+c.Address+" has no known leader",
-				"check that it can reach the other controllers and was added; if it was removed, remove it from controllerAddr")
-		}
-	}
-	// Different groups may have different controllers.
-	for _, g := range t.Groups {
-		var own []string
-		for _, c := range leaders {
-			if slices.ContainsFunc(g.Replicas, func(r *Replica) bool { return slices.Contains(r.controllers, c.Address) }) {
-				own = append(own, c.Address)
-			}
-		}
-		if len(own) > 1 {
-			t.problem(finding.Controllers, fmt.Sprintf("several controllers lead %s: %s", g.Name, strings.Join(own, " and ")),
-				"give all controllers the same controllerDLegerPeers, and all brokers the same controllerAddr")
 		}
 	}
 }

@@ -4,10 +4,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/collect"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/metrics"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -55,8 +55,8 @@ func (c *Controller) rejected() []remoting.BrokerIdentity {
 
 func (c *Controller) health() health.Result {
 	if rejected := c.rejected(); len(rejected) > 0 {
-		return health.Result{State: health.Degraded, Reason: fmt.Sprintf("the broker at %s has messages, but is not a member of %s: %s",
-			rejected[0].BrokerAddr, rejected[0].BrokerName, client.RejectedRemedy)}
+		f := finding.Rejected(rejected[0].BrokerName, rejected[0].BrokerAddr)
+		return health.Result{State: health.Degraded, Reason: f.Evidence + ": " + f.Cure}
 	}
 	groups := c.masterless()
 	if len(groups) == 0 {

@@ -23,6 +23,12 @@ func (t *Table) remember(b *broker) {
 	}
 }
 
+func (t *Table) countAbsent() int {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return len(t.absent)
+}
+
 // withAbsent adds the remembered groups that have not returned, without addresses.
 func (t *Table) withAbsent(info remoting.ClusterInfo) remoting.ClusterInfo {
 	t.mu.RLock()

@@ -57,7 +57,7 @@ func (s *Server) reviewDoubt() (nextMs int64) {
 	switch {
 	case !s.opts.Differences.On(difference.StaleRoutesRefused):
 	case d.cutOff.BrokerName != "" && !h.cutOffGroupLed:
-		d.reason = "this server can reach neither its broker group nor the controllers"
+		d.reason = "neither its broker group nor the controllers confirm the role of this server"
 	case h.heard == 0 && h.silent > 0:
 		d.reason = "every master that this name server knows has stopped sending heartbeats"
 	case h.brokers == 0 && d.cutOff.BrokerName == "" && d.reason != "":

@@ -91,6 +91,7 @@ func New(opts Options) *Server {
 	s.gauges = []prometheus.Collector{
 		metrics.Gauge("wheelmq_namesrv_brokers", "Broker addresses registered with the name server.",
 			func() int { n, _ := s.table.Counts(); return n }),
+		metrics.Gauge("wheelmq_namesrv_groups_missing", "Broker groups that have lost their last broker and were not forgotten.", s.table.countAbsent),
 		metrics.Gauge("wheelmq_namesrv_topics", "Topics that the name server knows.",
 			func() int { _, n := s.table.Counts(); return n }),
 	}

@@ -34,6 +34,12 @@ func (e *examiner) addFindings(ctx context.Context, c *admin.Client, masters []a
 		if ownTopic || (!otherGroup && !otherTopic) {
 			e.report.found(f, e.faultOf(f, masters))
 		}
+		switch {
+		case f.Kind == finding.NoMajority: // the lost servers were name servers and brokers too
+			e.report.explain(f, NotResolved, NameServerDown, NotRegistered, NoMaster, Unreachable, TopicNotUsable)
+		case f.Kind == finding.NoMaster && f.Cure == finding.RejectedRemedy:
+			e.report.explain(f, NotRegistered)
+		}
 	}
 }
 
@@ -64,7 +70,7 @@ func (e *examiner) faultOf(f finding.Finding, masters []admin.Broker) Fault {
 		return NoSends
 	case f.Severity != finding.Down || !onMaster:
 		return None
-	case f.Kind == finding.Replication:
+	case f.Kind == finding.Replication, f.Kind == finding.NoMajority:
 		return NotWritable
 	}
 	return Fault(f.Kind)

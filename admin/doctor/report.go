@@ -1,6 +1,10 @@
 package doctor
 
-import "github.com/wheelmq/wheelmq/internal/model/finding"
+import (
+	"slices"
+
+	"github.com/wheelmq/wheelmq/internal/model/finding"
+)
 
 // Fault names what is wrong.
 type Fault string
@@ -32,6 +36,8 @@ type Step struct {
 	Warning bool   `json:"warning,omitempty"` // clients are served, but something needs attention
 	Command string `json:"command,omitempty"` // within Says, as in replica.Problem
 	Finding bool   `json:"finding,omitempty"` // the step repeats one of Report.Findings
+
+	fault Fault
 }
 
 // Report is the result of Examine.
@@ -53,7 +59,7 @@ func (r *Report) warn(says string) {
 
 // fail records a fault. The first one becomes the diagnosis, because it may cause the later ones.
 func (r *Report) fail(fault Fault, says string) {
-	r.Steps = append(r.Steps, Step{Says: says})
+	r.Steps = append(r.Steps, Step{Says: says, fault: fault})
 	if r.Fault == None {
 		r.Fault, r.Sentence = fault, says
 	}
@@ -69,4 +75,12 @@ func (r *Report) found(f finding.Finding, fault Fault) {
 	}
 	step := &r.Steps[len(r.Steps)-1]
 	step.Finding, step.Command = true, f.Command
+}
+
+// explain makes a finding the diagnosis, and removes the failed steps that only describe its effects.
+func (r *Report) explain(f finding.Finding, effects ...Fault) {
+	r.Steps = slices.DeleteFunc(r.Steps, func(s Step) bool { return !s.Finding && slices.Contains(effects, s.fault) })
+	if slices.Contains(effects, r.Fault) { // the fault stays, because scripts may depend on it
+		r.Sentence = f.Text() + ": " + f.Cure
+	}
 }

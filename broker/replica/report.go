@@ -40,6 +40,19 @@ func (s *Status) add(state health.State, remedy, format string, args ...any) {
 	s.Problems = append(s.Problems, Problem{State: state, What: fmt.Sprintf(format, args...), Remedy: remedy})
 }
 
+func (s *Status) last() *Problem { return &s.Problems[len(s.Problems)-1] }
+
+// addSymptom adds a problem that addCause removes.
+func (s *Status) addSymptom(state health.State, remedy, format string, args ...any) {
+	s.add(state, remedy, format, args...)
+	s.last().forWantOfRole = true
+}
+
+// addCause reports why no controller confirms the broker's role. The remedies of the symptoms would all be rejected.
+func (s *Status) addCause(cause Problem) {
+	s.Problems = append(slices.DeleteFunc(s.Problems, func(p Problem) bool { return p.forWantOfRole }), cause)
+}
+
 // promotion returns a remedy that involves a promotion, unless the group has moved on to another site. A promotion would then
 // create a second master.
 func (s *Status) promotion(remedy string) string {
@@ -91,7 +104,7 @@ func (m *Member) Status() Status {
 	case Slave:
 		describeSlave(&s, v)
 	default:
-		s.add(health.Down, "it will not serve clients until then", "the broker is waiting for its role assignment")
+		s.addSymptom(health.Down, "it will not serve clients until then", "the broker is waiting for its role assignment")
 	}
 	m.describeSites(&s, v)
 	v.policy.describe(&s, v.broker.Config())
@@ -112,10 +125,10 @@ func (m *Member) describeMaster(s *Status, v *view) {
 	s.MasterAddress, s.Writable = s.Address, refusal == nil
 	switch {
 	case errors.Is(refusal, errInherits):
-		s.add(health.Down, s.promotion("start a slave; if the slaves are permanently lost, run wheelmq promote --force on this broker"),
+		s.addSymptom(health.Down, s.promotion("start a slave; if the slaves are permanently lost, run wheelmq promote --force on this broker"),
 			"sends, pops and due messages wait until the slaves have the last %d bytes of this master's log", s.MaxOffset-s.ConfirmOffset)
 	case refusal != nil && !v.paused:
-		s.add(health.Down, "check the network to the controllers and the slaves", "sends are rejected: %v", refusal)
+		s.addSymptom(health.Down, "check the network to the controllers and the slaves", "sends are rejected: %v", refusal)
 	}
 	if v.server == nil {
 		return
@@ -167,7 +180,7 @@ func describeSlave(s *Status, v *view) {
 		}
 		s.add(health.Down, remedy, "%v", link.Err)
 	case !link.Connected:
-		s.add(health.Degraded, s.promotion("check the master and its haListenPort; wheelmq promote replaces a lost master"),
+		s.addSymptom(health.Degraded, s.promotion("check the master and its haListenPort; wheelmq promote replaces a lost master"),
 			"not connected to the master %s: %v", v.master, cmp.Or(link.Err, errors.New("connecting")))
 	default:
 		tables := v.broker.SlaveSync().Status()
@@ -262,37 +275,65 @@ func startOrLower(key string, copies int, brokerName string) string {
 func (p *elected) describe(s *Status, c *config.Config) {
 	now, contact := p.verdict.Load(), p.contact.Load()
 	s.Controller = contact.leader
-	s.addError(contact.err, "failover is unavailable until a majority of the controllers in controllerAddr respond")
-	for _, addr := range now.rejected {
-		if addr != s.Address && (s.Role == Master || now.MasterBrokerID == 0) {
-			s.add(health.Degraded, controller.RejectedRemedy, "the broker at %s has messages, but is not a member of the group", addr)
-		}
-	}
 	if server := p.m.view().server; s.Role == Master {
 		present := len(s.InSyncSet)
 		if server != nil {
 			present = server.Status().Present
 		}
 		describeElectedMaster(s, now, settings(c, Controlled, now.size()), present)
-		return
+	} else {
+		p.describeOther(s, now, c)
 	}
+	known, _ := errors.AsType[*problemError](contact.err)
+	switch serves := s.Writable || s.Follows(); {
+	case errors.Is(contact.err, controller.ErrNoLeader) && !serves && s.BrokerID != 0 && !c.AsyncLearner:
+		s.addCause(noMajority(c, contact.err))
+		return // the last verdict is out of date
+	case known != nil && strings.HasSuffix(known.Remedy, controller.RejectedRemedy) && !serves && s.Role != Master && s.MaxOffset > 0:
+		s.addCause(Problem{Kind: finding.BrokerRejected, State: health.Down, What: known.What, Remedy: known.Remedy})
+	default:
+		s.addError(contact.err, "failover is unavailable until a majority of the controllers in controllerAddr respond")
+	}
+	for _, addr := range now.rejected {
+		if addr != s.Address && (s.Role == Master || now.MasterBrokerID == 0) {
+			f := finding.Rejected(s.BrokerName, addr)
+			s.Problems = append(s.Problems, Problem{Kind: f.Kind, State: health.Degraded, What: f.Evidence, Remedy: f.Cure})
+		}
+	}
+}
+
+// noMajority is the one problem of a broker that cannot serve until its controllers have a leader again.
+func noMajority(c *config.Config, cause error) Problem {
+	var survivors []string
+	if c.EnableControllerInNamesrv { // otherwise the broker does not know that any controller is left
+		survivors = c.Controllers()
+	}
+	remedy, command := finding.MajorityRemedy(survivors)
+	return Problem{
+		Kind: finding.NoMajority, State: health.Down, Remedy: remedy, Command: command,
+		What: fmt.Sprintf("sends are rejected, because a majority of the controllers is down or unreachable: %v", cause),
+	}
+}
+
+// describeOther describes a slave, or a broker without a role.
+func (p *elected) describeOther(s *Status, now *verdict, c *config.Config) {
 	s.InSyncSet = now.SyncStateSet
 	if s.Upstream != nil {
 		s.Upstream.InSync = s.Upstream.Connected && now.inSync(s.BrokerID)
 	}
 	switch {
 	case now.MasterEpoch == 0 && now.living() < p.expected():
-		s.add(health.Down, fmt.Sprintf("start the others, or wait %v at most", firstElectionWait),
+		s.addSymptom(health.Down, fmt.Sprintf("start the others, or wait %v at most", firstElectionWait),
 			"the first election is waiting for brokers that may have messages: %d of %d have joined", now.living(), p.expected())
 	case s.Role == Unknown || p.displaced.Load() || (now.MasterEpoch == 0 && c.AsyncLearner):
 	case now.MasterBrokerID == s.BrokerID && int64(now.MasterEpoch) == p.m.view().resigned:
 		s.add(health.Down, s.promotion("repeat wheelmq promote --site; to stay at this site, restart this broker"),
 			"this broker has handed over to the standby %s, which has not taken over", s.MasterAddress)
 	case now.MasterBrokerID == 0:
-		s.add(health.Down, s.promotion("start one of them; if they are permanently lost, wheelmq promote --force discards the messages that only they have"),
+		s.addSymptom(health.Down, s.promotion("start one of them; if they are permanently lost, wheelmq promote --force discards the messages that only they have"),
 			"the group has no master: only brokers %v have every message", s.InSyncSet)
 	case !now.inSync(s.BrokerID) && !c.AsyncLearner:
-		s.add(health.Degraded, "it joins the in-sync set when it has caught up", "this slave is not in sync and cannot be elected")
+		s.addSymptom(health.Degraded, "it joins the in-sync set when it has caught up", "this slave is not in sync and cannot be elected")
 	}
 }
 
@@ -303,18 +344,19 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present i
 	}
 	if present < rules.MinInSyncReplicas {
 		s.Writable = false
-		s.add(health.Down, startOrLower("minInSyncReplicas", max(present, 1), s.BrokerName),
+		s.addSymptom(health.Down, startOrLower("minInSyncReplicas", max(present, 1), s.BrokerName),
 			"sends are rejected: %d of the required %d brokers are in sync", present, rules.MinInSyncReplicas)
 	}
 	for _, r := range now.members {
 		connected := slices.ContainsFunc(s.Slaves, func(l Link) bool { return l.BrokerID == r.BrokerID })
 		standby := slices.ContainsFunc(s.Standbys, func(l Link) bool { return l.BrokerID == r.BrokerID })
-		if r.BrokerID != s.BrokerID && !connected && !standby {
-			command := fmt.Sprintf("wheelmq controller forget %s %d -a %s",
-				plaintext.ShellWord(s.BrokerName), r.BrokerID, plaintext.ShellWord(cmp.Or(s.Controller, "CONTROLLERS")))
-			remedy := fmt.Sprintf("start it; if it is gone or its store was replaced, run %v", command)
-			s.add(health.Degraded, remedy, "broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
-			s.Problems[len(s.Problems)-1].Command = command
+		if r.BrokerID == s.BrokerID || connected || standby {
+			continue
+		}
+		s.addSymptom(health.Degraded, "start it", "broker %d at %s is not connected", r.BrokerID, r.BrokerAddress)
+		if p := s.last(); s.Controller != "" { // only a leader can forget a broker
+			p.Command = fmt.Sprintf("wheelmq controller forget %s %d -a %s", plaintext.ShellWord(s.BrokerName), r.BrokerID, plaintext.ShellWord(s.Controller))
+			p.Remedy = fmt.Sprintf("start it; if it is gone or its store was replaced, run %v", p.Command)
 		}
 	}
 }
@@ -323,7 +365,8 @@ func describeElectedMaster(s *Status, now *verdict, rules ha.Settings, present i
 func (m *Member) check() health.Result {
 	s := m.Status()
 	catchingUp := s.Role != Master && (s.Upstream == nil || !s.Upstream.InSync) && !m.opts.Config.AsyncLearner
-	problems := s.Problems
+	// Another broker's rejection is a finding of its own.
+	problems := slices.DeleteFunc(s.Problems, func(p Problem) bool { return p.Kind != "" && p.State != health.Down })
 	if len(problems) == 0 {
 		return health.Result{State: health.Up, CatchingUp: catchingUp}
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // Role is a broker's part in its group.
@@ -110,6 +111,10 @@ type Problem struct {
 	Remedy string       `json:"remedy"`
 	// Command is the command line within Remedy, if that names a controller and so lacks the reader's credentials.
 	Command string `json:"command,omitempty"`
+	// Kind is set if the problem is a finding of its own, which explains others.
+	Kind finding.Kind `json:"kind,omitempty"`
+
+	forWantOfRole bool // it lasts until the controllers confirm a role, so their failure explains it
 }
 
 // A Change is the body of PROMOTE_BROKER and DEMOTE_BROKER.

@@ -71,10 +71,11 @@ func (i incident) runChoice(l *incidentLab, commands []string) {
 	}
 	words := lists.Map(shellWord.FindAllString(chosen+at, -1), func(word string) string { return strings.ReplaceAll(word, "'", "") })
 	code, said := execute(words...)
-	if strings.Contains(said, "pass --yes") { // it has only said what it would do
+	if strings.Contains(said, "pass --yes") || strings.Contains(said, "add --yes") { // it has only said what it would do
 		code, said = execute(append(words, "--yes")...)
 	}
 	require.Equal(l, code, 0, "wheelmq %s: %s", chosen, said)
+	l.pasted = append(l.pasted, chosen)
 }
 
 func (i incident) choice(changes []string) string {

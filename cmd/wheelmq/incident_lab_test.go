@@ -40,6 +40,7 @@ type incidentLab struct {
 	conn              *client.Conn      // the last client of broker-b
 	offsets           map[string]string // where consume pulls next in queue 0, by topic
 	placeholders      map[string]string // what the operator puts into a printed command
+	pasted            []string          // the printed commands that have succeeded
 	monitor           *monitor
 }
 

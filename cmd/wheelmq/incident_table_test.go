@@ -3,6 +3,7 @@ package main
 import (
 	"maps"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -39,7 +40,7 @@ type incident struct {
 	simulated string             // what is not as it would be in production, and why
 	scaled    map[string]float64 // multiplies metrics whose thresholds are too expensive to reach
 
-	slaveSeesFirst bool // a slave measures its lag itself, and can pass the limit before its master does
+	healthFollows bool // another server can see the incident before broker-b does
 }
 
 // incidents is the table. Each file incidents_SUBJECT_test.go adds its rows with addIncidents.
@@ -118,6 +119,7 @@ func (i incident) play(t *testing.T) {
 		l.awaitFirst("^note ", "^"+i.leaves+" ", nil)
 	}
 	l.monitor.awaitQuiet()
+	l.checkAdvisedCommands(path.Base(t.Name()))
 }
 
 // awaitFinding checks that every view puts the finding first, and returns the advice that doctor prints.
@@ -127,7 +129,7 @@ func (i incident) awaitFinding(l *incidentLab) string {
 	assert.False(l, strings.Contains(strings.Join(lines, "\n"), "all checks passed"), "%q", lines)
 	if !i.compared {
 		first := `"findings":[{"kind":"` + i.kind + `"`
-		if i.slaveSeesFirst {
+		if i.healthFollows {
 			l.poll(func() bool { return strings.Contains(l.fetch(l.b, http.MethodGet, "/health", ""), first) })
 		}
 		health := l.fetch(l.b, http.MethodGet, "/health", "")

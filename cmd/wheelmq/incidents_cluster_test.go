@@ -2,12 +2,16 @@ package main
 
 import (
 	"fmt"
+	"io"
 	"maps"
+	"net"
 	"net/http"
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
+	"time"
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
@@ -53,6 +57,54 @@ func controlledBy(addrs []string) string {
 func synchronous(setting string) step {
 	return inOrder((*incidentLab).addSlave, running("config set "+setting), restarting("brokerRole=SYNC_MASTER slaveTimeout=150"),
 		(*incidentLab).awaitInSync)
+}
+
+// linkedSlave adds a slave whose link carries only so many bytes a second from the step "congestion" to the step "repair".
+func linkedSlave(role, shared string, bytesPerSecond int) step {
+	return func(l *incidentLab) {
+		var congested atomic.Bool
+		l.starts["congestion"] = func(*incidentLab) { congested.Store(true) }
+		l.starts["repair"] = func(*incidentLab) { congested.Store(false) }
+		port := freePort(l.T)
+		l.restart("brokerRole=" + role + " haListenPort=" + port + " " + shared)
+		link := require.Value(net.Listen("tcp", "127.0.0.1:0"))(l)
+		l.Cleanup(func() { _ = link.Close() })
+		go relayTo(link, "127.0.0.1:"+port, func(bytes int) {
+			if congested.Load() {
+				time.Sleep(time.Duration(bytes) * time.Second / time.Duration(bytesPerSecond))
+			}
+		})
+		l.slave = l.serve(l.slaveStore, "brokerName=broker-b brokerRole=SLAVE brokerId=1 haMasterAddress="+link.Addr().String()+" "+shared)
+		l.awaitInSync()
+	}
+}
+
+// relayTo connects a listener's clients to an address, and calls carry before it passes on what comes from there.
+func relayTo(link net.Listener, addr string, carry func(bytes int)) {
+	for {
+		near, err := link.Accept()
+		if err != nil {
+			return
+		}
+		go func() {
+			defer near.Close()
+			far, err := net.Dial("tcp", addr)
+			if err != nil {
+				return
+			}
+			go func() {
+				_, _ = io.Copy(far, near)
+				_ = far.Close()
+			}()
+			for buffer := make([]byte, 4096); err == nil; {
+				var n int
+				if n, err = far.Read(buffer); err == nil {
+					carry(n)
+					_, err = near.Write(buffer[:n])
+				}
+			}
+		}()
+	}
 }
 
 func starting(name string) step { return func(l *incidentLab) { l.starts[name](l) } }
@@ -124,19 +176,17 @@ var _ = addIncidents(map[string]incident{
 			l.restart(controlledBy(left))
 		}},
 	"a slave's link is slow": {kind: "replication", says: "behind", realTime: true, slow: true, alerts: "WheelMQ_SlaveBehind WheelMQ_SlaveNotInSync",
-		simulated: "the master's flow control stands for the slow link",
-		prepare:   inOrder(restarting("haFlowControlEnable=true maxHaTransferByteInSecond=20000"), (*incidentLab).addSlave, dialing("root", "hush")),
-		cause:     inOrder(sendingMegabytes, catchingUp), mend: restarting(""), slaveSeesFirst: true},
+		prepare: inOrder(linkedSlave("ASYNC_MASTER", "", 20_000), dialing("root", "hush")),
+		cause:   inOrder(starting("congestion"), sendingMegabytes, catchingUp), mend: starting("repair"), healthFollows: true},
 	"a synchronous slave is lost": {kind: "replication", says: "sends are timing out", realTime: true, alerts: "WheelMQ_SlaveLost",
 		prepare: synchronous("inSyncReplicas=2"),
 		cause:   stoppingSlave, again: func(l *incidentLab) { l.send("", "x") }, pastes: "config set inSyncReplicas",
 		then:       inOrder(restarting(""), (*incidentLab).addSlave, dialing("root", "hush")),
 		afterwards: inOrder(sending(""), catchingUp)},
 	"a synchronous slave's link is slow": {alerts: "WheelMQ_SendsSlow", realTime: true,
-		simulated: "the master's flow control stands for the slow link", prepare: synchronous("inSyncReplicas=2"),
-		cause: inOrder(restarting("brokerRole=SYNC_MASTER haFlowControlEnable=true maxHaTransferByteInSecond=1000"), dialing("root", "hush")),
-		again: func(l *incidentLab) { l.send("", strings.Repeat("x", 100)) },
-		mend:  inOrder(restarting(""), (*incidentLab).awaitInSync, dialing("root", "hush")), afterwards: sending("")},
+		prepare: inOrder(linkedSlave("SYNC_MASTER", "inSyncReplicas=2", 1000), dialing("root", "hush")),
+		cause:   starting("congestion"), again: func(l *incidentLab) { l.send("", strings.Repeat("x", 100)) },
+		mend: inOrder(starting("repair"), (*incidentLab).awaitInSync), afterwards: sending("")},
 	"the slave of a RocketMQ 4 pair is lost": {kind: "replication", says: "SLAVE_NOT_AVAILABLE", realTime: true,
 		prepare: synchronous("syncReplication=ANY_SLAVE"),
 		cause:   stoppingSlave, pastes: "config set syncReplication",
@@ -149,22 +199,17 @@ var _ = addIncidents(map[string]incident{
 			l.slave = l.elsewhere().serve(l.slaveStore, "brokerName=broker-b haListenPort="+freePort(l.T))
 		},
 		mend: inOrder(stoppingSlave, func(l *incidentLab) { l.slave = nil })},
-	"the master keeps changing": {alerts: "WheelMQ_MasterFlaps", realTime: true, simulated: "planned switchovers stand for the elections",
-		prepare: (*incidentLab).addSlave,
-		cause: func(l *incidentLab) {
-			for range 4 {
-				l.run("promote " + l.slave.BrokerAddr())
-				l.b, l.slave = l.slave, l.b
-				l.awaitInSync()
-				l.monitor.scrape()
-			}
-		}},
+	"the master keeps changing": {alerts: "WheelMQ_MasterFlaps", realTime: true,
+		prepare: inOrder(controlled(1, true), (*incidentLab).awaitInSync), cause: inOrder(failingOver, failingOver, failingOver, failingOver)},
 
 	"every broker group is read-only": {kind: "no-sends", says: "accepts sends", compared: true, pastes: "config set", twoGroups: true,
 		cause: running("config set brokerPermission=4"), then: running("config set brokerPermission=6 --broker broker-b")},
 	"the last broker group is drained": {kind: "no-sends", says: "accepts sends", compared: true, pastes: "drain", twoGroups: true, realTime: true,
 		cause: running("drain broker-a --detach", "config set brokerPermission=4 --broker broker-b"),
 		then:  running("config set brokerPermission=6 --broker broker-b")},
+	"a slave has another setting than its master": {kind: "settings", says: "would change inSyncReplicas", compared: true, realTime: true,
+		prepare: (*incidentLab).addSlave, cause: restarting("inSyncReplicas=2"), paste: true,
+		mend: func(l *incidentLab) { l.placeholders = map[string]string{"VALUE": "2"} }},
 	"a cluster name is misspelled": {kind: "settings", says: "differ only by case", twoGroups: true, compared: true,
 		cause: restarting("brokerClusterName=defaultcluster"), mend: restarting("")},
 	"a broker group cannot reach another": {kind: "peers", says: "may fail", twoGroups: true, realTime: true, simulated: "a fault rule stands for the network",

@@ -245,7 +245,7 @@ var _ = addIncidents(map[string]incident{
 			require.Value(l.b.Control().AddFault(fault.Rule{Code: remoting.GetFindings, Respond: remoting.RequestCodeNotSupported}))(l)
 		}},
 	"a server is down": {kind: "no-master", twoGroups: true, says: "no broker of broker-b is registered", compared: true,
-		alerts: "WheelMQ_ServerDown", cause: stoppingMaster, mend: restarting("")},
+		alerts: "WheelMQ_ServerDown WheelMQ_BrokerGroupMissing", cause: stoppingMaster, mend: restarting("")},
 	"a broker group was decommissioned": {kind: "no-master", twoGroups: true, says: "no broker of broker-b is registered", compared: true,
 		cause: stoppingMaster, paste: true},
 	"an advertised address is wrong": {kind: "no-master", twoGroups: true, says: "clients are told that broker-b is at 127.0.0.1:", compared: true,

@@ -8,12 +8,13 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/recovery"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 // RejectedRemedy is the advice for a broker that has messages but is not a member of its group.
-const RejectedRemedy = "see \"A broker is rejected\" in docs/runbooks/no-master.md"
+const RejectedRemedy = finding.RejectedRemedy
 
 // surveyTimeout leaves a controller time to wait for its silent peers.
 const surveyTimeout = 3 * probeTimeout

@@ -12,6 +12,7 @@ import (
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 )
 
 // A Peer is a member of the group.
@@ -161,7 +162,7 @@ func (n *Node) Health() health.Result {
 	case n.Leader().ID == "":
 		reason = fmt.Sprintf("the controllers have no leader, so failover is unavailable: %d of %v must run and reach each other",
 			len(peers)/2+1, ids(peers))
-		command = "wheelmq controller recover -a " + n.opts.Self.Addr
+		command = finding.RecoverCommand + " -a " + n.opts.Self.Addr
 		reason += fmt.Sprintf("; if they are lost for good, run %v", command)
 	case len(silent) > 0:
 		command = fmt.Sprintf("wheelmq controller remove %s -a %s", silent[0], n.opts.Self.Addr)

@@ -366,6 +366,24 @@ groups:
           summary: 'No broker of {{ $labels.node_id }} accepts sends'
           description: 'wheelmq cluster shows which broker to start or promote. Silence this while the master is a RocketMQ broker.'
           runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/no-master.md
+      - alert: WheelMQ_BrokerGroupMissing
+        expr: 'wheelmq_namesrv_groups_missing > 0'
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'A broker group has no broker that is registered with {{ $labels.instance }}'
+          description: 'Its messages are unavailable. wheelmq cluster shows which group to start or forget.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/no-master.md
+      - alert: WheelMQ_BrokerRejected
+        expr: 'wheelmq_controller_brokers_rejected > 0'
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'The controller {{ $labels.instance }} rejects a broker that has messages'
+          description: 'That broker may have messages that its group lacks, so keep its store. wheelmq cluster shows its address.'
+          runbook_url: https://github.com/wheelmq/wheelmq/blob/main/docs/runbooks/no-master.md
       - alert: WheelMQ_TwoMasters
         expr: 'sum by (cluster, node_id) (wheelmq_replica_writable) > 1'
         for: 1m

@@ -1102,6 +1102,46 @@ tests:
       - expr: 'count(ALERTS{alertname="WheelMQ_NoController",alertstate="firing"})'
         eval_time: 9m
         exp_samples: []
+  - name: WheelMQ_BrokerGroupMissing fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_namesrv_groups_missing'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BrokerGroupMissing",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_BrokerGroupMissing does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_namesrv_groups_missing'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BrokerGroupMissing",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
+  - name: WheelMQ_BrokerRejected fires
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_controller_brokers_rejected'
+        values: '1x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BrokerRejected",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples:
+          - labels: '{}'
+            value: 1
+  - name: WheelMQ_BrokerRejected does not fire
+    interval: 15s
+    input_series:
+      - series: 'wheelmq_controller_brokers_rejected'
+        values: '0x40'
+    promql_expr_test:
+      - expr: 'count(ALERTS{alertname="WheelMQ_BrokerRejected",alertstate="firing"})'
+        eval_time: 9m
+        exp_samples: []
   - name: WheelMQ_ControllerSilent fires
     interval: 15s
     input_series:

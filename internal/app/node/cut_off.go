@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/broker/replica"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -19,6 +20,7 @@ const (
 // servers, but keep one for as long as it answers.
 type cutOff struct {
 	isolatedPolls atomic.Int64
+	status        atomic.Pointer[replica.Status] // while the broker is cut off; an event loop must not ask the broker itself
 }
 
 func (c *cutOff) holds() bool { return c.isolatedPolls.Load() >= cutOffPolls }
@@ -41,7 +43,10 @@ func (n *node) reviewCutOff() {
 		n.cutOff.isolatedPolls.Store(0)
 	}
 	turnAway := n.cutOff.holds()
-	if turnAway {
+	if !turnAway {
+		n.cutOff.status.Store(nil)
+	} else {
+		n.cutOff.status.Store(new(n.member.Status()))
 		// A consumer moves to the new master only between two polls.
 		n.slot.use(func(run *brokerRun) { run.broker.EndPolls() })
 	}
@@ -56,11 +61,17 @@ func (n *node) reviewCutOff() {
 }
 
 func (n *node) checkCutOff() health.Result {
-	if n.cutOff.holds() {
+	switch s := n.cutOff.status.Load(); {
+	case s == nil:
+		return health.Result{State: health.Up}
+	case s.Controller != "":
 		return health.Result{
 			State:  health.Down,
-			Reason: "this server can reach neither the controllers nor its group, and redirects its clients to the other servers",
+			Reason: "the controllers do not confirm this broker's role, so this server redirects its clients to the other servers",
 		}
 	}
-	return health.Result{State: health.Up}
+	return health.Result{
+		State:  health.Down,
+		Reason: "this server can reach neither the controllers nor its group, and redirects its clients to the other servers",
+	}
 }

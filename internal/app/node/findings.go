@@ -5,6 +5,7 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -24,7 +25,8 @@ const shownFindings = 20
 func withFindings(report health.Report, others []finding.Finding) health.Report {
 	var list []finding.Finding
 	for _, part := range slices.Sorted(maps.Keys(report.Parts)) {
-		if result := report.Parts[part]; result.State != health.Up {
+		explained := slices.ContainsFunc(others, func(cause finding.Finding) bool { return explains(cause, part) })
+		if result := report.Parts[part]; result.State != health.Up && !explained {
 			f := findingOfPart(part, result)
 			f.Severity, f.Command = finding.Severity(result.State), result.Commands
 			f.Component = part
@@ -36,7 +38,7 @@ func withFindings(report health.Report, others []finding.Finding) health.Report 
 			continue
 		}
 		list = append(list, f)
-		if _, told := report.Parts[string(f.Kind)]; f.Severity.IsFault() && !told { // the first is the worst
+		if _, told := report.Parts[string(f.Kind)]; f.Severity.IsFault() && !told && !explains(f, "replication") { // the first is the worst
 			report.Add(string(f.Kind), health.Result{State: health.State(f.Severity), Reason: f.Quoting("").Text()})
 		}
 	}
@@ -64,7 +66,10 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	case "replication", "network":
 		return finding.Replication.Found(evidence, "start the missing brokers, and check the network between them")
 	case "controller":
-		return finding.Controllers.Found(evidence, "start the missing controllers; see the server log for details")
+		if rejected, ok := strings.CutSuffix(result.Reason, ": "+finding.RejectedRemedy); ok {
+			return finding.BrokerRejected.Found(rejected, finding.RejectedRemedy)
+		}
+		return finding.Controllers.Found(evidence, "see the server log for details")
 	case "keys", "transfer":
 		return finding.Peers.Found(evidence, "make sure that the masters of all broker groups can reach each other")
 	case "nameServer":

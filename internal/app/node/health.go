@@ -21,6 +21,9 @@ func (i *Instance) diagnose() health.Report {
 	var found []finding.Finding
 	if n := i.current(); n != nil {
 		found = slices.Concat(connectionFindings(i.budget), n.certificateFindings(), n.settingFindings(), n.finder.find(&n.slot))
+		if n.member != nil && n.cfg.EnableControllerMode {
+			found = append(found, replicaFindings(new(n.member.Status()))...)
+		}
 		if n.namesrv != nil {
 			found = append(found, n.namesrv.Findings()...)
 		}

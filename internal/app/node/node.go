@@ -234,6 +234,7 @@ func (n *node) startNameServer() error {
 		opts.Missing = n.faults.BrokerMissing
 	}
 	opts.Memory, opts.CreateDeadLetters = n.budget, n.createDeadLetters
+	opts.ProcessFindings = n.unregisteredFindings
 	if n.cfg.WithoutBroker {
 		opts.ProcessFindings = n.settingFindings
 	}

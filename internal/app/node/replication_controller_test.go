@@ -114,7 +114,7 @@ func TestElected_WithoutItsController(t *testing.T) {
 	master.await("no controller", func(s replica.Status) bool { return s.Controller == "" })
 	master.send("confirmed by every broker that could be elected")
 	slave.stop()
-	master.awaitProblem("another master may exist")
+	master.awaitProblem("a majority of the controllers is down")
 	master.want(remoting.ServiceNotAvailable, "", remoting.SendMessageV2, sendFields("T"), "refused")
 }
 

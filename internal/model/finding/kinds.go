@@ -11,6 +11,10 @@ var (
 	NeedsRestart = define("needs-restart", Down, "server-down")
 	// Sends are rejected because the disk is full.
 	DiskFull = define("disk-full", Down, "disk-full")
+	// A majority of the controllers is down or unreachable, and a broker rejects sends for that reason.
+	NoMajority = define("no-majority", Down, "no-master")
+	// A broker has messages, but is not a member of its broker group.
+	BrokerRejected = define("broker-rejected", Degraded, "no-master")
 	// A broker group has no master, or more than one (cluster check).
 	NoMaster = define("no-master", Down, "no-master")
 	// A broker does not respond (cluster check).

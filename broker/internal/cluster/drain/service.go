@@ -102,7 +102,12 @@ func (s *Service) Empty() bool { return s.empty.Load() }
 // Routes returns the operators' requests.
 func (s *Service) Routes() []remoting.Route {
 	const since, test = "WheelMQ", "internal/app/node/drain_test.go"
-	status := func(context.Context, *struct{}, []byte) (remoting.DrainStatus, error) { return s.status(), nil }
+	status := func(_ context.Context, r *struct{ PeersOnly bool }, _ []byte) (remoting.DrainStatus, error) {
+		if r.PeersOnly { // every survey asks for these, and counting reads all queues
+			return remoting.DrainStatus{Peers: slices.Sorted(maps.Keys(s.opts.Members.All())), Left: s.opts.Members.Left()}, nil
+		}
+		return s.status(), nil
+	}
 	return []remoting.Route{
 		{
 			Code: remoting.DrainBroker, Name: "DRAIN_BROKER", Does: remoting.Cooperates, Handler: peers.Handler(s.opts.Tasks, s.change),
