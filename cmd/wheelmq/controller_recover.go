@@ -145,6 +145,6 @@ func (p *recoveryPlan) print(out *table, needed bool) {
 		out.row(why)
 	}
 	if p.Done {
-		out.row("recovered: start the lost servers with empty disks; in a group of three, sends resume when one of them is in sync")
+		out.row("recovered: start the lost servers with empty disks; with totalReplicas=3, sends resume when one of them is in sync")
 	}
 }

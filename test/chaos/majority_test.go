@@ -49,6 +49,9 @@ var lostMajorities = []fault{
 
 // loseAllBut kills the group's other brokers, and all controllers but one. If there is only one, it is lost too.
 func (r *run) loseAllBut(survivor *group.Node) (lost []*group.Node) {
+	if r.shape.combined { // as in the manual; otherwise the survivor accepts sends until its replacements register
+		r.awaitCommand("config", "set", "totalReplicas=3", "--broker", r.BrokerName)
+	}
 	// From the next acknowledgment on, the survivor has every message, even if a stall has just taken it out of the in-sync set.
 	r.kill(r.otherSlave)
 	r.load.AwaitSends(5)
