@@ -42,7 +42,7 @@ type order struct {
 // startApplication returns when the application works. One more message stays pending for the whole drill.
 func (d *drill) startApplication() {
 	d.t.Helper()
-	d.run("wheelmq topics create orders; wheelmq groups create billing; wheelmq send orders unpaid --key order-4711 --in 2h")
+	d.run("wheelmq topics create orders; wheelmq groups create billing; wheelmq send orders unpaid --key order-4711 --in 48h")
 	if d.secured {
 		d.run("WHEELMQ_NEW_PASSWORD=" + password + " wheelmq users create shop --producer orders --consumer orders --group billing")
 	}

@@ -84,10 +84,13 @@ func (d *drill) returnToControllers(skipped int) {
 	d.t.Helper()
 	page := siteLost(d.t, "Return to the controllers")
 	master, others := d.roles()
-	others = append(others, d.spare)
+	context := "three"
+	if d.spare.process != nil {
+		others, context = append(others, d.spare), "site1"
+	}
 	all := slices.Concat([]*server{master}, others)
 	if skipped != 1 {
-		d.run(page.Step(1).Command("forget", "mq1", master.IP))
+		d.run(page.Step(1).Command("forget", "mq1", master.IP, "site1", context))
 	}
 	stop(all...)
 	for _, s := range all {
