@@ -22,6 +22,9 @@ import (
 
 const password = "the-password-of-the-shop"
 
+// patiently ends the commands that are not from a page.
+var patiently = " --timeout " + await.Request.String()
+
 // An application sends normal and delayed messages, consumes them, and keeps a ledger.
 type application struct {
 	d    *drill
@@ -42,9 +45,11 @@ type order struct {
 // startApplication returns when the application works. One more message stays pending for the whole drill.
 func (d *drill) startApplication() {
 	d.t.Helper()
-	d.run("wheelmq topics create orders; wheelmq groups create billing; wheelmq send orders unpaid --key order-4711 --in 48h")
+	d.run("wheelmq topics create orders" + patiently)
+	d.run("wheelmq groups create billing" + patiently)
+	d.run("wheelmq send orders unpaid --key order-4711 --in 48h" + patiently)
 	if d.secured {
-		d.run("WHEELMQ_NEW_PASSWORD=" + password + " wheelmq users create shop --producer orders --consumer orders --group billing")
+		d.run("WHEELMQ_NEW_PASSWORD=" + password + " wheelmq users create shop --producer orders --consumer orders --group billing" + patiently)
 	}
 	d.app = &application{d: d, stop: func() {}}
 	d.app.connect(d.servers...)
@@ -179,7 +184,7 @@ func (a *application) compare() {
 	assert.Len(d.t, a.early, 0, "messages that came early")
 	a.mu.Unlock()
 
-	out, err := d.shell("wheelmq tail orders --last 100000")
+	out, err := d.shell("wheelmq tail orders --last 100000" + patiently)
 	assert.NoError(d.t, err, out)
 	stored := lists.Tally(regexp.MustCompile(`sale-\d+`).FindAllString(out, -1), strings.Clone)
 	assert.Len(d.t, a.acknowledged(0, end, func(o *order) bool { return stored[o.body] == 0 && !o.expendable }), 0, "messages that are lost")
@@ -187,5 +192,5 @@ func (a *application) compare() {
 		len(a.acknowledged(0, end, func(*order) bool { return true })), len(a.acknowledged(0, end, func(o *order) bool { return stored[o.body] == 0 })))
 	maps.DeleteFunc(stored, func(_ string, times int) bool { return times == 1 })
 	assert.Len(d.t, slices.Sorted(maps.Keys(stored)), 0, "messages that are in the topic twice")
-	assert.Contains(d.t, d.run("wheelmq timers list --key order-4711"), "order-4711")
+	assert.Contains(d.t, d.run("wheelmq timers list --key order-4711"+patiently), "order-4711")
 }

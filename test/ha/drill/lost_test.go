@@ -40,7 +40,7 @@ func (d *drill) awaitDiagnosis(s *server, pattern string) {
 func (d *drill) awaitCopy(s *server) int {
 	d.t.Helper()
 	from := d.app.awaitSends()
-	d.run("wheelmq send orders replicated-marker")
+	d.run("wheelmq send orders replicated-marker" + patiently)
 	d.awaitSuccess("head -c 10M " + s.store + "/commitlog/0* | grep -qa replicated-marker")
 	return from
 }

@@ -20,7 +20,7 @@ func withBackup(t *testing.T) (url, setting string) {
 func (d *drill) awaitBackup(url string) int {
 	d.t.Helper()
 	from := d.app.awaitSends()
-	d.run("wheelmq send orders marker --key backed-up --in 2h")
+	d.run("wheelmq send orders marker --key backed-up --in 2h" + patiently)
 	d.awaitOutput("rm -rf probe; wheelmq restore "+url+" --to probe; wheelmq timers list --store probe --key backed-up", "backed-up")
 	return from
 }

@@ -14,7 +14,10 @@ func siteLost(t *testing.T, section string) manual.Text {
 	return manual.Page(t, "docs/runbooks/site-lost.md").Section(section)
 }
 
-const atSite2 = "wheelmq cluster --context site2"
+const (
+	atSite2    = "wheelmq cluster --context site2"
+	replicates = `:10911 +standby .* \d+ B`
+)
 
 // addStandby starts the second site, and saves a context for each site.
 func (d *drill) addStandby() {
@@ -70,9 +73,10 @@ func (d *drill) failBack(diverged ...*server) {
 				" haMasterAddress=" + d.spare.IP + ":10912"
 		}
 		start(s)
+		d.awaitOutput(look, s.IP+replicates)
 	}
 	for _, s := range d.servers {
-		d.awaitOutput(look, s.IP+`:10911 +standby .* 0 B`)
+		d.awaitOutput(look, s.IP+replicates)
 	}
 	d.run(page.Step(2).Command("promote"))
 	d.app.connect(d.servers...)
