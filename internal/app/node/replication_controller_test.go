@@ -154,7 +154,7 @@ func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
 	controller, master, slave := startElectedPair(t)
 	require.NoError(t, controller.Close(t.Context()))
 	startController(t, controller.ControllerAddr())
-	master.awaitProblem("lost their state")
+	master.awaitProblem("the controller does not know this broker")
 	for _, m := range []*member{master, slave} {
 		m.stop()
 		for _, name := range []string{"brokerIdentity", "epochFileCheckpoint", "epochFileCheckpoint.bak"} {
