@@ -76,7 +76,8 @@ func (t *transport) resolve(id raft.ServerID, addr raft.ServerAddress) Peer {
 func (t *transport) call(to Peer, timeout time.Duration, request envelope, response any) error {
 	ctx, cancel := context.WithTimeout(t.ctx, timeout)
 	defer cancel()
-	request.Group, request.To, request.Incarnation = t.opts.Name, to.ID, t.latest.Load()
+	request.Group, request.To = t.opts.Name, to.ID
+	request.Incarnation = t.latest.Load()
 	if request.forRaft() && request.Incarnation != t.incarnation {
 		return errReplaced
 	}
