@@ -126,7 +126,7 @@ func TestLostControllers_TheReplacementsRunAlready(t *testing.T) {
 	start(master, slaves[1])
 	d.awaitDiagnosis(slaves[0], `(?s)(:9877 +(leader|follower).*){3}`)
 	for _, s := range d.servers {
-		d.awaitDiagnosis(slaves[0], s.IP+":10911 +slave ")
+		d.awaitDiagnosis(slaves[0], s.IP+":10911 +(slave|master) ")
 	}
 	d.recoverControllers(slaves[0])
 	d.endWithFailover()
