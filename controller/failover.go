@@ -8,10 +8,10 @@ import (
 
 	"github.com/sirupsen/logrus"
 
+	"github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/election"
 	"github.com/wheelmq/wheelmq/remoting"
-	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
 const (
@@ -82,16 +82,7 @@ func (c *Controller) askForLog(g *election.Group, id int64) {
 func (c *Controller) askEpochs(addr string) (log remoting.EpochCache, err error) {
 	ctx, cancel := context.WithTimeout(c.ctx, canvassTimeout)
 	defer cancel()
-	conn, err := c.opts.Dialer.Dial(ctx, addr)
-	if err != nil {
-		return log, err
-	}
-	defer conn.Close()
-	reply, err := conn.Call(ctx, remoting.GetBrokerEpochCache, new(remoting.ExtWriter), nil)
-	if err == nil {
-		err = fastjson.Unmarshal(reply.Body, &log)
-	}
-	return log, err
+	return client.AskForEpochs(ctx, c.opts.Dialer, addr)
 }
 
 // changed logs a committed change and announces a new master.

@@ -24,7 +24,7 @@ const (
 func (c *Controller) serveRecover(ex *remoting.Exchange) error {
 	survey, err := c.survey()
 	if err != nil {
-		return remoting.Errorf(remoting.SystemError, "cannot read this controller's state: %v", err)
+		return remoting.Errorf(remoting.SystemError, "nothing is changed: %v", err)
 	}
 	if len(ex.Req.Body) == 0 {
 		return fill(&ex.Reply, nil, survey)
@@ -53,17 +53,24 @@ func (c *Controller) survey() (s recovery.Survey, err error) {
 	}
 	s.Controller, s.Silent = c.peers.Self.ID, silent
 	_, s.Leads = node.Term()
+	// Without a leader, a restarted controller has an empty table, and takes the members for applicants.
+	now := time.Now()
+	applying := c.liveness.Applicants(func(b *remoting.BrokerIdentity) bool { return !known.holds(b) }, now)
 	for _, g := range known.all() {
-		members := collect.Map(g.IDs(), func(id int64) recovery.Broker { return recovery.Broker{ID: id, Address: g.Members[id].Address} })
+		living := c.liveness.View(g, now, now).Living(g.IDs())
+		members := collect.Map(g.IDs(), func(id int64) recovery.Broker {
+			applies := func(b remoting.BrokerIdentity) bool { return b.BrokerName == g.Name && b.BrokerID == id }
+			return recovery.Broker{ID: id, Address: g.Members[id].Address, Heard: slices.Contains(living, id) || slices.ContainsFunc(applying, applies)}
+		})
 		s.Groups = append(s.Groups, recovery.Group{Name: g.Name, Cluster: g.Cluster, Epoch: g.MasterEpoch, Brokers: members})
 	}
-	for _, a := range c.liveness.Applicants(known.holds, time.Now()) {
+	for _, a := range c.liveness.Applicants(known.holds, now) {
 		i := slices.IndexFunc(s.Groups, func(g recovery.Group) bool { return g.Name == a.BrokerName })
 		if i < 0 {
 			i, s.Groups = len(s.Groups), append(s.Groups, recovery.Group{Name: a.BrokerName, Cluster: a.ClusterName})
 		}
 		if g := &s.Groups[i]; g.Cluster == "" || g.Cluster == a.ClusterName {
-			g.Cluster, g.Brokers = a.ClusterName, append(g.Brokers, recovery.Broker{ID: a.BrokerID, Address: a.BrokerAddr, Applicant: true})
+			g.Cluster, g.Brokers = a.ClusterName, append(g.Brokers, recovery.Broker{ID: a.BrokerID, Address: a.BrokerAddr, Applicant: true, Heard: true})
 		}
 	}
 	return s, nil

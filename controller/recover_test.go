@@ -42,7 +42,10 @@ func (l *lab) recoverFrom(c *client.Client) {
 		g := survey.Groups[0]
 		require.Len(l, g.Brokers, 3)
 		g.Brokers[1].Log = &recovery.Log{Epoch: 1, End: 10}
-		change, _ := g.Plan()
+		change, err := g.Plan()
+		if err != nil {
+			return err // a lost broker has just been heard
+		}
 		return c.Recover(l.ctx, addr, []recovery.Change{change})
 	})
 }
@@ -136,5 +139,5 @@ func TestApplicant_IsReportedAndSurveyed(t *testing.T) {
 	assert.EqualSlices(t, require.Value(member.SyncStateData(l.ctx))(t)[groupA.BrokerName].Rejected, []string{"survivor:1"})
 	_, survey, err := c.Survey(l.ctx)
 	require.NoError(t, err)
-	assert.DeepEqual(t, survey.Groups[0].Brokers[1], recovery.Broker{ID: 1, Address: "survivor:1", Applicant: true})
+	assert.DeepEqual(t, survey.Groups[0].Brokers[1], recovery.Broker{ID: 1, Address: "survivor:1", Applicant: true, Heard: true})
 }

@@ -28,6 +28,7 @@ const LeftControllers = "the group has left its controllers, so nobody replaces 
 type problemError struct {
 	Problem
 	promotes bool // the remedy involves a promotion
+	rejected bool // the controllers do not accept the broker as a member
 }
 
 func (e *problemError) Error() string { return e.What + "; " + e.Remedy }
@@ -92,9 +93,6 @@ func (m *Member) Status() Status {
 		return s
 	}
 	s.LogID, s.ConfirmOffset = strconv.FormatUint(v.broker.Store().Epoch(), 16), v.broker.Store().Published()
-	if v.epochs != nil {
-		s.LogEpoch = v.epochs.Last()
-	}
 	if v.unconfirmed() {
 		s.ConfirmOffset = v.broker.Store().Confirmed()
 	}
@@ -289,7 +287,7 @@ func (p *elected) describe(s *Status, c *config.Config) {
 	case errors.Is(contact.err, controller.ErrNoLeader) && !serves && s.BrokerID != 0 && !c.AsyncLearner:
 		s.addCause(noMajority(c, contact.err))
 		return // the last verdict is out of date
-	case known != nil && strings.HasSuffix(known.Remedy, controller.RejectedRemedy) && !serves && s.Role != Master && s.MaxOffset > 0:
+	case known != nil && known.rejected && !serves && s.Role != Master && s.MaxOffset > 0:
 		s.addCause(Problem{Kind: finding.BrokerRejected, State: health.Down, What: known.What, Remedy: known.Remedy})
 	default:
 		s.addError(contact.err, "failover is unavailable until a majority of the controllers in controllerAddr respond")

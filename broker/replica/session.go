@@ -29,6 +29,8 @@ type session struct {
 	stop     context.CancelFunc // set by start
 	running  sync.WaitGroup
 
+	idIsTaken bool // see checkReturn; only rounds use it
+
 	lease     lease
 	joined    atomic.Pointer[time.Time] // when the controller registered the broker; nil before
 	displaced atomic.Bool               // another broker has registered under this one's id, or the id was removed
@@ -171,11 +173,17 @@ func (s *session) round(ctx context.Context, started time.Time) (err error) {
 }
 
 func forgotten(format string, args ...any) error {
-	return failure(health.Degraded, "check controllerAddr, and "+controller.RejectedRemedy, format, args...)
+	return rejection(failure(health.Degraded, "check controllerAddr, and "+controller.RejectedRemedy, format, args...))
 }
 
-var errRemoved = failure(health.Down, controller.RejectedRemedy,
-	"this broker was removed from its group, and its store may have messages that the group lacks")
+// rejection marks the result of failure.
+func rejection(err error) error {
+	err.(*problemError).rejected = true
+	return err
+}
+
+var errRemoved = rejection(failure(health.Down, controller.RejectedRemedy,
+	"this broker was removed from its group, and its store may have messages that the group lacks"))
 
 // isBlank reports whether the broker has never had a part in its group's log, so that it loses nothing with its id.
 func (v *view) isBlank() bool {
@@ -187,6 +195,7 @@ func (s *session) giveUpID() error {
 	if err := s.identity.tree.Remove(identityFile); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("replica: %w", err)
 	}
+	s.idIsTaken = false
 	s.joined.Store(nil)
 	s.displaced.Store(false)
 	s.verdict.Store(new(verdict))
@@ -234,7 +243,11 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 	if v := s.m.view(); holder.BrokerID == 0 && group.MasterEpoch > v.epochs.Last() && !v.isBlank() {
 		return errRemoved
 	}
-	if holder.Alive && holder.BrokerAddress != s.m.opts.Address {
+	// A broker's own former address looks alive for one timeout at most. A holder that outlasts it is another broker, whose place
+	// this one must not take when that one stops.
+	elsewhere := holder.BrokerID != 0 && holder.BrokerAddress != s.m.opts.Address
+	if elsewhere && (holder.Alive || s.idIsTaken) {
+		s.idIsTaken = !patient
 		if s.m.view().isBlank() {
 			return cmp.Or(s.giveUpID(), fmt.Errorf("%s has this broker's id %d", holder.BrokerAddress, id))
 		}

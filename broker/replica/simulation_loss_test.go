@@ -19,6 +19,10 @@ func (w *world) rememberTable() {
 
 // loseMajority leaves one broker, and at most an outdated table. The other brokers return late, or are replaced.
 func (w *world) loseMajority() {
+	if w.chance(20) {
+		w.loseOnlyControllers()
+		return
+	}
 	survivor := w.anyBroker()
 	lost := slices.DeleteFunc(slices.Clone(w.brokers), func(b *simBroker) bool { return b == survivor })
 	keepsTable := w.chance(70)
@@ -61,6 +65,22 @@ func (w *world) loseMajority() {
 	}
 }
 
+// loseOnlyControllers leaves all brokers, so nothing may be lost, also in the next failover.
+func (w *world) loseOnlyControllers() {
+	w.note("only the controllers are lost")
+	w.repair()
+	for _, c := range w.controllers {
+		c.crash()
+		c.start()
+	}
+	w.group = w.survivingTable
+	w.recoverGroup()
+	for range 3 {
+		w.after(w.between(0, faultsLast), nil, w.injectFault)
+	}
+	w.wait(faultsLast)
+}
+
 func (w *world) wait(ms int64) { w.runUntil(w.now+ms, func() bool { return false }) }
 
 func commonPrefix(a, b []record) []record {
@@ -87,14 +107,14 @@ func (w *world) recoverGroup() {
 	for _, a := range w.controllers[0].liveness.Applicants(w.holds, w.time()) {
 		surveyed.Brokers = append(surveyed.Brokers, ask(a.BrokerID, a.BrokerAddr, true))
 	}
-	change, needed := surveyed.Plan()
+	change, err := surveyed.Plan()
 	if w.planted == recoveryKeepsLostMembers && len(change.Adopted) == 0 {
 		change.Removed = nil
 	}
-	if !needed {
-		return
+	if err == nil {
+		err = w.group.Recover(&change)
 	}
-	if err := w.group.Recover(&change); err != nil {
+	if err != nil {
 		w.fail("the recovery fails: %v", err)
 	}
 	w.note("recovered: %+v", *w.group)

@@ -52,9 +52,8 @@ type Status struct {
 	BackupID string `json:"backupId,omitempty"`
 	// LogID is equal on the brokers that share a log.
 	LogID         string `json:"logId,omitempty"`
-	LogEpoch      int32  `json:"logEpoch,omitempty"` // the log's last epoch under a controller
-	MaxOffset     int64  `json:"maxOffset"`          // end of the log
-	ConfirmOffset int64  `json:"confirmOffset"`      // end of what consumers see
+	MaxOffset     int64  `json:"maxOffset"`     // end of the log
+	ConfirmOffset int64  `json:"confirmOffset"` // end of what consumers see
 	// Writable is set while the broker accepts sends. Copies brokers have a message when it is acknowledged.
 	Writable bool `json:"writable"`
 	Copies   int  `json:"copies,omitempty"`

@@ -1,9 +1,12 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"net"
+	"os"
 	"strings"
 	"time"
 
@@ -11,6 +14,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
+	controllers "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/recovery"
@@ -53,8 +57,7 @@ func recoverControllers(cmd *cobra.Command, c controllerClient, _ []string) erro
 	if err != nil {
 		return fmt.Errorf("nothing is changed: %w", err)
 	}
-	needed := !survey.Leads || len(plan.Changes) > 0
-	if needed && flagText(cmd, "yes") == "true" {
+	if flagText(cmd, "yes") == "true" {
 		if err := c.Recover(cmd.Context(), addr, plan.Changes); err != nil {
 			return err
 		}
@@ -63,12 +66,12 @@ func recoverControllers(cmd *cobra.Command, c controllerClient, _ []string) erro
 	if wantsJSON(cmd) {
 		err = jsonLine(cmd, plan)
 	} else {
-		err = printTable(cmd.OutOrStdout(), func(out *table) { plan.print(out, needed) })
+		err = printTable(cmd.OutOrStdout(), plan.print)
 	}
 	switch {
 	case err != nil:
 		return err
-	case needed && !plan.Done:
+	case !plan.Done:
 		return errors.New("nothing is changed: make sure that the servers that do not respond are stopped, and add --yes")
 	case len(plan.Skipped) > 0:
 		return &exitError{exitDown, errors.New("some broker groups are not recovered")}
@@ -76,27 +79,27 @@ func recoverControllers(cmd *cobra.Command, c controllerClient, _ []string) erro
 	return nil
 }
 
-// planRecovery asks the brokers for their logs. Only one that is unreachable counts as lost.
+// planRecovery asks the brokers for their logs.
 func planRecovery(ctx context.Context, c controllerClient, survey *recovery.Survey) (plan recoveryPlan, err error) {
 	brokers := admin.New(admin.Options{Dialer: c.dialer, Timeout: survivorTimeout})
 	defer brokers.Close()
 	plan.Controller, plan.Silent = survey.Controller, survey.Silent
 	failures := tasks.Map(survey.Groups, func(g recovery.Group) error {
 		failures := make([]error, len(g.Brokers))
-		tasks.Each(g.Brokers, func(i int, b recovery.Broker) { g.Brokers[i].Log, failures[i] = askForLog(ctx, brokers, g.Name, b) })
+		tasks.Each(g.Brokers, func(i int, b recovery.Broker) { g.Brokers[i].Log, failures[i] = c.askForLog(ctx, brokers, g.Name, b) })
 		return errors.Join(failures...)
 	})
 	for i, g := range survey.Groups {
-		change, needed := g.Plan()
-		switch _, survives := g.Basis(); {
-		case errors.Is(failures[i], errNotElected):
-			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v", g.Name, failures[i]))
-		case failures[i] != nil:
-			return plan, failures[i]
-		case needed:
+		change, err := g.Plan()
+		switch err = cmp.Or(failures[i], err); {
+		case err == nil:
 			plan.Changes = append(plan.Changes, change)
-		case !survives && g.Epoch > 0:
-			plan.Skipped = append(plan.Skipped, g.Name+": no broker with its messages responds; start one, use its standby site, or restore its backup")
+		case errors.Is(err, errNotElected):
+			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v", g.Name, err))
+		case !errors.Is(err, recovery.ErrNoSurvivor):
+			return plan, fmt.Errorf("%s: %w", g.Name, err)
+		case g.Epoch > 0:
+			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v; start one, use its standby site, or restore its backup", g.Name, err))
 		}
 	}
 	return plan, ctx.Err()
@@ -104,15 +107,17 @@ func planRecovery(ctx context.Context, c controllerClient, survey *recovery.Surv
 
 var errNotElected = errors.New("is not a WheelMQ broker in controller mode")
 
-// askForLog returns nil if the broker is lost.
-func askForLog(ctx context.Context, brokers *admin.Client, group string, b recovery.Broker) (*recovery.Log, error) {
+// askForLog returns nil if the broker is lost. One that accepts a connection and then fails, as for a wrong certificate, is not.
+func (c controllerClient) askForLog(ctx context.Context, brokers *admin.Client, group string, b recovery.Broker) (*recovery.Log, error) {
 	s, err := brokers.ReplicaStatus(ctx, b.Address)
-	switch code := rpc.Code(err); {
-	case code == remoting.RequestCodeNotSupported:
+	switch {
+	case isSilence(err):
+		return nil, nil
+	case rpc.Code(err) == remoting.RequestCodeNotSupported:
 		return nil, fmt.Errorf("%s %w", b.Address, errNotElected)
-	case code != 0:
+	case err != nil:
 		return nil, fmt.Errorf("%s: %w", b.Address, err)
-	case err != nil, s.BrokerName != group:
+	case s.BrokerName != group:
 		return nil, nil
 	case s.Mode != replica.Controlled:
 		return nil, fmt.Errorf("%s %w", b.Address, errNotElected)
@@ -121,16 +126,33 @@ func askForLog(ctx context.Context, brokers *admin.Client, group string, b recov
 	case s.LogID == "":
 		return nil, fmt.Errorf("%s has not opened its store: wait for it, or stop it", b.Address)
 	}
-	return &recovery.Log{Generation: s.Generation, Epoch: s.LogEpoch, End: s.MaxOffset, Leads: s.Role == replica.Master, Standby: s.Learner}, nil
+	epoch, err := c.askForEpoch(ctx, b.Address)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", b.Address, err)
+	}
+	return &recovery.Log{Generation: s.Generation, Epoch: epoch, End: s.MaxOffset, Leads: s.Role == replica.Master, Standby: s.Learner}, nil
 }
 
-func (p *recoveryPlan) print(out *table, needed bool) {
-	switch {
-	case !needed:
-		out.row("the controllers have a leader, and no broker group needs a recovery")
-	case len(p.Silent) > 0:
+func isSilence(err error) bool {
+	failed, ok := errors.AsType[*net.OpError](err)
+	return (ok && failed.Op == "dial") || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+}
+
+// askForEpoch returns the last epoch of a broker's log, with a request that every release knows.
+func (c controllerClient) askForEpoch(ctx context.Context, addr string) (last int32, err error) {
+	ctx, cancel := context.WithTimeout(ctx, survivorTimeout)
+	defer cancel()
+	log, err := controllers.AskForEpochs(ctx, c.dialer, addr)
+	for _, e := range log.EpochList {
+		last = max(last, e.Epoch)
+	}
+	return last, err
+}
+
+func (p *recoveryPlan) print(out *table) {
+	if len(p.Silent) > 0 {
 		out.row(fmt.Sprintf("controller %s continues without %s", p.Controller, strings.Join(p.Silent, ", ")))
-	default:
+	} else {
 		out.row(fmt.Sprintf("controller %s continues, and the others copy its state", p.Controller))
 	}
 	for _, c := range p.Changes {
@@ -140,11 +162,16 @@ func (p *recoveryPlan) print(out *table, needed bool) {
 				out.row(fmt.Sprintf("%s: broker %d at %s is removed; messages and changes that only it has are lost", c.Name, b.ID, b.Address))
 			}
 		}
+		for _, b := range c.Rejected {
+			out.row(fmt.Sprintf("%s: the broker at %s stays rejected; to continue from its log instead, stop the group's other brokers first", c.Name, b.Address))
+		}
 	}
 	for _, why := range p.Skipped {
 		out.row(why)
 	}
-	if p.Done {
+	if p.Done && len(p.Silent) == 0 {
+		out.row("recovered")
+	} else if p.Done {
 		out.row("recovered: start the lost servers with empty disks; with totalReplicas=3, sends resume when one of them is in sync")
 	}
 }

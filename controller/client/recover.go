@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/failover/recovery"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/remoting"
+	wire "github.com/wheelmq/wheelmq/remoting/client"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
 )
 
@@ -68,4 +69,18 @@ func (c *Client) callOne(ctx context.Context, addr string, body []byte, response
 		return fmt.Errorf("controller %s: %w", addr, err)
 	}
 	return decodeBody(reply, response)
+}
+
+// AskForEpochs returns the epochs and the end of a broker's log.
+func AskForEpochs(ctx context.Context, dialer wire.Dialer, addr string) (log remoting.EpochCache, err error) {
+	conn, err := dialer.Dial(ctx, addr)
+	if err != nil {
+		return log, err
+	}
+	defer conn.Close()
+	reply, err := conn.Call(ctx, remoting.GetBrokerEpochCache, rpc.Ext(nil), nil)
+	if err == nil {
+		err = fastjson.Unmarshal(reply.Body, &log)
+	}
+	return log, err
 }

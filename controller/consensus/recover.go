@@ -86,6 +86,8 @@ func (n *Node) Survey() (silent []string, better Peer, err error) {
 		switch {
 		case a.err != nil:
 			silent = append(silent, a.ID)
+		case !a.Recovers:
+			return nil, better, fmt.Errorf("the controller %s runs an older release, which would go on beside this one: upgrade it or stop it", a.ID)
 		case leads:
 		case a.Leads:
 			return nil, a.Peer, nil

@@ -21,6 +21,7 @@ type standing struct {
 	LastIndex  uint64   `json:"lastIndex"`
 	Configured []string `json:"configured"` // the ids in its file
 	Members    []string `json:"members"`    // the ids in its log
+	Recovers   bool     `json:"recovers"`   // its release knows of incarnations
 }
 
 func (n *Node) ask(p Peer, timeout time.Duration) (s standing, err error) {
@@ -67,7 +68,7 @@ func (n *Node) answer(ex *remoting.Exchange) (any, error) {
 	case e.Install != nil:
 		return n.transport.deliver(e.Install, bytes.NewReader(e.Snapshot))
 	}
-	return standing{n.raft.State() == raft.Leader, n.raft.LastIndex(), ids(n.opts.Peers), ids(n.Peers())}, nil
+	return standing{n.raft.State() == raft.Leader, n.raft.LastIndex(), ids(n.opts.Peers), ids(n.Peers()), true}, nil
 }
 
 // ConnClosed tells the node that a connection to its port has ended. It does not block.

@@ -27,12 +27,12 @@ func (l *Liveness) Apply(h remoting.ControllerHeartbeatRequest, now time.Time) {
 	}
 }
 
-// Applicants returns the last heartbeats of all applicants that are not registered as members, by group and address.
-func (l *Liveness) Applicants(isMember func(*remoting.BrokerIdentity) bool, now time.Time) (list []remoting.BrokerIdentity) {
+// Applicants returns the applicants by group and address, except those for which skip is true.
+func (l *Liveness) Applicants(skip func(*remoting.BrokerIdentity) bool, now time.Time) (list []remoting.BrokerIdentity) {
 	l.enter(now)
 	defer l.mu.Unlock()
 	for _, p := range l.applicants {
-		if now.Sub(p.heard) < p.timeout() && !isMember(&p.BrokerIdentity) {
+		if now.Sub(p.heard) < p.timeout() && !skip(&p.BrokerIdentity) {
 			list = append(list, p.BrokerIdentity)
 		}
 	}

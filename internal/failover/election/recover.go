@@ -11,7 +11,7 @@ import (
 // Recover makes a surviving broker the master, whatever the in-sync set says.
 //
 // The removed members may return, alone or with the lost controllers, and may have gone on meanwhile. Three rules keep them
-// from harm. Their ids are never given out again, so they are rejected instead of cutting their logs to the new master's. The
+// from harm. No later broker gets their ids, so they are rejected instead of cutting their logs to the new master's. The
 // epoch jumps, so one that still runs as a master steps down at its next poll. And the epoch is unclean, so the master expects
 // consumers that have read beyond its log.
 func (g *Group) Recover(c *recovery.Change) error {
@@ -31,12 +31,13 @@ func (g *Group) Recover(c *recovery.Change) error {
 		if err := g.admit(c.Cluster, b.Address); err != nil {
 			return err
 		}
-		if b.ID < 1 || b.ID > math.MaxInt32-maxMembers || len(next.Members) >= maxMembers {
+		if b.ID < 1 || b.ID > math.MaxInt32/2 || len(next.Members) >= maxMembers {
 			return remoting.Errorf(remoting.ControllerInvalidRequest, "expected at most %d broker ids above 0", maxMembers)
 		}
 		next.Cluster, next.Members[b.ID] = c.Cluster, Member{Address: b.Address}
-		next.LastID = max(next.LastID, b.ID+maxMembers) // nobody knows the ids of the lost members
+		next.LastID = max(next.LastID, b.ID)
 	}
+	next.LastID += maxMembers // the lost controllers may have given out more ids
 	if !next.Has(master.ID) {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "%s has no broker %d", g.Name, master.ID)
 	}

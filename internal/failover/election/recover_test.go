@@ -24,7 +24,7 @@ func TestRecover_ElectsASurvivorOutsideTheSetAndKeepsTheRemovedOut(t *testing.T)
 		Master: recovery.Broker{ID: 2, Log: &recovery.Log{Epoch: 6}}, Removed: []recovery.Broker{{ID: 1}, {ID: 3}},
 	}))
 	assert.DeepEqual(t, g, &Group{
-		Name: "g", LastID: 3, Members: map[int64]Member{2: {Address: "b"}},
+		Name: "g", LastID: 3 + maxMembers, Members: map[int64]Member{2: {Address: "b"}},
 		Master: 2, MasterEpoch: 1006, UncleanEpoch: 1006, InSync: []int64{2}, InSyncEpoch: 1000,
 	})
 	assert.ErrorContains(t, g.Register(&remoting.RegisterReplicaRequest{BrokerID: 3, BrokerAddress: "c"}), "has no broker 3")

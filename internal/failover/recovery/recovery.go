@@ -6,6 +6,8 @@ package recovery
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 )
 
@@ -32,6 +34,7 @@ type Broker struct {
 	ID        int64  `json:"id"`
 	Address   string `json:"address"`
 	Applicant bool   `json:"applicant,omitempty"`
+	Heard     bool   `json:"heard,omitempty"` // the controller gets its heartbeats
 	// Log is what the broker says about itself. It is nil if nobody with this id answers at the address.
 	Log *Log `json:"log,omitempty"`
 }
@@ -54,11 +57,13 @@ type Change struct {
 	Adopted []Broker `json:"adopted,omitempty"`
 	// Removed are the members that may have messages which the master lacks. They keep their stores, and cannot return with them.
 	Removed []Broker `json:"removed,omitempty"`
+	// Rejected are the applicants that stay outside.
+	Rejected []Broker `json:"rejected,omitempty"`
 }
 
-// Basis returns the surviving broker with the latest log. A replacement that has copied nothing is no survivor, and a standby
+// basis returns the surviving broker with the latest log. A replacement that has copied nothing is no survivor, and a standby
 // needs a site failover.
-func (g *Group) Basis() (basis Broker, ok bool) {
+func (g *Group) basis() (basis Broker, ok bool) {
 	survivors := slices.DeleteFunc(slices.Clone(g.Brokers), func(b Broker) bool {
 		return b.Log == nil || b.Log.Standby || (b.Log.End == 0 && b.Log.Epoch == 0)
 	})
@@ -81,24 +86,42 @@ func (l *Log) rank() int {
 	return 0
 }
 
-// Plan returns the change that a group needs. It needs none if nobody survives, or if all members answer and the table is current.
-func (g *Group) Plan() (c Change, needed bool) {
-	basis, ok := g.Basis()
+// ErrNoSurvivor means that a group must stay as it is.
+var ErrNoSurvivor = errors.New("no broker with its messages responds")
+
+// Plan returns the change for a group. Even one whose members all answer needs it: the table may have missed a change of the
+// in-sync set, and would then elect a slave that lacks messages. Plan fails if it would give up a longer log that is still running.
+func (g *Group) Plan() (Change, error) {
+	basis, ok := g.basis()
 	if !ok {
-		return c, false
+		return Change{}, ErrNoSurvivor
 	}
-	c = Change{Name: g.Name, Cluster: g.Cluster, Master: basis}
+	c := Change{Name: g.Name, Cluster: g.Cluster, Master: basis}
 	for _, b := range g.Brokers {
 		switch {
+		case b.Log == nil && b.Heard:
+			return Change{}, fmt.Errorf("the broker at %s sends heartbeats, but does not respond to this command: "+
+				"run it where that address is reachable, or stop the broker", b.Address)
+		case b.Log == nil:
+			if !b.Applicant {
+				c.Removed = append(c.Removed, b)
+			}
+		case b.Log.Standby && b.Log.compare(basis.Log) > 0:
+			return Change{}, fmt.Errorf("the standby at %s has messages that %s lacks: "+
+				"fail over to its site as in docs/runbooks/site-lost.md, or stop it to continue without them", b.Address, basis.Address)
 		// If the basis is an applicant, the controllers have lost the group, and its present members have joined since.
-		case !b.Applicant && (b.Log == nil || basis.Applicant):
+		case !b.Applicant && basis.Applicant && b.Log.End > 0:
+			return Change{}, fmt.Errorf("the brokers at %s and %s have different logs: stop those whose log is to be given up", basis.Address, b.Address)
+		case !b.Applicant && basis.Applicant:
 			c.Removed = append(c.Removed, b)
-		// Any other applicant was removed earlier. As a member it would cut its log to the master's.
-		case b.Applicant && b.Log != nil && basis.Applicant && sameGroup(basis, b):
+		case b.Applicant && basis.Applicant && sameGroup(basis, b):
 			c.Adopted = append(c.Adopted, b)
+		// Any other applicant was removed earlier. As a member it would cut its log to the master's.
+		case b.Applicant:
+			c.Rejected = append(c.Rejected, b)
 		}
 	}
-	return c, len(c.Removed)+len(c.Adopted) > 0 || basis.Log.Epoch > g.Epoch
+	return c, nil
 }
 
 // EpochGap is the least distance between the epochs before and after a recovery, which the lost members will not have covered.
