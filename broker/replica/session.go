@@ -232,6 +232,13 @@ func (s *session) expected() int {
 	return expectedBrokers(s.m.opts.Config, s.m.view().logEnd(), time.Since(*joined))
 }
 
+// yields reports whether an empty broker delays the first election for a moment. If the controller has just started without its
+// state, a broker with the group's messages needs a round to connect to it and apply.
+func (s *session) yields(now *verdict, v *view) bool {
+	joined := s.joined.Load()
+	return now.MasterEpoch == 0 && v.logEnd() == 0 && s.expected() <= 1 && joined != nil && time.Since(*joined) < 2*s.interval
+}
+
 // checkReturn holds back a broker that the controller has not missed yet. A power cut may have taken the end of its
 // log, so another broker in sync is the better master. Or its store is a copy, and the original runs.
 func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error {
@@ -305,7 +312,7 @@ func (s *session) poll(ctx context.Context) error {
 		return failure(health.Down, "stop both; remove the file "+identityFile+" from the store that is a copy",
 			"%s has this broker's id %d", holder, v.id)
 	}
-	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id, s.expected()) {
+	if alive && !s.m.opts.Config.AsyncLearner && next.callsForElection(v.id, s.expected()) && !s.yields(next, v) {
 		if _, err = s.elect(ctx, remoting.ElectMasterRequest{BrokerID: v.id}); err == nil {
 			s.again.Wake()
 		}
