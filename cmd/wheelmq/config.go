@@ -48,7 +48,7 @@ func configPrint() *cobra.Command {
 		if !f.running && len(changedFlags(cmd, append([]string{"context"}, addressFlags...))) == 0 {
 			return nil // the command shows what serve would read, and serve ignores the context in use
 		}
-		return locate(cmd)
+		return locateAndWarn(cmd)
 	}
 	cmd.RunE = f.run
 	return cmd

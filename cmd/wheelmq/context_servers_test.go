@@ -1,6 +1,7 @@
 package main
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -35,5 +36,27 @@ func TestContext_OfAnotherClusterLeavesAPlainControllerAlone(t *testing.T) {
 		t.Setenv(contextsFileEnv, savedAs(t, file))
 		expect(t, 1, "the controller has no broker groups", "controller export -a "+addr)
 		expect(t, 0, "up", "healthcheck --path /live --http "+s.ready.HTTP)
+	}
+}
+
+func TestContext_SaysThatItOverridesTheUserOfTheEnvironment(t *testing.T) {
+	at := "127.0.0.1:" + freePort(t)
+	t.Setenv(contextsFileEnv, savedAs(t, `{"current":"prod","contexts":{"open":{"server":"`+at+`"},
+		"prod":{"server":"`+at+`","access-key":"ops","secret-key":"hush"}}}`))
+	t.Setenv(secretKeyEnv, "hush-shop")
+	for _, c := range []struct {
+		user, line string
+		warns      bool
+	}{
+		{"shop", "doctor refunds", true}, {"shop", "topics create refunds", true}, {"shop", "config print --running", true},
+		{"ops", "doctor refunds", false}, {"", "doctor refunds", false},
+		{"shop", "doctor refunds --access-key audit", false}, {"shop", "doctor refunds --context open", false},
+		{"shop", "doctor refunds -s " + at, false},
+	} {
+		t.Setenv(accessKeyEnv, c.user)
+		var out, said strings.Builder
+		run(strings.Fields(c.line), &out, &said)
+		assert.Equal(t, strings.Contains(said.String(), "is ignored"), c.warns, "%+v: %s", c, &said)
+		assert.Equal(t, strings.Contains(said.String(), "user: ops (context prod)"), c.warns, "%+v: %s", c, &said)
 	}
 }

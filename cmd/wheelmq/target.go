@@ -24,7 +24,7 @@ func changesServer(cmd *cobra.Command) bool {
 func chooseServer(cmd *cobra.Command, args []string) error {
 	namesBroker := cmd.Use == cmd.Name()+" HOST:PORT" || (cmd.Name() == "promote" && (len(args) > 0 || flagText(cmd, "site") != "true"))
 	typed := addressOf(cmd) != "" || len(changedFlags(cmd, []string{"store", "controller"})) > 0 || namesBroker
-	if err := locate(cmd); err != nil || cmd.Flag("context") == nil || typed || !changesServer(cmd) {
+	if err := locateAndWarn(cmd); err != nil || cmd.Flag("context") == nil || typed || !changesServer(cmd) {
 		return err
 	}
 	addr, source := addressOf(cmd), "context "+contextOf(cmd)
@@ -38,6 +38,19 @@ func chooseServer(cmd *cobra.Command, args []string) error {
 		addr, source = cmp.Or(flagText(cmd, "http"), new(askFlags).nameServers()), "this machine"
 	}
 	cmd.PrintErrln(oneLine("server: " + addr + " (" + source + ")"))
+	return nil
+}
+
+// locateAndWarn is locate, and names the context's user if the environment has another. It does not repeat the variable, which
+// may hold a password by mistake.
+func locateAndWarn(cmd *cobra.Command) error {
+	typedUser := len(changedFlags(cmd, userFlagNames)) > 0
+	if err := locate(cmd); err != nil || typedUser || cmd.Flag("context") == nil {
+		return err
+	}
+	if user, other := flagText(cmd, "access-key"), os.Getenv(accessKeyEnv); user != "" && other != "" && other != user {
+		cmd.PrintErrln(oneLine("user: " + user + " (context " + contextOf(cmd) + "); $" + accessKeyEnv + " is ignored, use --access-key to override the context"))
+	}
 	return nil
 }
 
