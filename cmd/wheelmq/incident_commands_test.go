@@ -38,6 +38,7 @@ var advisedCommands = map[string]string{
 	"groups retry":                    "retries wait after a fix",
 	"groups set":                      "broadcasting is disabled",
 	"groups skip":                     "a message is poisoned",
+	"jobs resume":                     "a job fails",
 	"jobs stop":                       "a job runs",
 	"lanes close":                     "a lane is forgotten",
 	"lanes open":                      "a closed lane has a consumer",
@@ -47,12 +48,11 @@ var advisedCommands = map[string]string{
 	"topics create":                   "a subscribed topic is misspelled",
 	"topics set":                      "a topic is closed",
 	"transactions recheck":            "a transaction is discarded",
+	"users enable":                    "the user of a consumer is disabled",
 }
 
 // commandsWithoutIncident says why no incident runs an advised command.
 var commandsWithoutIncident = map[string]string{
-	"jobs resume":    "no incident makes a job fail",
-	"users enable":   "the advice names the command without its arguments",
 	"users password": "only the log advises it",
 }
 

@@ -88,6 +88,9 @@ func resendingDeadLetters(l *incidentLab) {
 	l.paste(l.awaitFirst("billing has dead letters", "^dead-letters", nil)[1])
 }
 
+// jobsInTheMaking is the file that becomes the job table. A directory in its place makes every job fail.
+const jobsInTheMaking = "config/wheelmqJobs.json.tmp"
+
 func stoppingMaster(l *incidentLab) { l.stop(l.b) }
 func stoppingSlave(l *incidentLab)  { l.stop(l.slave) }
 
@@ -177,6 +180,9 @@ var _ = addIncidents(map[string]incident{
 		cause: inOrder(sending(""), passing(2)), mend: inOrder(joining("*"), committing(1))},
 	"a consumer lacks a permission": {kind: "consumer-refused", says: "shop lacks Sub", paste: true,
 		cause: inOrder(addingShop, dialing("shop", "hush-shop")), again: pulling("billing")},
+	"the user of a consumer is disabled": {kind: "consumer-refused", says: "user shop is disabled", paste: true, again: pulling("billing"),
+		cause: inOrder(addingShop, running("acl grant shop --consumer orders --group billing", "users disable shop"), dialing("shop", "hush-shop")),
+		then:  func(l *incidentLab) { assert.NotEqual(l, l.pull("billing"), remoting.NoPermission) }},
 	"a consumer has an old password": {kind: "consumer-refused", says: "wrong password", again: pulling("billing"),
 		cause: inOrder(sending(""), passing(2), dialing("root", "old")), mend: inOrder(joining("*"), pulling("billing"), committing(1))},
 	"a consumer group is missing": {kind: "group-missing", says: "audit, which does not exist", paste: true,
@@ -239,6 +245,15 @@ var _ = addIncidents(map[string]incident{
 		cause: inOrder(sending(""), joining("*"), running("topics set orders --perm w"), passing(4))},
 	"a job runs": {kind: "job", says: "is changing messages", paste: true, realTime: true,
 		cause: running("send orders x --in 1h --count 600", "timers cancel --topic orders --rate 1 --detach")},
+	"a job fails": {kind: "job", says: "failed before it was complete", paste: true, realTime: true,
+		cause: func(l *incidentLab) {
+			l.run("send orders x --in 1h --count 3")
+			require.NoError(l, os.MkdirAll(filepath.Join(l.store, jobsInTheMaking, "in the way"), 0o700))
+			_, said := execute(strings.Fields("timers cancel --topic orders --yes" + l.at)...)
+			assert.Contains(l, said, "wheelmqJobs.json")
+		},
+		mend: func(l *incidentLab) { require.NoError(l, os.RemoveAll(filepath.Join(l.store, jobsInTheMaking))) },
+		then: func(l *incidentLab) { l.await("jobs list", "done 3 3") }},
 
 	"a broker is too old for findings": {kind: "unchecked", twoGroups: true, says: "broker-b: this broker's release", compared: true, mend: restarting(""),
 		cause: func(l *incidentLab) {
