@@ -50,6 +50,7 @@ func (t *Topology) assess(compared ...finding.Finding) {
 				t.assessReplica(r, len(masters) > 0)
 			}
 		}
+		t.spareRunningBrokers(g)
 		t.assessSettings(g)
 	}
 	t.assessControllers()
@@ -88,6 +89,18 @@ func (t *Topology) forgetCommand(group string, brokers ...*Replica) string {
 		words = append(words, fmt.Sprint(r.BrokerID))
 	}
 	return strings.Join(words, " ") + t.controllerFlag()
+}
+
+// spareRunningBrokers corrects a master's advice to forget a slave. The master sees only that the slave is not connected.
+func (t *Topology) spareRunningBrokers(g *ReplicaGroup) {
+	for _, r := range g.where(func(r *Replica) bool { return r.Error == "" && r.Role == replica.Slave }) {
+		forget := fmt.Sprintf("wheelmq controller forget %s %d ", plaintext.ShellWord(g.Name), r.BrokerID)
+		for i := range t.Findings {
+			if f := &t.Findings[i]; strings.HasPrefix(f.Command, forget) {
+				f.Cure, f.Command = "fix the problems that this broker reports", ""
+			}
+		}
+	}
 }
 
 func (g *ReplicaGroup) where(match func(*Replica) bool) []*Replica {
@@ -134,6 +147,10 @@ func (t *Topology) assessMasters(g *ReplicaGroup, masters []*Replica) {
 			"check that broker's namesrvAddr")
 	case len(masters) == 1:
 	case g.standsBy() && len(copying) > 0: // the master is at the other site
+	case len(outranked) > 0 && outranked[0].Outranked.By == finding.ByRestoredCopy:
+		t.problem(finding.NoMaster, fmt.Sprintf("a restored copy has taken over the backup of %s in generation %d",
+			g.Name, outranked[0].Outranked.Generation), finding.RestoredCopyRemedy)
+		t.Findings[len(t.Findings)-1].Runbook = finding.RunbookURL("backup-behind")
 	case len(outranked) > 0:
 		t.problem(finding.NoMaster, fmt.Sprintf("%s has failed over to another site in generation %d, according to %s",
 			g.Name, outranked[0].Outranked.Generation, outranked[0].Outranked.By), replica.ReturnRemedy)

@@ -54,6 +54,30 @@ func TestAssess_NamesTheWorstProblemFirst(t *testing.T) {
 	}
 }
 
+func TestAssess_ARestoredCopyIsNoOtherSite(t *testing.T) {
+	replaced := replica.Status{Role: replica.Slave, Outranked: replica.Superior{Generation: 1, By: finding.ByRestoredCopy}}
+	topology := Topology{Groups: []*ReplicaGroup{{Name: "g", Replicas: []*Replica{{Status: replaced}}}}}
+	topology.assess()
+	first := topology.Findings[0]
+	assert.Contains(t, first.Evidence, "a restored copy")
+	assert.Contains(t, first.Cure, "backup-behind.md")
+	assert.Contains(t, first.Runbook, "backup-behind.md")
+}
+
+func TestAssess_ForgetsNoRunningSlave(t *testing.T) {
+	const forget = "wheelmq controller forget g 2 -a c:1"
+	for id, advised := range map[int64]bool{2: false, 21: true} { // a replaced store has another ID
+		master := replica.Status{BrokerID: 1, Role: replica.Master, Problems: []replica.Problem{
+			{State: "degraded", What: "broker 2 at b:1 is not connected", Remedy: "start it, or run " + forget, Command: forget},
+		}}
+		slave := replica.Status{BrokerID: id, Address: "b:1", Role: replica.Slave}
+		topology := Topology{Groups: []*ReplicaGroup{{Name: "g", Replicas: []*Replica{{Status: master, routed: true}, {Status: slave}}}}}
+		topology.assess()
+		assert.Contains(t, fmt.Sprint(topology.Problems), "is not connected")
+		assert.Equal(t, strings.Contains(fmt.Sprint(topology.Problems), forget), advised, "beside broker %d", id)
+	}
+}
+
 func TestStandby_OfAGroupWithAGeneration(t *testing.T) {
 	restored := replica.Status{Address: "master", Generation: 1, Mode: replica.Plain, Role: replica.Master}
 	slave := replica.Status{Address: "slave", Generation: 1, Mode: replica.Plain, Role: replica.Slave}

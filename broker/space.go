@@ -19,6 +19,7 @@ func (b *Broker) assembleSpace() error {
 		Store: b.store, Left: b.newLeft(), Config: b.tables(), Standby: b.Standby, Clock: o.Clock, WireClock: o.WireClock,
 		Log:         o.Log.WithField("part", "space"),
 		MayHaveLeft: func(group, name string) bool { return b.checkLeaving(group, name) == nil },
+		PinLasts:    b.timerPinLasts,
 		Lite: func(name string) bool {
 			t := b.topics.GetString(name)
 			return t != nil && topic.IsLite(t)

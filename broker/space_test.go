@@ -227,13 +227,26 @@ func TestSpace_SaysWhenACancelledTimerUnpins(t *testing.T) {
 	l.sendTimer("T", "m", "TIMER_DELAY_SEC", "3600", "WMQ_TIMER_KEY", "k")
 	l.sendTimer("T", "m", "WMQ_TIMER_KEY", "k", "WMQ_TIMER_CANCEL", "true")
 	l.fillLog()
-	endMs := l.clock.NowMillis() + 2*time.Hour.Milliseconds()
+	endMs := l.clock.NowMillis() + time.Hour.Milliseconds()
 	l.advance(time.Minute)
 	remedies := require.Value(l.broker.DiskUsage())(t).Remedies
 	i := slices.IndexFunc(remedies, func(r diskuse.Item) bool { return strings.Contains(r.Name, "cancelled") })
 	require.True(t, i >= 0, "%v", remedies)
 	assert.Equal(t, remedies[i].AtMs, endMs)
 	assert.Contains(t, locale.Locale{Language: locale.Chinese, Zone: time.UTC}.Server(remedies[i].Name), "已取消")
+}
+
+func TestSpace_APinEndsWithItsLastTimer(t *testing.T) {
+	l := newSpaceLab(t)
+	l.sendTimer("T", "first", "TIMER_DELAY_SEC", "30")
+	l.sendTimer("T", "last", "TIMER_DELAY_SEC", "90")
+	l.fillLog()
+	l.sendTimer("T", "in the newest file", "TIMER_DELAY_SEC", "600")
+	l.advance(time.Second)
+	remedies := require.Value(l.broker.DiskUsage())(t).Remedies
+	i := slices.IndexFunc(remedies, func(r diskuse.Item) bool { return strings.HasPrefix(r.Name, "unpin") })
+	require.True(t, i >= 0, "%v", remedies)
+	assert.Equal(t, remedies[i].AtMs-l.clock.NowMillis(), 89_000)
 }
 
 func TestSpace_PromisesNoEndForAnOverdueTimer(t *testing.T) {

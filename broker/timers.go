@@ -54,6 +54,13 @@ func (b *Broker) oldestOfTimers() (store.Pin, bool) {
 	return store.Pin{CommitLogOffset: at, What: pinnedByTimers, LastsMs: wheel.NearHours * time.Hour.Milliseconds()}, pinned
 }
 
+func (b *Broker) timerPinLasts(pin store.Pin, below int64) (ms int64, known bool) {
+	if pin.What != pinnedByTimers {
+		return 0, false
+	}
+	return b.timer.PinLasts(below)
+}
+
 func (b *Broker) followTimers(_, c *config.Config) {
 	b.timers.Limit(timer.Limits{
 		MaxDelayMs: maxDelayMs(c), CongestNum: c.TimerCongestNumEachSlot, StartDeliverTime: c.StartDeliverTimeEnable,

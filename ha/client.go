@@ -114,7 +114,7 @@ func (c *Client) Run(ctx context.Context) error {
 // attempt follows one master until something fails.
 func (c *Client) attempt(ctx context.Context) error {
 	// A slave that cannot write stays away, or the master would wait for it again and again.
-	if err := c.opts.Store.Appendable(); err != nil {
+	if err := c.opts.Store.Replicable(); err != nil {
 		return fmt.Errorf("ha: %w", err)
 	}
 	master, err := c.opts.Resolve(ctx)

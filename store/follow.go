@@ -59,11 +59,19 @@ func (s *Store) changing(change func() error) (err error) {
 	return change()
 }
 
-// Appendable returns why Append would fail for any record: a full or broken disk. A full slave keeps its reserve for
-// the day it leads.
+// Appendable returns why the disk takes no new messages: it is full or broken. A slave may still copy; see Replicable.
 func (s *Store) Appendable() error {
 	if why := s.fullReason(); why != "" {
 		return fmt.Errorf("store: %s", why)
+	}
+	return s.Writable()
+}
+
+// Replicable returns why Append would fail for any record. Unlike Appendable, it allows some of the space above
+// Retention.WarnRatio to be used.
+func (s *Store) Replicable() error {
+	if s.DiskFull() && s.LogEnd() >= s.copyBelow.Load() {
+		return s.Appendable()
 	}
 	return s.Writable()
 }
@@ -76,11 +84,14 @@ func (s *Store) Appendable() error {
 func (s *Store) Append(offset int64, b []byte) (next int64, err error) {
 	next = offset
 	err = s.asFollower(func() error {
-		if err := s.Appendable(); err != nil {
+		if err := s.Replicable(); err != nil {
 			return err
 		}
 		defer s.wakeFlush()
 		for next-offset < int64(len(b)) {
+			if err := s.Replicable(); err != nil { // b may span several files
+				return err
+			}
 			run, err := s.checkRun(next, b[next-offset:])
 			if err == nil && run.end > next {
 				err = s.appendRun(next, run)

@@ -17,8 +17,9 @@ import (
 // fullRetryMs is the interval of checks while the disk is full.
 const fullRetryMs = 1000
 
-// setFull refuses clients' records from now on.
-func (s *Store) setFull(why string) {
+// setFull refuses clients' records from now on, and a master's records from the log offset copyBelow on.
+func (s *Store) setFull(why string, copyBelow int64) {
+	s.copyBelow.Store(copyBelow)
 	if s.full.Swap(&why) == nil && !s.closing() {
 		s.opts.Log.WithFields(logrus.Fields{"reason": why, "reserve": s.reserve.left()}).
 			Error("the disk is full: clients' messages are rejected, due messages are delivered while the reserve lasts")
@@ -43,7 +44,7 @@ func (s *Store) fullReason() string {
 // noSpace marks the disk as full if err is ErrNoSpace.
 func (s *Store) noSpace(err error) {
 	if errors.Is(err, region.ErrNoSpace) {
-		s.setFull(fmt.Sprintf("the disk of %s is full: %v", s.diskOf(err), err))
+		s.setFull(fmt.Sprintf("the disk of %s is full: %v", s.diskOf(err), err), 0)
 	}
 }
 
@@ -113,6 +114,7 @@ func (s *Store) CheckSpace() {
 func (s *Store) checkSpace() {
 	s.spaceMu.Lock()
 	defer s.spaceMu.Unlock()
+	end := s.LogEnd() // read first, so that the measured usage includes the spare for this offset
 	err := s.makeSpare()
 	if err == nil {
 		err = s.reserve.fill()
@@ -137,10 +139,26 @@ func (s *Store) checkSpace() {
 	}
 	if used := space.Ratio(); s.excess(space) > 0 {
 		s.setFull(fmt.Sprintf("the disk of %s is %.1f %% full, more than diskSpaceWarningLevelRatio %.0f %% (%d bytes free)",
-			dir, used*100, s.retention.Load().WarnRatio*100, space.Free))
+			dir, used*100, s.retention.Load().WarnRatio*100, space.Free), s.copyLimit(end, space))
 		return
 	}
 	s.clearFull()
+}
+
+// copyLimit returns the log offset below which a slave may copy its master's log while its disk is above WarnRatio.
+//
+// A slave that stopped at the ratio could stay full forever. Only the master's log tells it that a pin has ended, and a master
+// that needs its acknowledgment cannot even deliver the message that holds the pin. But a master with more room still accepts
+// sends, so the slave must stop somewhere. It may finish its current log file, whose space is already allocated, and begin
+// further files while half of the space above the ratio stays free. It stops entirely when less than a quarter of a log file is
+// free, which is about what the queue entries of one file can take. That keeps the spare and the reserve for the day it leads.
+func (s *Store) copyLimit(end int64, space region.Space) int64 {
+	size := s.commitLog.fileSize
+	if space.Free < size/4 {
+		return 0
+	}
+	kept := max(size/4, int64(float64(space.Used+space.Free)*(1-s.RetentionOn(space).WarnRatio)/2))
+	return ((end+size-1)/size + max(0, space.Free-kept)/size) * size
 }
 
 // RetentionOn returns the retention settings with the ratios that apply to a disk. They are higher than the configured ones if

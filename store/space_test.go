@@ -89,6 +89,51 @@ func TestStore_UsedRatio_RefusesAndAcceptsByItself(t *testing.T) {
 	await.Until(t, "an acceptance", func() bool { return putTo(s, 0, false).OK() })
 }
 
+func TestStore_UsedRatio_ASlaveCopiesWhileItHasRoom(t *testing.T) {
+	t.Parallel()
+	const files = 100 // the size of the disk; the default ratio leaves 10, and half of them stay free
+	for name, c := range map[string]struct{ freeEighths, copiedFiles int64 }{
+		"it begins files within half of the margin": {8 * 8, 4},
+		"then it finishes its file":                 {3 * 8, 1},
+		"it keeps the last space":                   {1, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			opts, _ := onSmallDisk(0)
+			master, size := started(t, opts), int64(opts.CommitLogFileSize)
+			for master.LogEnd() < 6*size {
+				require.Equal(t, putTo(master, 0, false).Status, PutOK)
+			}
+			opts, disk := onSmallDisk(files * size)
+			opts.Following, opts.Retention.AmpleFreeBytes = true, 0
+			s := require.Value(Open(opts))(t) // not started, so that the test runs each check
+			t.Cleanup(func() { assert.NoError(t, s.Close()) })
+			copyPiece := func() error {
+				s.checkSpace()
+				piece := require.Value(master.ReadLog(s.LogEnd(), 3000))(t)
+				defer piece.Release()
+				_, err := s.Append(s.LogEnd(), piece.Bytes)
+				return err
+			}
+			require.NoError(t, copyPiece())
+			s.checkSpace()
+			ballast := int(require.Value(disk.Space())(t).Free - c.freeEighths*size/8 - size/16)
+			require.NoError(t, require.Value(disk.Open("other", ballast))(t).Reserve(0, ballast))
+
+			var err error
+			for err == nil {
+				err = copyPiece()
+			}
+			assert.ErrorContains(t, err, "diskSpaceWarningLevelRatio")
+			assert.Error(t, copyPiece(), "a later check has moved the limit")
+			assert.Equal(t, s.LogEnd()/size, c.copiedFiles)
+			assert.Equal(t, s.reserve.left(), int64(s.reserve.size*reservePieces))
+			require.NoError(t, disk.Remove("other"))
+			assert.NoError(t, copyPiece())
+		})
+	}
+}
+
 // Expired log and queue files are deleted at the configured hour and not before. A pin keeps them.
 func TestStore_Retention_DeletesWhatIsExpired(t *testing.T) {
 	t.Parallel()

@@ -86,6 +86,7 @@ type Store struct {
 	retention atomic.Pointer[Retention]
 	broken    atomic.Pointer[error]  // why all puts are refused, or nil
 	full      atomic.Pointer[string] // why clients' records are refused, or nil
+	copyBelow atomic.Int64           // while full is set, the log offset at which a slave stops copying
 	pinned    atomic.Pointer[Pin]    // the pin that blocks retention, or nil
 	manual    atomic.Bool            // DeleteExpired was called
 	obsolete  atomic.Int64           // see ExpireBelow

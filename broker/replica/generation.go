@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
@@ -19,6 +20,14 @@ func validGeneration(generation int64) bool { return generation >= 0 && generati
 type Superior struct {
 	Generation int64  `json:"generation"`
 	By         string `json:"by"`
+}
+
+// remedy is the advice for a broker that s outranks.
+func (s Superior) remedy() string {
+	if s.By == finding.ByRestoredCopy {
+		return finding.RestoredCopyRemedy
+	}
+	return ReturnRemedy
 }
 
 func (v *view) isOutranked() bool { return v.outranked.Generation > v.generation }

@@ -78,3 +78,11 @@ func TestVerdict_CountsNoLearner(t *testing.T) {
 	assert.Equal(t, v.size(), 2)
 	assert.Equal(t, v.living(), 1)
 }
+
+func TestSuperior_ARestoredCopyHasItsOwnRunbook(t *testing.T) {
+	for by, page := range map[string]string{"the store that writes its backup now": "backup-behind.md", "b:1": "site-lost.md"} {
+		s := Status{Outranked: Superior{Generation: 1, By: by}}
+		assert.Contains(t, s.promotion("promote it"), page)
+		assert.ErrorContains(t, checkGeneration(s, nil), page)
+	}
+}

@@ -86,7 +86,7 @@ func checkGeneration(own Status, group []peer) error {
 		return nil
 	}
 	return fmt.Errorf("the group has moved on to generation %d, and --force would replace its master and discard its messages; %s",
-		latest, ReturnRemedy)
+		latest, own.Outranked.remedy())
 }
 
 // checkWithoutMaster returns nil if no master answers because the last one has left this slave everything. A promotion that

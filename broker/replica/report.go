@@ -58,7 +58,7 @@ func (s *Status) addCause(cause Problem) {
 // create a second master.
 func (s *Status) promotion(remedy string) string {
 	if s.Outranked.Generation > s.Generation {
-		return ReturnRemedy
+		return s.Outranked.remedy()
 	}
 	return remedy
 }
@@ -153,7 +153,12 @@ func (s *Status) checkLag(who string, bytes, ms int64) {
 }
 
 func describeSlave(s *Status, v *view) {
-	s.addError(v.broker.Store().Appendable(), "replication to this slave is suspended until its disk is healthy and has free space")
+	suspended := v.broker.Store().Replicable()
+	if suspended != nil {
+		s.addError(suspended, "replication to this slave is suspended until its disk is healthy and has free space")
+	} else { // the problem keeps a full master from handing over to a slave that would reject sends too
+		s.addError(v.broker.Store().Appendable(), "free up or add disk space; this slave is still replicating, but would reject sends as master")
+	}
 	if v.follower == nil {
 		return
 	}
@@ -167,7 +172,7 @@ func describeSlave(s *Status, v *view) {
 		s.Upstream.LagBytes = total - done
 		s.add(health.Degraded, "wait", "copying the master's store: %d of %d MiB", done>>20, total>>20)
 	case v.isOutranked() && errors.Is(link.Err, ha.ErrDiverged): // whose text advises a promotion
-		s.add(health.Down, ReturnRemedy, "this broker has records that the master %s lacks", v.master)
+		s.add(health.Down, v.outranked.remedy(), "this broker has records that the master %s lacks", v.master)
 	case needsOperator(v.follower.failure()) && !link.Connected:
 		remedy := "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
 		if v.mode == Controlled {
@@ -177,6 +182,7 @@ func describeSlave(s *Status, v *view) {
 				"and start it as a slave (brokerRole, brokerId)")
 		}
 		s.add(health.Down, remedy, "%v", link.Err)
+	case !link.Connected && suspended != nil: // the master is not at fault
 	case !link.Connected:
 		s.addSymptom(health.Degraded, s.promotion("check the master and its haListenPort; wheelmq promote replaces a lost master"),
 			"not connected to the master %s: %v", v.master, cmp.Or(link.Err, errors.New("connecting")))

@@ -19,7 +19,7 @@ func (f *follower) copySettings(ctx context.Context) {
 	var stamp string
 	var failure tasks.Failure
 	for tasks.Pause(ctx, settingsPoll) {
-		if f.broker.Store().Appendable() == nil || needsOperator(f.failure()) {
+		if f.broker.Store().Replicable() == nil || needsOperator(f.failure()) {
 			stamp = ""
 			continue
 		}

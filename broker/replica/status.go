@@ -73,7 +73,7 @@ type Status struct {
 	Problems []Problem `json:"problems,omitempty"` // the worst first
 }
 
-// ReturnRemedy is the only advice for an outranked broker: to promote it would depose the master that serves.
+// ReturnRemedy is the only advice for a broker that another site outranks: to promote it would depose the master that serves.
 const ReturnRemedy = "see \"The first site returns\" in docs/runbooks/site-lost.md"
 
 // Compare orders two brokers by generation, and then by epoch.

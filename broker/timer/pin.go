@@ -48,3 +48,20 @@ func (s *Service) Pinned() (commitLogOffset int64, pending bool) {
 	at := s.pin.from.Load()
 	return at, at != never
 }
+
+// PinLasts returns how much longer the scheduled timers need the commit log below an offset. It returns false if none of them
+// does, or if all are overdue. It visits every near second under the lock, so it is meant only for an operator's request.
+func (s *Service) PinLasts(below int64) (ms int64, known bool) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	if s.enqueuer.oldest() < below { // its due time has not been read yet
+		return 0, false
+	}
+	now := s.clock.NowMillis()
+	for _, tl := range s.state.timelines {
+		if end, ok := tl.wheel.LastReferenceBelow(below); ok {
+			ms = max(ms, end-tl.now(now))
+		}
+	}
+	return ms, ms > 0
+}

@@ -209,6 +209,16 @@ func (t *Timeline) Finish(job Job) error { return t.far.finish(job) }
 // OldestReference returns the lowest log offset that a near entry references. Far entries do not need the log.
 func (t *Timeline) OldestReference() (logOffset int64, ok bool) { return t.near.wheel.oldest() }
 
+// LastReferenceBelow returns the end of the last second in which a near entry references the log below an offset, in ms.
+func (t *Timeline) LastReferenceBelow(logOffset int64) (endMs int64, ok bool) {
+	t.near.wheel.all(func(second int64, s *slot) {
+		if s.oldest < logOffset {
+			endMs, ok = (second+1)*1000, true
+		}
+	})
+	return endMs, ok
+}
+
 // Stats returns the current statistics.
 func (t *Timeline) Stats() Stats {
 	s := t.near.stats()

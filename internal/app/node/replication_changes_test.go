@@ -98,6 +98,22 @@ func TestChanges_SettingsReachAFullSlave(t *testing.T) {
 	slave.awaitBodies("after")
 }
 
+func TestChanges_ReachASlaveAboveTheDiskRatio(t *testing.T) {
+	t.Parallel()
+	master := startFirstMember(t, "storePathRootDir="+fixture.DiskDir(t))
+	slave := master.startFollower(1, "storePathRootDir="+fixture.DiskDir(t))
+	if slave.store().Stats().DiskRatio <= 0.01 {
+		t.Skip("no ratio makes so empty a disk count as full")
+	}
+	master.send("before")
+	slave.awaitBodies("before")
+	master.want(0, "", remoting.UpdateBrokerConfig, "", "diskSpaceWarningLevelRatio=1")
+	slave.awaitProblem("this slave is still replicating") // without a problem, a full master would hand over to it
+	end := master.store().LogEnd()
+	master.want(0, "", remoting.UpdateBrokerConfig, "", "fileReservedTime=100")
+	await.Until(t, "the slave to copy the change", func() bool { return slave.store().LogEnd() > end })
+}
+
 func TestChanges_NoMoreCopiesThanBrokers(t *testing.T) {
 	t.Parallel()
 	master, _ := startSyncPair(t)

@@ -108,19 +108,39 @@ func TestDiskFull_ShorterRetention(t *testing.T) {
 	}, "cleanFileForciblyEnable=false")
 }
 
+// parkInFirstFile pins the first log file with a parked message, and returns its ID.
+func (d *drill) parkInFirstFile() string {
+	d.t.Helper()
+	d.run("wheelmq topics create gone; wheelmq send gone m --in 10s; wheelmq topics delete gone --yes")
+	return d.awaitOutput("wheelmq parked list", `(\d+) +gone `)
+}
+
+func TestDiskFull_SlavesLearnThatAPinHasEnded(t *testing.T) {
+	onSmallDisks(t, func(t *testing.T, d *drill, disks map[*server]*lab.Disk) {
+		id := d.parkInFirstFile()
+		d.growLog()
+		_, slaves := d.roles()
+		d.fill(disks, "7M", slaves...)
+		d.awaitOutput("wheelmq cluster", fmt.Sprintf("(?s)(this slave is still replicating.*){%d}", len(slaves)))
+		d.run("wheelmq parked drop " + id)
+		d.awaitSuccess("wheelmq cluster")
+		for _, disk := range disks {
+			disk.Free()
+		}
+	})
+}
+
 func TestDiskFull_SlavesStayFull(t *testing.T) {
 	onSmallDisks(t, func(t *testing.T, d *drill, disks map[*server]*lab.Disk) {
-		// A parked message pins the slaves' first file, because they never learn that it is dropped.
-		d.run("wheelmq topics create gone; wheelmq send gone m --in 10s; wheelmq topics delete gone --yes")
-		id := d.awaitOutput("wheelmq parked list", `(\d+) +gone `)
+		id := d.parkInFirstFile() // slaves without space never learn that it is dropped
 		d.growLog()
 		master, slaves := d.roles()
-		d.fill(disks, "5M", slaves...)
+		d.fill(disks, "1M", slaves...)
 		d.awaitOutput("wheelmq cluster", fmt.Sprintf("(?s)(replication to this slave is suspended.*){%d}", len(slaves)))
 
 		page := diskFull(t, "Slaves stay full")
 		if d.secured {
-			d.change(page.Step(1).Command("config set"))
+			d.change(page.Command("config set minInSyncReplicas=1"))
 		}
 		d.run("wheelmq parked drop " + id)
 		d.fill(disks, "5M", master)
@@ -141,7 +161,7 @@ func TestDiskFull_SlavesStayFull(t *testing.T) {
 			d.awaitOutput("wheelmq cluster", s.IP+`:10911 +slave +\d+ +yes`)
 		}
 		if d.secured {
-			d.run(page.Step(4).Command("config set"))
+			d.run(page.Command("config set minInSyncReplicas=2"))
 		}
 		d.run("wheelmq promote " + slaves[0].IP + ":10911") // so the ledger is compared with a new copy
 	})

@@ -43,7 +43,8 @@ type Options struct {
 	Config           persist.Dir
 	Standby          func() bool
 	Lite             func(topic string) bool
-	MayHaveLeft      func(group, topic string) bool // the group's offsets in the topic can be deleted now; it must be quick
+	MayHaveLeft      func(group, topic string) bool                          // the group's offsets in the topic can be deleted now; it must be quick
+	PinLasts         func(pin store.Pin, below int64) (ms int64, known bool) // how long it still holds the log below an offset; may be nil
 	Clock, WireClock clock.Clock
 	Log              logrus.FieldLogger
 }

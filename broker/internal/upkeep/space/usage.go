@@ -66,6 +66,11 @@ func (s *Service) logRemedies(o *outlook, oldestPin store.Pinner) (list []diskus
 		if age, ok := o.store.FileAge(limit - 1); ok && max(0, age, pinAge) < pin.LastsMs { // an older pin has no known end
 			item.AtMs = o.nowMs - age + pin.LastsMs
 		}
+		if item.AtMs != 0 && s.opts.PinLasts != nil { // so far it is only an upper bound
+			if ms, known := s.opts.PinLasts(pin, limit); known {
+				item.AtMs = o.nowMs + ms
+			}
+		}
 		list = append(list, item)
 		limit = pinned
 	}
