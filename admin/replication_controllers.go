@@ -35,15 +35,9 @@ func (t *Topology) assessControllers() {
 		t.assessLeaderless()
 		return
 	}
-	// The leader's own finding names the controllers that a recovery has left out.
-	recovered := slices.ContainsFunc(t.Findings, func(f finding.Finding) bool {
-		return f.Kind == finding.Controllers && strings.Contains(f.Evidence, "have not rejoined")
-	})
 	for _, c := range t.Controllers {
 		if c.Error != "" && c.ID == "" { // the leader has no such member, so it cannot remove it
-			if !recovered {
-				t.problem(finding.Controllers, "controller: "+c.Error, "start it; if it was removed, remove it from controllerAddr")
-			}
+			t.problem(finding.Controllers, "controller: "+c.Error, "start it; if it was removed, remove it from controllerAddr")
 		} else if c.Error != "" {
 			t.problemWithCommand(finding.Controllers, "controller: "+c.Error,
 				"start it, or run ", "wheelmq controller remove "+plaintext.ShellWord(c.ID)+t.controllerFlag())

@@ -36,6 +36,11 @@ func (c *Controller) serveRecover(ex *remoting.Exchange) error {
 	if survey.Better != "" {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "nothing is changed: the controller at %s has later state", survey.Better)
 	}
+	for _, change := range changes {
+		if slices.ContainsFunc(survey.Groups, func(g recovery.Group) bool { return g.Name == change.Name && g.Epoch != change.Epoch }) {
+			return remoting.Errorf(remoting.ControllerInvalidRequest, "nothing is changed: %s has just had an election; repeat the command", change.Name)
+		}
+	}
 	if err := c.recoverWith(changes); err != nil {
 		return remoting.Errorf(remoting.SystemError, "the recovery is incomplete: %v; restart this controller and repeat the command", err)
 	}
@@ -63,6 +68,9 @@ func (c *Controller) survey() (s recovery.Survey, err error) {
 			return recovery.Broker{ID: id, Address: g.Members[id].Address, Heard: slices.Contains(living, id) || slices.ContainsFunc(applying, applies)}
 		})
 		s.Groups = append(s.Groups, recovery.Group{Name: g.Name, Cluster: g.Cluster, Epoch: g.MasterEpoch, Brokers: members})
+		if s.Leads {
+			s.Groups[len(s.Groups)-1].Master = g.Master
+		}
 	}
 	for _, a := range c.liveness.Applicants(known.holds, now) {
 		i := slices.IndexFunc(s.Groups, func(g recovery.Group) bool { return g.Name == a.BrokerName })
@@ -77,7 +85,7 @@ func (c *Controller) survey() (s recovery.Survey, err error) {
 }
 
 // recoverWith makes this controller the only one, and commits the changes before it decides anything else. It does so even if it
-// leads already, with the votes of empty replacements: the lost controllers could otherwise return as a majority.
+// leads already, so that no lost controller can return with the table from before.
 func (c *Controller) recoverWith(changes []recovery.Change) error {
 	c.deciding.Lock()
 	defer c.deciding.Unlock()

@@ -104,14 +104,14 @@ func TestRecover_FormerMembersThatHaveALeaderGiveWay(t *testing.T) {
 	l.awaitRecovered(c)
 }
 
-func TestRecover_AfterEmptyReplacementsHaveVoted(t *testing.T) {
+func TestRecover_EmptyReplacementsElectNobodyBefore(t *testing.T) {
 	t.Parallel()
 	l := loseMajority(t)
 	for i := 1; i < 3; i++ {
 		require.NoError(t, os.RemoveAll(l.stateDir(i)))
 		l.start(i)
 	}
-	l.leader()
+	await.Until(t, "the advice", func() bool { return strings.Contains(l.running[2].health().Reason, "has lost its state") })
 	c := l.client(client.Options{Addrs: l.addrs[2:]})
 	l.recoverFrom(c)
 	l.awaitRecovered(c)

@@ -14,6 +14,7 @@ import (
 	controller "github.com/wheelmq/wheelmq/controller/client"
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
+	"github.com/wheelmq/wheelmq/internal/failover/recovery"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -162,7 +163,7 @@ func (s *session) round(ctx context.Context, started time.Time) (err error) {
 	code := controller.Code(err)
 	unknown := code == remoting.ControllerBrokerMetadataNotExist || code == remoting.ControllerBrokerNeedToBeRegistered
 	switch {
-	case (unknown || s.displaced.Load()) && s.m.view().isBlank():
+	case (unknown || s.displaced.Load()) && s.m.view().isBlank(s.verdict.Load().MasterEpoch):
 		return cmp.Or(s.giveUpID(), err)
 	case unknown:
 		return forgotten("the controller does not know this broker: %v", err)
@@ -185,9 +186,13 @@ func rejection(err error) error {
 var errRemoved = rejection(failure(health.Down, controller.RejectedRemedy,
 	"this broker was removed from its group, and its store may have messages that the group lacks"))
 
-// isBlank reports whether the broker has never had a part in its group's log, so that it loses nothing with its id.
-func (v *view) isBlank() bool {
-	return v.broker != nil && v.logEnd() == 0 && v.epochs.Last() == 0 && v.role != Master && v.follower == nil
+// isBlank reports whether the broker loses nothing with its id: its log is empty, and it is new or the group has gone on without it.
+// Otherwise the controllers may have lost a group that has no messages yet, and whose master still runs.
+func (v *view) isBlank(groupEpoch int32) bool {
+	if v.broker == nil || v.logEnd() > 0 || v.role == Master || v.follower != nil {
+		return false
+	}
+	return v.epochs.Last() == 0 || groupEpoch > v.epochs.Last()
 }
 
 // giveUpID lets the broker join as a new one.
@@ -236,7 +241,7 @@ func (s *session) expected() int {
 // state, a broker with the group's messages needs a round to connect to it and apply.
 func (s *session) yields(now *verdict, v *view) bool {
 	joined := s.joined.Load()
-	return now.MasterEpoch == 0 && v.logEnd() == 0 && s.expected() <= 1 && joined != nil && time.Since(*joined) < 2*s.interval
+	return now.MasterEpoch == 0 && v.logEnd() == 0 && joined != nil && time.Since(*joined) < 2*s.interval
 }
 
 // checkReturn holds back a broker that the controller has not missed yet. A power cut may have taken the end of its
@@ -247,15 +252,18 @@ func (s *session) checkReturn(ctx context.Context, id int64, patient bool) error
 		return err
 	}
 	holder := member(slices.Concat(group.InSyncReplicas, group.NotInSyncReplicas), id)
-	if v := s.m.view(); holder.BrokerID == 0 && group.MasterEpoch > v.epochs.Last() && !v.isBlank() {
+	if v := s.m.view(); holder.BrokerID == 0 && group.MasterEpoch > v.epochs.Last() {
+		if v.isBlank(group.MasterEpoch) {
+			return cmp.Or(s.giveUpID(), errRemoved)
+		}
 		return errRemoved
 	}
 	// A broker's own former address looks alive for one timeout at most. A holder that outlasts it is another broker, whose place
-	// this one must not take when that one stops.
+	// this one must not take when that one stops. Nor does a store from before a recovery, whose id the basis may have.
 	elsewhere := holder.BrokerID != 0 && holder.BrokerAddress != s.m.opts.Address
-	if elsewhere && (holder.Alive || s.idIsTaken) {
+	if elsewhere && (holder.Alive || s.idIsTaken || recovery.Between(s.m.view().epochs.Last(), group.MasterEpoch)) {
 		s.idIsTaken = !patient
-		if s.m.view().isBlank() {
+		if s.m.view().isBlank(group.MasterEpoch) {
 			return cmp.Or(s.giveUpID(), fmt.Errorf("%s has this broker's id %d", holder.BrokerAddress, id))
 		}
 		return failure(health.Down, "if this store is a copy of that broker's, remove its file "+identityFile,

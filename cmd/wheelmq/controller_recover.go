@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/replica"
 	controllers "github.com/wheelmq/wheelmq/controller/client"
+	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
 	"github.com/wheelmq/wheelmq/internal/failover/recovery"
@@ -99,15 +102,18 @@ func planRecovery(ctx context.Context, c controllerClient, survey *recovery.Surv
 		case !errors.Is(err, recovery.ErrNoSurvivor):
 			return plan, fmt.Errorf("%s: %w", g.Name, err)
 		case g.Epoch > 0:
-			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v; start one, use its standby site, or restore its backup", g.Name, err))
+			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v; start its last master first and repeat this command, or use its standby site or backup", g.Name, err))
 		}
+	}
+	if len(plan.Changes)+len(plan.Skipped) == 0 {
+		return plan, cmp.Or(ctx.Err(), errors.New("no controller that responds knows a broker with messages: start the surviving server first"))
 	}
 	return plan, ctx.Err()
 }
 
 var errNotElected = errors.New("is not a WheelMQ broker in controller mode")
 
-// askForLog returns nil if the broker is lost. One that accepts a connection and then fails, as for a wrong certificate, is not.
+// askForLog returns nil if the broker is lost. One that answers with an error or a wrong certificate is not.
 func (c controllerClient) askForLog(ctx context.Context, brokers *admin.Client, group string, b recovery.Broker) (*recovery.Log, error) {
 	s, err := brokers.ReplicaStatus(ctx, b.Address)
 	switch {
@@ -135,7 +141,8 @@ func (c controllerClient) askForLog(ctx context.Context, brokers *admin.Client, 
 
 func isSilence(err error) bool {
 	failed, ok := errors.AsType[*net.OpError](err)
-	return (ok && failed.Op == "dial") || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
+	closed := errors.Is(err, io.EOF) || oserror.Is(err, syscall.ECONNRESET) // by a proxy in front of it
+	return (ok && failed.Op == "dial") || closed || errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded)
 }
 
 // askForEpoch returns the last epoch of a broker's log, with a request that every release knows.
@@ -158,7 +165,7 @@ func (p *recoveryPlan) print(out *table) {
 	for _, c := range p.Changes {
 		out.row(fmt.Sprintf("%s: broker %d at %s becomes the master; its log ends at offset %d", c.Name, c.Master.ID, c.Master.Address, c.Master.Log.End))
 		for _, b := range c.Removed {
-			if b.Log == nil || b.Log.End > 0 {
+			if b.Log == nil { // the others are empty, and join again
 				out.row(fmt.Sprintf("%s: broker %d at %s is removed; messages and changes that only it has are lost", c.Name, b.ID, b.Address))
 			}
 		}

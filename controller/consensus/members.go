@@ -81,6 +81,9 @@ func (n *Node) found() error {
 		switch s, err := n.ask(p, callTimeout); {
 		case err != nil:
 			return fmt.Errorf("the first startup requires all controllers, and %s at %s failed: %w", p.ID, p.Addr, err)
+		case s.LastIndex > 1 && slices.Contains(s.Members, n.opts.Self.ID):
+			return fmt.Errorf("this controller has lost its state, and gets it from the next leader: start the others, "+
+				"or run wheelmq controller recover -a %s if a majority is lost", p.Addr)
 		case s.LastIndex > 1, s.LastIndex > 0 && !slices.Contains(s.Members, n.opts.Self.ID) && n.transport.incarnation > 0:
 			return n.notAMember(p)
 		case !slices.Equal(s.Configured, ids(n.opts.Peers)):

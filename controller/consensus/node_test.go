@@ -152,3 +152,18 @@ func TestSnapshot_RestoresAnEmptiedAndARestartedNode(t *testing.T) {
 		await.Until(t, "the state", func() bool { return m.state.Load() == "kept" && len(m.Peers()) == 3 })
 	}
 }
+
+func TestEmptiedNode_DoesNotVote(t *testing.T) {
+	t.Parallel()
+	group, _ := startAll(t)
+	survivor, emptied := group[1], group[2]
+	group[0].stop()
+	emptied.stop()
+	require.NoError(t, os.RemoveAll(emptied.options.Dir))
+	survivor.stop()
+	emptied.start(t)
+	survivor.start(t)
+	vote := &raft.RequestVoteRequest{Term: 99, LastLogIndex: survivor.raft.LastIndex(), LastLogTerm: survivor.raft.CurrentTerm()}
+	err := survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote}, new(raft.RequestVoteResponse))
+	assert.ErrorContains(t, err, "has no state")
+}

@@ -54,6 +54,10 @@ func (n *Node) answer(ex *remoting.Exchange) (any, error) {
 		return nil, errReplaced
 	case e.forRaft() && e.Incarnation != n.transport.incarnation:
 		return nil, errors.New("the sender has the state from before the recovery of its group")
+	// A node that has lost its directory has forgotten what it has confirmed. With its vote, a peer that has missed the last
+	// decisions would lead, and elect a broker that lacks messages. The first entry only founds the group.
+	case e.candidateIndex() > 1 && n.raft.LastIndex() == 0:
+		return nil, errors.New("this controller has no state, and votes only after a leader has sent it")
 	case e.Append != nil && slices.Contains(e.Append.Entries, nil):
 		return nil, errors.New("an entry is null")
 	case e.Append != nil:

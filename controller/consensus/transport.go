@@ -41,6 +41,17 @@ func (e *envelope) forRaft() bool {
 	return e.Append != nil || e.PreVote != nil || e.Vote != nil || e.TimeoutNow != nil || e.Install != nil
 }
 
+// candidateIndex returns the last index of the log of a node that asks for a vote, or 0.
+func (e *envelope) candidateIndex() uint64 {
+	switch {
+	case e.Vote != nil:
+		return e.Vote.LastLogIndex
+	case e.PreVote != nil:
+		return e.PreVote.LastLogIndex
+	}
+	return 0
+}
+
 // transport implements raft.Transport and raft.WithPreVote.
 type transport struct {
 	ctx      context.Context

@@ -19,6 +19,9 @@ func (g *Group) Recover(c *recovery.Change) error {
 	if master.Log == nil || int64(max(g.MasterEpoch, g.InSyncEpoch, master.Log.Epoch)) > math.MaxInt32-2*recovery.EpochGap {
 		return remoting.Errorf(remoting.ControllerInvalidRequest, "expected the epoch of the new master of %s", g.Name)
 	}
+	if c.Epoch != g.MasterEpoch {
+		return remoting.Errorf(remoting.ControllerFencedMasterEpoch, "%s has had an election since the survey", g.Name)
+	}
 	next := *g
 	next.Members = make(map[int64]Member)
 	if len(c.Adopted) == 0 { // otherwise also the brokers that have joined since the survey have another log

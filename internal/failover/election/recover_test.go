@@ -21,7 +21,7 @@ func groupOfThree(epoch int32) *Group {
 func TestRecover_ElectsASurvivorOutsideTheSetAndKeepsTheRemovedOut(t *testing.T) {
 	g := groupOfThree(4)
 	require.NoError(t, g.Recover(&recovery.Change{
-		Master: recovery.Broker{ID: 2, Log: &recovery.Log{Epoch: 6}}, Removed: []recovery.Broker{{ID: 1}, {ID: 3}},
+		Epoch: 4, Master: recovery.Broker{ID: 2, Log: &recovery.Log{Epoch: 6}}, Removed: []recovery.Broker{{ID: 1}, {ID: 3}},
 	}))
 	assert.DeepEqual(t, g, &Group{
 		Name: "g", LastID: 3 + maxMembers, Members: map[int64]Member{2: {Address: "b"}},
@@ -39,10 +39,11 @@ func TestRecover_AdoptsApplicantsInPlaceOfTheMembers(t *testing.T) {
 
 func TestRecover_ChangesNothingIfItFails(t *testing.T) {
 	for _, c := range []recovery.Change{
-		{Master: recovery.Broker{ID: 1}},
-		{Master: recovery.Broker{ID: 1, Log: &recovery.Log{Epoch: 1<<31 - 1}}},
-		{Master: recovery.Broker{ID: 1, Log: &recovery.Log{}}, Removed: []recovery.Broker{{ID: 1}}},
-		{Master: recovery.Broker{ID: 1, Log: &recovery.Log{}}, Adopted: []recovery.Broker{{ID: 1}}},
+		{Epoch: 4, Master: recovery.Broker{ID: 1}},
+		{Epoch: 3, Master: recovery.Broker{ID: 1, Log: &recovery.Log{}}},
+		{Epoch: 4, Master: recovery.Broker{ID: 1, Log: &recovery.Log{Epoch: 1<<31 - 1}}},
+		{Epoch: 4, Master: recovery.Broker{ID: 1, Log: &recovery.Log{}}, Removed: []recovery.Broker{{ID: 1}}},
+		{Epoch: 4, Master: recovery.Broker{ID: 1, Log: &recovery.Log{}}, Adopted: []recovery.Broker{{ID: 1}}},
 	} {
 		g := groupOfThree(4)
 		assert.True(t, g.Recover(&c) != nil, "%+v", c)

@@ -26,6 +26,7 @@ type Group struct {
 	Name    string   `json:"name"`
 	Cluster string   `json:"cluster"`
 	Epoch   int32    `json:"epoch"`
+	Master  int64    `json:"master,omitempty"` // only a leader knows it
 	Brokers []Broker `json:"brokers"`
 }
 
@@ -52,7 +53,9 @@ type Log struct {
 type Change struct {
 	Name    string `json:"name"`
 	Cluster string `json:"cluster"`
-	Master  Broker `json:"master"`
+	// Epoch is the group's in the survey. After another election, the plan is out of date.
+	Epoch  int32  `json:"epoch"`
+	Master Broker `json:"master"`
 	// Adopted are the applicants that become members. If there are any, they include the master.
 	Adopted []Broker `json:"adopted,omitempty"`
 	// Removed are the members that may have messages which the master lacks. They keep their stores, and cannot return with them.
@@ -69,6 +72,14 @@ func (g *Group) basis() (basis Broker, ok bool) {
 	})
 	if len(survivors) == 0 {
 		return basis, false
+	}
+	for i, b := range survivors {
+		// The elected master may not have begun its epoch yet, but it can acknowledge messages at any moment.
+		if b.ID == g.Master && !b.Applicant {
+			elected := *b.Log
+			elected.Epoch, elected.Leads = max(elected.Epoch, g.Epoch), true
+			survivors[i].Log = &elected
+		}
 	}
 	return slices.MaxFunc(survivors, func(a, b Broker) int { return a.Log.compare(b.Log) }), true
 }
@@ -92,16 +103,19 @@ var ErrNoSurvivor = errors.New("no broker with its messages responds")
 // Plan returns the change for a group. Even one whose members all answer needs it: the table may have missed a change of the
 // in-sync set, and would then elect a slave that lacks messages. Plan fails if it would give up a longer log that is still running.
 func (g *Group) Plan() (Change, error) {
+	for _, b := range g.Brokers {
+		if b.Log == nil && b.Heard {
+			return Change{}, fmt.Errorf("the broker at %s sends heartbeats, but does not respond to this command: "+
+				"run it where that address is reachable, or stop the broker", b.Address)
+		}
+	}
 	basis, ok := g.basis()
 	if !ok {
 		return Change{}, ErrNoSurvivor
 	}
-	c := Change{Name: g.Name, Cluster: g.Cluster, Master: basis}
+	c := Change{Name: g.Name, Cluster: g.Cluster, Epoch: g.Epoch, Master: basis}
 	for _, b := range g.Brokers {
 		switch {
-		case b.Log == nil && b.Heard:
-			return Change{}, fmt.Errorf("the broker at %s sends heartbeats, but does not respond to this command: "+
-				"run it where that address is reachable, or stop the broker", b.Address)
 		case b.Log == nil:
 			if !b.Applicant {
 				c.Removed = append(c.Removed, b)

@@ -33,6 +33,7 @@ func TestPlan(t *testing.T) {
 			3, []Broker{member(2, &Log{Epoch: 3, End: 5, Leads: true}), member(4, &Log{Epoch: 3, End: 9, Standby: true})}, "m2 [] []"},
 		"a broker that only the command cannot reach": {
 			3, []Broker{{ID: 1, Address: "m1", Heard: true}, member(2, &Log{Epoch: 3, End: 5})}, "m1 sends heartbeats"},
+		"a group that only the command cannot reach": {3, []Broker{{ID: 1, Address: "m1", Heard: true}}, "m1 sends heartbeats"},
 		"an old store beside a new group that serves": {
 			1, []Broker{member(1, &Log{Epoch: 1, End: 5, Leads: true}), applicant(2, &Log{Epoch: 9, End: 99})}, "different logs"},
 		"controllers without state": {
@@ -54,4 +55,11 @@ func TestPlan(t *testing.T) {
 			assert.Equal(t, got, c.want, name)
 		}
 	}
+}
+
+func TestPlan_KeepsAMasterThatHasJustBeenElected(t *testing.T) {
+	g := Group{Epoch: 4, Master: 2, Brokers: []Broker{{ID: 1, Log: &Log{Epoch: 3, End: 9, Leads: true}}, {ID: 2, Log: &Log{Epoch: 3, End: 8}}}}
+	change, err := g.Plan()
+	assert.NoError(t, err)
+	assert.Equal(t, change.Master.ID, 2)
 }
