@@ -58,6 +58,7 @@ func (c *Controller) survey() (s recovery.Survey, err error) {
 	}
 	s.Controller, s.Silent = c.peers.Self.ID, silent
 	_, s.Leads = node.Term()
+	s.Empty = len(node.Peers()) == 0
 	// Without a leader, a restarted controller has an empty table, and takes the members for applicants.
 	now := time.Now()
 	applying := c.liveness.Applicants(func(b *remoting.BrokerIdentity) bool { return !known.holds(b) }, now)

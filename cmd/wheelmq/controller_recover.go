@@ -105,7 +105,7 @@ func planRecovery(ctx context.Context, c controllerClient, survey *recovery.Surv
 			plan.Skipped = append(plan.Skipped, fmt.Sprintf("%s: %v; start its last master first and repeat this command, or use its standby site or backup", g.Name, err))
 		}
 	}
-	if len(plan.Changes)+len(plan.Skipped) == 0 {
+	if len(plan.Changes)+len(plan.Skipped) == 0 && (survey.Leads || survey.Empty) {
 		return plan, cmp.Or(ctx.Err(), errors.New("no controller that responds knows a broker with messages: start the surviving server first"))
 	}
 	return plan, ctx.Err()

@@ -44,6 +44,11 @@ func (n *Node) Leader() Peer {
 	return n.transport.resolve(id, addr)
 }
 
+func (n *Node) size() int {
+	<-n.opened
+	return len(n.Peers())
+}
+
 func (n *Node) replicatesTo(p Peer, term uint64) bool {
 	<-n.opened
 	return n.leadsIn(term) && slices.Contains(n.Peers(), p)

@@ -91,6 +91,7 @@ func open(opts Options, incarnation uint64, prepare func(*raft.Config, *storage,
 	}
 	n.ctx, n.cancel = context.WithCancel(context.Background())
 	n.transport = newTransport(n.ctx, opts, incarnation, n.replicatesTo)
+	n.transport.voters = n.size
 	if err == nil && prepare != nil {
 		err = prepare(cfg, n.storage, n.transport)
 	}

@@ -166,4 +166,6 @@ func TestEmptiedNode_DoesNotVote(t *testing.T) {
 	vote := &raft.RequestVoteRequest{Term: 99, LastLogIndex: survivor.raft.LastIndex(), LastLogTerm: survivor.raft.CurrentTerm()}
 	err := survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote}, new(raft.RequestVoteResponse))
 	assert.ErrorContains(t, err, "has no state")
+	err = survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote, Voters: 2}, new(raft.RequestVoteResponse))
+	assert.NoError(t, err, "in a group of two")
 }

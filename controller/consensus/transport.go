@@ -28,6 +28,7 @@ type envelope struct {
 	To    string `json:"to"`
 	// Incarnation is the latest that the sender knows of. Only a node of that incarnation sends raft's requests.
 	Incarnation uint64 `json:"incarnation,omitempty"`
+	Voters      int    `json:"voters,omitempty"` // the size of a candidate's group
 
 	Append     *raft.AppendEntriesRequest   `json:"append,omitempty"`
 	PreVote    *raft.RequestPreVoteRequest  `json:"preVote,omitempty"`
@@ -58,6 +59,7 @@ type transport struct {
 	opts     Options
 	inbox    chan raft.RPC
 	persists func(p Peer, term uint64) bool // whether entries for a peer are still wanted
+	voters   func() int
 	pool     conns.Pool
 
 	incarnation uint64        // see recover.go
@@ -159,12 +161,12 @@ func (t *transport) AppendEntries(id raft.ServerID, addr raft.ServerAddress,
 
 func (t *transport) RequestPreVote(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.RequestPreVoteRequest, resp *raft.RequestPreVoteResponse) error {
-	return t.call(t.resolve(id, addr), callTimeout, envelope{PreVote: req}, resp)
+	return t.call(t.resolve(id, addr), callTimeout, envelope{PreVote: req, Voters: t.voters()}, resp)
 }
 
 func (t *transport) RequestVote(id raft.ServerID, addr raft.ServerAddress,
 	req *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	return t.call(t.resolve(id, addr), callTimeout, envelope{Vote: req}, resp)
+	return t.call(t.resolve(id, addr), callTimeout, envelope{Vote: req, Voters: t.voters()}, resp)
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, addr raft.ServerAddress,

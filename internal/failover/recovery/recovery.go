@@ -15,6 +15,7 @@ import (
 type Survey struct {
 	Controller string   `json:"controller"` // the id of the one that answers
 	Leads      bool     `json:"leads"`
+	Empty      bool     `json:"empty"`  // it has never been in a group
 	Silent     []string `json:"silent"` // the ids of the other controllers that do not respond
 	// Better is the address of a controller that leads or has a longer log. The other fields are then empty.
 	Better string  `json:"better,omitempty"`
@@ -75,9 +76,9 @@ func (g *Group) basis() (basis Broker, ok bool) {
 	}
 	for i, b := range survivors {
 		// The elected master may not have begun its epoch yet, but it can acknowledge messages at any moment.
-		if b.ID == g.Master && !b.Applicant {
+		if b.ID == g.Master && !b.Applicant && b.Log.Epoch < g.Epoch {
 			elected := *b.Log
-			elected.Epoch, elected.Leads = max(elected.Epoch, g.Epoch), true
+			elected.Epoch, elected.Leads = g.Epoch, true
 			survivors[i].Log = &elected
 		}
 	}
