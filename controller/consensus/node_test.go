@@ -163,7 +163,7 @@ func TestEmptiedNode_DoesNotVote(t *testing.T) {
 	survivor.stop()
 	emptied.start(t)
 	survivor.start(t)
-	vote := &raft.RequestVoteRequest{Term: 99, LastLogIndex: survivor.raft.LastIndex(), LastLogTerm: survivor.raft.CurrentTerm()}
+	vote := &raft.RequestVoteRequest{RPCHeader: raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax}, LastLogIndex: survivor.raft.LastIndex()}
 	err := survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote}, new(raft.RequestVoteResponse))
 	assert.ErrorContains(t, err, "has no state")
 	err = survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote, Voters: 2}, new(raft.RequestVoteResponse))

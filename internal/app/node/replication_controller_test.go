@@ -168,9 +168,22 @@ func TestElected_StartsAnewAfterTheControllerIsLost(t *testing.T) {
 	slave.awaitBodies("first", "second")
 }
 
-// joinAsFirst starts a member with the identity of the first one.
+// joinAsFirst starts a member with a message, and with the identity of the first one.
 func joinAsFirst(t *testing.T, controller string) *member {
 	dir := t.TempDir()
+	lone := startFirstMember(t, "storePathRootDir="+dir)
+	lone.send("copied")
+	lone.stop()
+	return joinWithFirstID(t, controller, dir)
+}
+
+func TestElected_EmptyStoreWithATakenIdGetsAnother(t *testing.T) {
+	t.Parallel()
+	controller, master, _ := startElectedPair(t)
+	joinWithFirstID(t, controller.ControllerAddr(), t.TempDir()).awaitFollowing(master)
+}
+
+func joinWithFirstID(t *testing.T, controller, dir string) *member {
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "brokerIdentity"), []byte("DefaultCluster#broker-a#1\r\n"), 0o600))
 	return join(t, controller, "storePathRootDir="+dir)
 }

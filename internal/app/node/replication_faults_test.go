@@ -33,6 +33,7 @@ func TestElected_MasterYieldsToACopyThatTookItsId(t *testing.T) {
 	controller := startController(t, freeport.Addr(t)).ControllerAddr()
 	cable := newCable(t, controller)
 	original := joinAsMaster(t, cable.addr, shortLease)
+	original.send("first")
 	cable.silent.Store(true)
 	twin := joinAsFirst(t, controller)
 	twin.awaitWritable()
