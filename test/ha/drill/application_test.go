@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -65,9 +66,9 @@ func (a *application) connect(servers ...*server) {
 	if a.d.secured {
 		user = primitive.Credentials{AccessKey: "shop", SecretKey: password}
 	}
-	p := goclient.Producer(t, addrs[0], producer.WithNameServer(addrs), producer.WithTls(a.d.secured), producer.WithCredentials(user),
+	p := goclient.Producer(t, addrs[0], producer.WithNameServer(addrs), ownTLS[producer.Option](a.d.secured), producer.WithCredentials(user),
 		producer.WithRetry(0), producer.WithSendMsgTimeout(10*time.Second))
-	c := goclient.Push(t, "orders", consumer.MessageSelector{}, a.receive, consumer.WithNameServer(addrs), consumer.WithTls(a.d.secured),
+	c := goclient.Push(t, "orders", consumer.MessageSelector{}, a.receive, consumer.WithNameServer(addrs), ownTLS[consumer.Option](a.d.secured),
 		consumer.WithCredentials(user), consumer.WithGroupName("billing"), consumer.WithInstance(goclient.InstanceName()),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 	ctx, cancel := context.WithCancel(t.Context())
@@ -88,6 +89,18 @@ func (a *application) connect(servers ...*server) {
 		sending.Wait()
 		_, _ = p.Shutdown(), c.Shutdown() // their servers may be gone
 	})
+}
+
+// ownTLS is WithTls for one client. The library's option changes a setting that all clients of the process share, so drills with
+// and without TLS would break each other's next connections.
+func ownTLS[Option ~func(*Options), Options any](on bool) Option {
+	return func(o *Options) {
+		shared := reflect.ValueOf(o).Elem().FieldByName("RemotingClientConfig")
+		own := reflect.New(shared.Type().Elem())
+		own.Elem().Set(shared.Elem())
+		own.Elem().FieldByName("UseTls").SetBool(on)
+		shared.Set(own)
+	}
 }
 
 // next delays every other message, so that each failure finds some pending and some due.

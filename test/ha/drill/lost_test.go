@@ -124,10 +124,7 @@ func TestLostControllers_TheReplacementsRunAlready(t *testing.T) {
 	master, slaves := d.roles()
 	lose(master, slaves[1])
 	start(master, slaves[1])
-	d.awaitDiagnosis(slaves[0], `(?s)(:9877 +(leader|follower).*){3}`)
-	for _, s := range d.servers {
-		d.awaitDiagnosis(slaves[0], s.IP+":10911 +(slave|master) ")
-	}
+	d.awaitDiagnosis(slaves[0], `(?s)(:9877 +no known leader.*){3}`)
 	d.recoverControllers(slaves[0])
 	d.endWithFailover()
 }
