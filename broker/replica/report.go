@@ -63,6 +63,11 @@ func (s *Status) promotion(remedy string) string {
 	return remedy
 }
 
+// forcing is promotion for a remedy whose command takes this broker's address.
+func (s *Status) forcing(format string) string {
+	return s.promotion(fmt.Sprintf(format, plaintext.ShellWord(s.Address)))
+}
+
 // addError adds err unless it is nil. remedy applies if err has none.
 func (s *Status) addError(err error, remedy string) {
 	if known, ok := errors.AsType[*problemError](err); ok {
@@ -123,7 +128,7 @@ func (m *Member) describeMaster(s *Status, v *view) {
 	s.MasterAddress, s.Writable = s.Address, refusal == nil
 	switch {
 	case errors.Is(refusal, errInherits):
-		s.addSymptom(health.Down, s.promotion("start a slave; if the slaves are permanently lost, run wheelmq promote --force on this broker"),
+		s.addSymptom(health.Down, s.forcing("start a slave; if the slaves are permanently lost, run wheelmq promote --force %s"),
 			"sends, pops and due messages wait until the slaves have the last %d bytes of this master's log", s.MaxOffset-s.ConfirmOffset)
 	case refusal != nil && !v.paused:
 		s.addSymptom(health.Down, "check the network to the controllers and the slaves", "sends are rejected: %v", refusal)
@@ -176,9 +181,9 @@ func describeSlave(s *Status, v *view) {
 	case needsOperator(v.follower.failure()) && !link.Connected:
 		remedy := "stop this broker, move its store aside, and start it as a slave (brokerRole, brokerId)"
 		if v.mode == Controlled {
-			remedy = s.promotion("wheelmq promote --force makes this log authoritative; or stop this broker and move its store aside")
+			remedy = s.forcing("wheelmq promote --force %s makes this log authoritative; or stop this broker and move its store aside")
 		} else if errors.Is(v.follower.failure(), ha.ErrDiverged) { // this may be the only copy
-			remedy = s.promotion("wheelmq promote --force makes this log authoritative; or stop this broker, move its store aside, " +
+			remedy = s.forcing("wheelmq promote --force %s makes this log authoritative; or stop this broker, move its store aside, " +
 				"and start it as a slave (brokerRole, brokerId)")
 		}
 		s.add(health.Down, remedy, "%v", link.Err)
@@ -334,7 +339,7 @@ func (p *elected) describeOther(s *Status, now *verdict, c *config.Config) {
 		s.add(health.Down, s.promotion("repeat wheelmq promote --site; to stay at this site, restart this broker"),
 			"this broker has handed over to the standby %s, which has not taken over", s.MasterAddress)
 	case now.MasterBrokerID == 0:
-		s.addSymptom(health.Down, s.promotion("start one of them; if they are permanently lost, wheelmq promote --force discards the messages that only they have"),
+		s.addSymptom(health.Down, s.forcing("start one of them; if they are permanently lost, wheelmq promote --force %s discards the messages that only they have"),
 			"the group has no master: only brokers %v have every message", s.InSyncSet)
 	case !now.inSync(s.BrokerID) && !c.AsyncLearner:
 		s.addSymptom(health.Degraded, "it joins the in-sync set when it has caught up", "this slave is not in sync and cannot be elected")

@@ -304,7 +304,7 @@ func TestSlave_KeepsItsLogWhenTheMasterReturnsEmpty(t *testing.T) {
 	master.Crash()
 	require.NoError(t, os.RemoveAll(master.dir))
 	master.start()
-	slave.awaitProblem("promote --force makes this log authoritative; or stop this broker, move its store aside")
+	slave.awaitProblem("promote --force " + slave.BrokerAddr() + " makes this log authoritative; or stop this broker, move its store aside")
 	slave.awaitBodies("first")
 	require.NoError(t, slave.promote(true))
 	master.awaitBodies("first")
