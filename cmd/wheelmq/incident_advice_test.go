@@ -13,7 +13,7 @@ import (
 
 var (
 	// A command within a sentence ends at punctuation, or at a word that no command has.
-	printedCommand = regexp.MustCompile(`wheelmq (.+?)(?: (?:shows?|lists|skips|replaces|to|and|or|on|if|with)\b|[,;.] |\.?$)`)
+	printedCommand = regexp.MustCompile(`wheelmq (.+?)(?: (?:shows?|lists|skips|replaces|makes|discards|to|and|or|on|if|with)\b|[,;.] |\.?$)`)
 	showingCommand = regexp.MustCompile(`^(doctor|cluster|disk|lanes|scrub|users|parked( list)?|jobs list|transactions( list)?( --topic \S+)?|lag( \S+)?|groups \S+|drain \S+ --status)$`)
 	// Advice may name a command for which only the operator knows the arguments.
 	namedCommand = regexp.MustCompile(`^(config set|drain|promote|restore --check|topics create)$`)
@@ -69,13 +69,17 @@ func (i incident) runChoice(l *incidentLab, commands []string) {
 	if strings.HasPrefix(chosen, "controller ") { // it names its controller, and needs only the credentials
 		at = strings.TrimPrefix(l.at, l.unsigned)
 	}
-	words := lists.Map(shellWord.FindAllString(chosen+at, -1), func(word string) string { return strings.ReplaceAll(word, "'", "") })
+	words := shellWords(chosen + at)
 	code, said := execute(words...)
 	if strings.Contains(said, "pass --yes") || strings.Contains(said, "add --yes") { // it has only said what it would do
 		code, said = execute(append(words, "--yes")...)
 	}
 	require.Equal(l, code, 0, "wheelmq %s: %s", chosen, said)
 	l.pasted = append(l.pasted, chosen)
+}
+
+func shellWords(line string) []string {
+	return lists.Map(shellWord.FindAllString(line, -1), func(word string) string { return strings.ReplaceAll(word, "'", "") })
 }
 
 func (i incident) choice(changes []string) string {
@@ -96,6 +100,20 @@ func (i incident) sharesAlarm(other incident) bool {
 func (l *incidentLab) paste(advice string) {
 	l.Helper()
 	incident{paste: true}.runChoice(l, commandsIn(advice))
+}
+
+// awaitAdvice waits until doctor prints a match of a regular expression, and returns the match.
+func (l *incidentLab) awaitAdvice(pattern string) (found string) {
+	l.Helper()
+	var said string
+	if !l.poll(func() bool {
+		_, said = execute(strings.Fields("doctor" + l.at)...)
+		found = regexp.MustCompile(pattern).FindString(said)
+		return found != ""
+	}) {
+		l.Fatalf("doctor does not print %q, but\n%s", pattern, said)
+	}
+	return found
 }
 
 func TestCommandsIn(t *testing.T) {

@@ -2,10 +2,18 @@ package main
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha1"
 	"fmt"
 	"net"
 	"net/http"
 	"time"
+
+	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials/insecure"
+	"google.golang.org/grpc/metadata"
+	"google.golang.org/protobuf/types/known/durationpb"
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
@@ -37,6 +45,45 @@ func concurrentOnFIFO(l *incidentLab) {
 	l.run("topics delete orders --yes", "topics create orders -q 1 --type FIFO")
 	l.join("*")
 	l.eachMinute(3, func() { l.pull("billing") })
+}
+
+// receivingOverGRPC runs a simple consumer of billing for three minutes.
+func receivingOverGRPC(l *incidentLab) {
+	const date = "20010101T000000Z"
+	mac := hmac.New(sha1.New, []byte("hush"))
+	mac.Write([]byte(date))
+	ctx := metadata.AppendToOutgoingContext(l.Context(), "x-mq-client-id", "host@1", "x-mq-date-time", date, "authorization",
+		fmt.Sprintf("MQv2-HMAC-SHA1 Credential=root//Rocketmq, SignedHeaders=x-mq-date-time, Signature=%X", mac.Sum(nil)))
+	conn := require.Value(grpc.NewClient(l.b.GRPCAddr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithNoProxy()))(l)
+	l.Cleanup(func() { _ = conn.Close() })
+	service, billing, orders := v2.NewMessagingServiceClient(conn), &v2.Resource{Name: "billing"}, &v2.Resource{Name: "orders"}
+	all := &v2.FilterExpression{Type: v2.FilterType_TAG, Expression: "*"}
+	telemetry := require.Value(service.Telemetry(ctx))(l)
+	require.NoError(l, telemetry.Send(&v2.TelemetryCommand{Command: &v2.TelemetryCommand_Settings{Settings: &v2.Settings{
+		ClientType: v2.ClientType_SIMPLE_CONSUMER.Enum(),
+		PubSub: &v2.Settings_Subscription{Subscription: &v2.Subscription{
+			Group: billing, Subscriptions: []*v2.SubscriptionEntry{{Topic: orders, Expression: all}},
+		}},
+	}}}))
+	require.Value(telemetry.Recv())(l)
+	for range 3 {
+		inOrder(waiting(time.Minute), sending("__SHARDINGKEY:ann"))(l)
+		beat := require.Value(service.Heartbeat(ctx, &v2.HeartbeatRequest{Group: billing, ClientType: v2.ClientType_SIMPLE_CONSUMER}))(l)
+		require.Equal(l, beat.Status.Code, v2.Code_OK, beat.Status.Message)
+		stream := require.Value(service.ReceiveMessage(ctx, &v2.ReceiveMessageRequest{
+			Group: billing, MessageQueue: &v2.MessageQueue{Topic: orders, Id: -1, Broker: &v2.Broker{Name: "broker-b"}}, FilterExpression: all,
+			BatchSize: 1, InvisibleDuration: durationpb.New(time.Minute), LongPollingTimeout: durationpb.New(0),
+		}))(l)
+		var m *v2.SystemProperties
+		for m == nil {
+			m = require.Value(stream.Recv())(l).GetMessage().GetSystemProperties()
+		}
+		ack := require.Value(service.AckMessage(ctx, &v2.AckMessageRequest{
+			Group: billing, Topic: orders, Entries: []*v2.AckMessageEntry{{MessageId: m.MessageId, ReceiptHandle: m.GetReceiptHandle()}},
+		}))(l)
+		require.Equal(l, ack.Status.Code, v2.Code_OK, ack.Status.Message)
+		l.b.Control().Broker().SampleHistory(60_000) // it counts only a recent receive
+	}
 }
 
 // exhaustingConnections opens connections until one is rejected, and then closes them.
@@ -102,6 +149,9 @@ var _ = addIncidents(map[string]incident{
 		}},
 	"a consumer does not need the order": {kind: "order-ignored", says: "FIFO topic orders concurrently", cause: concurrentOnFIFO,
 		paste: true, then: func(l *incidentLab) { l.eachMinute(3, func() { l.pull("billing") }) }},
+	"a gRPC consumer ignores the order": {kind: "order-ignored", says: "FIFO topic orders concurrently", pastes: "groups set billing --orderly",
+		prepare: inOrder(restarting("grpcPort=-1"), running("topics delete orders --yes", "topics create orders -q 1 --type FIFO")),
+		cause:   receivingOverGRPC, then: receivingOverGRPC},
 	"an application leaks consumers": {kind: "client-leak", says: "50 or more consumers", mend: leaving,
 		cause: func(l *incidentLab) {
 			for n := range 50 {
@@ -125,6 +175,10 @@ var _ = addIncidents(map[string]incident{
 	"a producer's topic is missing": {kind: "no-route", says: "refunds", slow: true, twoGroups: true, compared: true,
 		cause: func(l *incidentLab) { l.conn = dial(l.T, client.Dialer{}, l.names.NameServerAddr()) },
 		again: func(l *incidentLab) { l.call(remoting.GetRouteInfoByTopic, "topic=refunds", "") }, mend: running("topics create refunds")},
+	"a producer's topic is read-only": {kind: "no-route", says: "orders, which has no writable queue", slow: true, twoGroups: true, compared: true,
+		cause: inOrder(running("topics set orders --perm r"), func(l *incidentLab) { l.conn = dial(l.T, client.Dialer{}, l.names.NameServerAddr()) }),
+		again: func(l *incidentLab) { l.call(remoting.GetRouteInfoByTopic, "topic=orders", "") }, paste: true,
+		then: inOrder(dialing("root", "hush"), sending(""), catchingUp)},
 
 	"a producer exceeds its limit": {alerts: "WheelMQ_SendsOverLimit", cause: running("topics set orders --set max.send.tps=1"),
 		again: func(l *incidentLab) {

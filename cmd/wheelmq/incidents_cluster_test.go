@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"maps"
@@ -15,8 +16,8 @@ import (
 
 	"github.com/wheelmq/wheelmq"
 	"github.com/wheelmq/wheelmq/config"
-	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
@@ -69,7 +70,7 @@ func linkedSlave(role, shared string, bytesPerSecond int) step {
 		l.restart("brokerRole=" + role + " haListenPort=" + port + " " + shared)
 		link := require.Value(net.Listen("tcp", "127.0.0.1:0"))(l)
 		l.Cleanup(func() { _ = link.Close() })
-		go relayTo(link, "127.0.0.1:"+port, func(bytes int) {
+		go relayTo(link, "127.0.0.1:"+port, func(far net.Conn) io.Writer { return far }, func(bytes int) {
 			if congested.Load() {
 				time.Sleep(time.Duration(bytes) * time.Second / time.Duration(bytesPerSecond))
 			}
@@ -79,8 +80,37 @@ func linkedSlave(role, shared string, bytesPerSecond int) step {
 	}
 }
 
-// relayTo connects a listener's clients to an address, and calls carry before it passes on what comes from there.
-func relayTo(link net.Listener, addr string, carry func(bytes int)) {
+// behindFirewall adds broker-a behind a relay, which closes the connections of broker-b from the step "block" to the step "repair".
+func behindFirewall(l *incidentLab) {
+	var blocks atomic.Bool
+	l.starts["block"] = func(*incidentLab) { blocks.Store(true) }
+	l.starts["repair"] = func(*incidentLab) { blocks.Store(false) }
+	link := require.Value(net.Listen("tcp", "127.0.0.1:0"))(l)
+	l.Cleanup(func() { _ = link.Close() })
+	// The two users have changed places, so that only broker-b signs as inner.
+	l.a = l.serve(fixture.MemoryDir(l), "brokerName=broker-a advertise="+link.Addr().String()+
+		` initAuthenticationUser={"username":"inner","password":"hush-inner"} innerClientAuthenticationCredentials={"accessKey":"root","secretKey":"hush"}`)
+	go relayTo(link, l.a.BrokerAddr(), func(far net.Conn) io.Writer { return firewall{far, &blocks} }, func(int) {})
+	l.await("cluster", link.Addr().String())
+	l.furnish()
+	l.awaitSound()
+}
+
+// A firewall recognizes broker-b by its user, because the operator's commands come from the same host.
+type firewall struct {
+	far    io.Writer
+	blocks *atomic.Bool
+}
+
+func (f firewall) Write(data []byte) (int, error) {
+	if f.blocks.Load() && bytes.Contains(data, []byte("inner")) {
+		return 0, net.ErrClosed
+	}
+	return f.far.Write(data)
+}
+
+// relayTo connects a listener's clients to an address. It writes there through filter, and calls carry before it passes on a response.
+func relayTo(link net.Listener, addr string, filter func(far net.Conn) io.Writer, carry func(bytes int)) {
 	for {
 		near, err := link.Accept()
 		if err != nil {
@@ -93,7 +123,7 @@ func relayTo(link net.Listener, addr string, carry func(bytes int)) {
 				return
 			}
 			go func() {
-				_, _ = io.Copy(far, near)
+				_, _ = io.Copy(filter(far), near)
 				_ = far.Close()
 			}()
 			for buffer := make([]byte, 4096); err == nil; {
@@ -212,12 +242,14 @@ var _ = addIncidents(map[string]incident{
 		mend: func(l *incidentLab) { l.placeholders = map[string]string{"VALUE": "2"} }},
 	"a cluster name is misspelled": {kind: "settings", says: "differ only by case", twoGroups: true, compared: true,
 		cause: restarting("brokerClusterName=defaultcluster"), mend: restarting("")},
-	"a broker group cannot reach another": {kind: "peers", says: "may fail", twoGroups: true, realTime: true, simulated: "a fault rule stands for the network",
-		cause: func(l *incidentLab) {
-			require.Value(l.a.Control().AddFault(fault.Rule{Code: remoting.SurveyKeys, CloseConn: true}))(l)
-		},
-		again: func(l *incidentLab) { l.send("WMQ_DEDUP_KEY:k", "x") },
-		mend:  func(l *incidentLab) { l.a.Control().Faults()[0].Remove() }, then: waitingForKeys},
+	"a broker group cannot reach another": {kind: "peers", says: "may fail", realTime: true,
+		prepare: behindFirewall, cause: starting("block"), again: func(l *incidentLab) { l.send("WMQ_DEDUP_KEY:k", "x") },
+		mend: starting("repair"), then: waitingForKeys},
+	"a master returns without its store": {kind: "replication", says: "lacks", realTime: true, compared: true, twoGroups: true, paste: true,
+		prepare: inOrder(sending(""), catchingUp, (*incidentLab).addSlave),
+		cause:   inOrder(func(l *incidentLab) { l.store = fixture.MemoryDir(l) }, func(l *incidentLab) { l.restart("haListenPort=" + freePort(l.T)) }),
+		then: inOrder(func(l *incidentLab) { l.b, l.slave = l.slave, l.b }, (*incidentLab).awaitInSync,
+			func(l *incidentLab) { assert.Equal(l, l.end(0), 1) })},
 	"a name server is missing from a broker's list": {kind: "name-servers-differ", says: "broker-b is not registered with the name server",
 		twoGroups: true, compared: true,
 		cause: func(l *incidentLab) {

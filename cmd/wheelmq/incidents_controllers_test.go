@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq"
+	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
@@ -69,17 +71,46 @@ func failingOver(l *incidentLab) {
 	l.monitor.scrape()
 }
 
-// wipingWritePerm sends the request of mqadmin wipeWritePerm.
-func wipingWritePerm(l *incidentLab) {
-	l.accepted(l.request(l.names.NameServerAddr(), remoting.WipeWritePermOfBroker, "", "brokerName", "broker-b").Code)
+// mqadmin runs in a process of its own, because it takes its user only from the environment or a file.
+func (l *incidentLab) mqadmin(line string) {
+	cmd := commandLine(l.T, shellWords(line)...)
+	cmd.Env = append(cmd.Env, accessKeyEnv+"=root", secretKeyEnv+"=hush")
+	said, err := cmd.CombinedOutput()
+	require.NoError(l, err, "%s: %s", line, said)
 }
 
-// addingWritePerm sends the request of the mqadmin command that doctor prints.
-func addingWritePerm(l *incidentLab) {
-	_, said := execute(strings.Fields("doctor" + l.at)...)
-	printed := regexp.MustCompile(`mqadmin addWritePerm -n (\S+) -b (\S+)`).FindStringSubmatch(said)
-	require.Len(l, printed, 3, said)
-	l.accepted(l.request(printed[1], remoting.AddWritePermOfBroker, "", "brokerName", printed[2]).Code)
+func wipingWritePerm(l *incidentLab) {
+	l.mqadmin("mqadmin wipeWritePerm -b broker-b -n " + l.names.NameServerAddr())
+}
+
+func addingWritePerm(l *incidentLab) { l.mqadmin(l.awaitAdvice(`mqadmin addWritePerm .*`)) }
+
+// forcing runs the forced promotion that doctor prints, also if it is not the advice of the first finding.
+func forcing(l *incidentLab) { l.paste(l.awaitAdvice(`wheelmq promote --force.*`)) }
+
+// losingTheOnlyCopy leaves a slave that has missed a message.
+func losingTheOnlyCopy(l *incidentLab) {
+	stoppingSlave(l)
+	l.dial("root", "hush")
+	await.Until(l, "a send without the slave", func() bool { return l.send("", "x").Code == remoting.Success })
+	inOrder(stoppingMaster, starting("slave"))(l)
+}
+
+// restartingWithATail restarts a master that has delivered a timer since its slave stopped.
+func restartingWithATail(l *incidentLab) {
+	stall := require.Value(l.b.Control().AddFault(fault.Rule{SchedulerStalled: true}))(l) // the timer must not overtake the stop
+	inOrder(dialing("root", "hush"), sending("TIMER_DELAY_SEC:1"), stoppingSlave)(l)
+	log := l.b.Control().Broker().Store()
+	end := log.LogEnd()
+	stall.Remove()
+	await.Until(l, "the delivery", func() bool { return log.LogEnd() > end })
+	l.restart(controlledBy([]string{l.others["n0"].ControllerAddr()}))
+}
+
+// sendingLite sends to a lite topic that a member of agents has subscribed to.
+func sendingLite(l *incidentLab) {
+	(&liteMember{l.T, l.conn, "agents"}).subscribe("ann")
+	l.produce("chats", 0, 1, "__LITE_TOPIC:ann")
 }
 
 var _ = addIncidents(map[string]incident{
@@ -104,6 +135,16 @@ var _ = addIncidents(map[string]incident{
 			l.paste(l.awaitFirst("1 of the required 2 brokers", "^replication", nil)[1])
 			l.await("cluster --json", `"writable": true`)
 		}, then: starting("slave")},
+	"the only broker with every message is lost": {kind: "no-master", says: "broker-b has no master", realTime: true, compared: true,
+		twoGroups: true, slow: true, prepare: inOrder(controlled(1, true), (*incidentLab).awaitInSync), cause: losingTheOnlyCopy, mend: forcing,
+		then: func(l *incidentLab) {
+			l.b, l.slave = l.slave, nil
+			l.paste(l.awaitFirst("broker-b: ", "^server-down", nil)[1])
+		}},
+	"a master restarts with messages that its lost slave lacks": {realTime: true, slow: true,
+		prepare: inOrder(controlled(1, true), (*incidentLab).awaitInSync, running("config set minInSyncReplicas=2")), cause: restartingWithATail,
+		mend: inOrder(forcing, dialing("root", "hush"), func(l *incidentLab) { l.accepted(l.pull("billing")) }),
+		then: inOrder(starting("slave"), catchingUp)},
 	"a removed controller returns with an empty disk": {realTime: true, prepare: threeServers,
 		cause: func(l *incidentLab) {
 			stopping("n2")(l)
@@ -128,6 +169,13 @@ var _ = addIncidents(map[string]incident{
 		cause: wipingWritePerm, mend: addingWritePerm},
 	"the commit log will expire unread": {kind: "unread-at-risk", says: "because of fileReservedTime", paste: true,
 		cause: inOrder(sendingMegabytes, waiting(71*time.Hour), passing(1)), mend: inOrder(joining("*"), committing(9))},
+	"a lite topic will expire with the commit log": {kind: "unread-at-risk", says: "agents in chats", pastes: "config set", then: starting("topic"),
+		cause: inOrder(running("config set fileReservedTime=1", "topics create chats -q 1 --type lite --set reserve.time=1h",
+			"groups create agents --lite-parent chats --set expected.offline=true"), sendingLite, passing(40)),
+		mend: func(l *incidentLab) {
+			both := l.awaitAdvice(`wheelmq config set .* and then wheelmq topics set .*`)
+			l.starts["topic"] = func(l *incidentLab) { l.paste(both) }
+		}},
 	"a closed lane has a consumer": {kind: "lane", says: "gray of billing is closed", compared: true, paste: true,
 		cause: inOrder(running("lanes open billing gray"), func(l *incidentLab) {
 			l.accepted(l.call(remoting.HeartBeat, "", `{"clientID":"host@gray","consumerDataSet":[{"groupName":"billing_gray","messageModel":"CLUSTERING",`+

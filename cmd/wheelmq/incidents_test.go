@@ -146,8 +146,9 @@ var _ = addIncidents(map[string]incident{
 	"a record is damaged": {kind: "damage", says: "damage: ", realTime: true, alerts: "WheelMQ_StoreDamaged", mend: (*incidentLab).addSlave,
 		cause: inOrder(sending(""), sending(""), committing(2), (*incidentLab).addSlave, stoppingSlave, restarting(""), damaging)},
 	"a sync fails": {kind: "needs-restart", says: "store: ", realTime: true, alerts: "WheelMQ_StoreNotWritable", mend: restarting(""),
-		cause: func(l *incidentLab) { require.Value(l.b.Control().AddFault(fault.Rule{FsyncFails: true}))(l) },
-		again: func(l *incidentLab) { l.send("TAGS:other", "x") }},
+		simulated: "a fault rule stands for the disk",
+		cause:     func(l *incidentLab) { require.Value(l.b.Control().AddFault(fault.Rule{FsyncFails: true}))(l) },
+		again:     func(l *incidentLab) { l.send("TAGS:other", "x") }},
 
 	"the bucket is gone": {kind: "backup", says: "the backup is .* behind: .*does not exist", realTime: true, alerts: "WheelMQ_BackupBehind",
 		scaled: map[string]float64{"wheelmq_backup_age_seconds": 20}, // 3 s stand for a minute
@@ -256,6 +257,7 @@ var _ = addIncidents(map[string]incident{
 		then: func(l *incidentLab) { l.await("jobs list", "done 3 3") }},
 
 	"a broker is too old for findings": {kind: "unchecked", twoGroups: true, says: "broker-b: this broker's release", compared: true, mend: restarting(""),
+		simulated: "a fault rule gives the response of an older release",
 		cause: func(l *incidentLab) {
 			require.Value(l.b.Control().AddFault(fault.Rule{Code: remoting.GetFindings, Respond: remoting.RequestCodeNotSupported}))(l)
 		}},

@@ -283,7 +283,7 @@ func TestSite_PlannedSwitchesLoseAndDoubleNothing(t *testing.T) {
 	first.expect(0, "", "send orders far --in 72h")
 	second.awaitStandbys(0)
 	first.expect(exitRefused, "no standby is registered here", "promote --site")
-	second.until(0, "broker-b has only a standby here", "doctor")
+	second.until(0, "broker-b has only a standby here, so this site has no master until you run wheelmq promote --site", "doctor")
 	second.expect(exitUnreachable, "has only a standby here", "doctor orders")
 	asShop := site{groupsLab: groupsLab{T: t, at: second.at + " --access-key shop --secret-key shop-secret"}}
 	asShop.until(exitUnreachable, "this user lacks permission", "doctor")
