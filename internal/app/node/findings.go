@@ -55,6 +55,9 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	if result.Restart {
 		return finding.NeedsRestart.Found(evidence, "fix the reported error, then restart the server")
 	}
+	if part == "server" && strings.HasPrefix(result.Reason, errStarting.Error()) {
+		return finding.Service.Found(evidence, "wait, because a restart makes recovery start over")
+	}
 	if part == "store" && result.Readable {
 		return finding.DiskFull.Found(evidence, "free up or add disk space; wheelmq disk shows what is using it")
 	}

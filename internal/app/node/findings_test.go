@@ -12,6 +12,12 @@ func TestFindingOfPart_ANameServerThatRefusesRoutesRuns(t *testing.T) {
 	assert.Contains(t, findingOfPart("nameServer", health.Result{}).Cure, "this name server is running")
 }
 
+func TestWithFindings_AServerThatIsStartingIsNotToldToRestart(t *testing.T) {
+	i := &Instance{down: errStarting}
+	report := withFindings(i.report((*health.Registry).Ready, health.Down), nil)
+	assert.Contains(t, report.Findings[0].Cure, "wait")
+}
+
 func TestWithFindings_ThePartNamesTheLargestLoss(t *testing.T) {
 	t.Parallel()
 	losses := []finding.Finding{finding.UnreadDeleted.Found("many", ""), finding.UnreadDeleted.Found("one", "")}
