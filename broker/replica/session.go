@@ -300,7 +300,7 @@ func (s *session) poll(ctx context.Context) error {
 	}
 	if last.outdates(state, logEpoch) {
 		return forgotten("the controller is at epoch %d, but this broker has seen epoch %d (if its store comes from another "+
-			"group, wheelmq promote --force makes its log authoritative)", state.MasterEpoch, max(last.MasterEpoch, logEpoch))
+			"group, wheelmq promote --force with its address makes its log authoritative)", state.MasterEpoch, max(last.MasterEpoch, logEpoch))
 	}
 	if s.lease.answer(question, state.MasterInfo, v.id, alive) && v.server != nil {
 		v.broker.Store().Reconfirm()

@@ -167,5 +167,11 @@ func TestEmptiedNode_DoesNotVote(t *testing.T) {
 	err := survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote}, new(raft.RequestVoteResponse))
 	assert.ErrorContains(t, err, "has no state")
 	err = survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote, Voters: 2}, new(raft.RequestVoteResponse))
+	assert.ErrorContains(t, err, "has no state", "for a candidate that has missed the third member")
+
+	emptied.stop()
+	emptied.options.Peers = emptied.options.Peers[1:]
+	emptied.start(t)
+	err = survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote, Voters: 2}, new(raft.RequestVoteResponse))
 	assert.NoError(t, err, "in a group of two")
 }

@@ -56,8 +56,8 @@ func (n *Node) answer(ex *remoting.Exchange) (any, error) {
 		return nil, errors.New("the sender has the state from before the recovery of its group")
 	// A node that has lost its directory has forgotten what it has confirmed. With its vote, a peer that has missed the last
 	// decisions would lead, and elect a broker that lacks messages. The first entry only founds the group. In a group of two,
-	// every decision has needed the candidate, which may have added this node just before it stopped leading.
-	case e.candidateIndex() > 1 && e.Voters != 2 && n.raft.LastIndex() == 0:
+	// every decision has needed the candidate. Its word is not enough for that, because it may have missed a third member.
+	case e.candidateIndex() > 1 && (e.Voters != 2 || len(n.opts.Peers) != 2) && n.raft.LastIndex() == 0:
 		return nil, errors.New("this controller has no state, and votes only after a leader has sent it")
 	case e.Append != nil && slices.Contains(e.Append.Entries, nil):
 		return nil, errors.New("an entry is null")

@@ -24,7 +24,7 @@ func refuse(format string, args ...any) *refusal { return &refusal{why: fmt.Spri
 
 // errFenced is the refusal of a running server that was replaced. It becomes a slave, which a new prefix does not undo.
 var errFenced = refuse("a restored store or another site has replaced this store and writes its backup: " +
-	"if that was a mistake, stop the other server and run wheelmq promote --force on this one; " +
+	"if that was a mistake, stop the other server and run wheelmq promote --force with the address of this one; " +
 	"otherwise empty this store and start it as a slave")
 
 var errBeside = refuse("another server is still writing this backup: stop that server, start this one without backupTo, " + newPrefix)
