@@ -45,7 +45,8 @@ func (l *Liveness) Applicants(skip func(*remoting.BrokerIdentity) bool, now time
 // rival returns the lowest address of a group's applicants, or "". A live member counts by its heartbeats instead. The lock is held.
 func (l *Liveness) rival(g *Group, v View, now time.Time) (address string) {
 	for key, p := range l.applicants {
-		lives := v[p.BrokerID].alive && g.Members[p.BrokerID].Address == key.address
+		// Right after the applicant has registered, the last heartbeat for its ID may still be an empty broker's that held the ID before.
+		lives := v[p.BrokerID].alive && v[p.BrokerID].maxOffset > 0 && g.Members[p.BrokerID].Address == key.address
 		if key.group == g.Name && now.Sub(p.heard) < p.timeout() && !lives && (address == "" || key.address < address) {
 			address = key.address
 		}

@@ -81,3 +81,17 @@ func TestElect_NoEmptyBrokerBesideAnApplicant(t *testing.T) {
 		}
 	}
 }
+
+func TestApplicant_StillCountsUnderAnIDThatAnEmptyBrokerHasJustHeld(t *testing.T) {
+	g, l, now := groupOfThree(0), NewLiveness(), time.Unix(100, 0)
+	beat := func(id int64, address string, end int64) (h remoting.ControllerHeartbeatRequest) {
+		h.BrokerName, h.BrokerID, h.BrokerAddr, h.MaxOffset, h.TimeoutMillis = "g", id, address, end, 3000
+		return h
+	}
+	l.Apply(beat(2, "b", 5), now)
+	l.Beat(beat(1, "a", 0), 1, now)
+	l.Beat(beat(2, "empty", 0), 2, now)
+	l.Beat(beat(3, "c", 0), 3, now)
+	err := g.Elect(&remoting.ElectMasterRequest{BrokerID: 1}, l.View(g, now, now), false)
+	assert.ErrorContains(t, err, "the broker at b has messages")
+}
