@@ -172,7 +172,7 @@ func (s *Store) crowded() bool {
 	if len(s.carried.list()) == 0 {
 		return false
 	}
-	space, err := s.fs.Space()
+	space, err := s.rootSpace()
 	return err == nil && space.Ratio() > s.retention.Load().MaxRatio
 }
 
@@ -206,7 +206,7 @@ func (s *Store) overfull() bool {
 	if len(s.carried.list()) == 0 || !s.retention.Load().ForceEnabled {
 		return false
 	}
-	space, err := s.fs.Space()
+	space, err := s.rootSpace()
 	return err == nil && space.Ratio() > s.RetentionOn(space).ForceRatio
 }
 

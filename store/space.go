@@ -91,6 +91,9 @@ func (s *Store) makeSpare() error {
 	end := l.end.Load()
 	if space, err := s.LogSpace(); err == nil { // checkSpace reports the error
 		below = end + space.Free - roomyFiles*l.fileSize
+		if yielding := s.yielding.Load(); yielding != nil {
+			below -= (*yielding)() // that space is not free yet
+		}
 	}
 	l.roomyBelow.Store(below)
 	err := l.makeSpare()
@@ -206,7 +209,26 @@ func (s *Store) LogSpace() (region.Space, error) {
 	if volume, own := s.volume(CommitLogDir); own {
 		return volume.Space()
 	}
-	return s.fs.Space()
+	return s.rootSpace()
+}
+
+// CountAsFree names a cache in the store's directory that deletes itself before the disk is full. Its bytes count as free space,
+// so it causes neither an early deletion nor a rejected send.
+func (s *Store) CountAsFree(bytes func() int64) { s.yielding.Store(&bytes) }
+
+// rootSpace returns the usage of the disk that holds the store's directory, without the cache of CountAsFree.
+func (s *Store) rootSpace() (region.Space, error) {
+	bytes := s.yielding.Load()
+	if bytes == nil {
+		return s.fs.Space()
+	}
+	before := (*bytes)()
+	space, err := s.fs.Space()
+	if err != nil {
+		return space, err
+	}
+	free := min(max(before, (*bytes)()), space.Used) // a file may have come or gone meanwhile
+	return region.Space{Used: space.Used - free, Free: space.Free + free}, nil
 }
 
 // fullestDisk returns the usage and directory of the disk that is closest to its limit, among those that puts write to.
@@ -223,7 +245,7 @@ func (s *Store) fullestDisk() (dir string, space region.Space, err error) {
 func (s *Store) FullestBesidesLog() (dir string, space region.Space, err error) {
 	if _, apart := s.volume(CommitLogDir); apart {
 		dir = s.opts.Dir
-		if space, err = s.fs.Space(); err != nil {
+		if space, err = s.rootSpace(); err != nil {
 			return dir, space, err
 		}
 	}

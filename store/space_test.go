@@ -199,6 +199,19 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 	assert.True(t, q.Max() == 3000 && q.Min() != 0, "the queue is [%d, %d)", q.Min(), q.Max())
 }
 
+func TestStore_ACacheThatYields_CountsAsFreeSpace(t *testing.T) {
+	t.Parallel()
+	const cache = 7 << 20
+	opts, disk := onSmallDisk(8 << 20)
+	s := started(t, opts)
+	s.CountAsFree(func() int64 { return cache })
+	require.NoError(t, require.Value(disk.Open("cache", cache))(t).Reserve(0, cache))
+	require.True(t, require.Value(disk.Space())(t).Ratio() > opts.Retention.WarnRatio, "the cache is too small for this test")
+	s.CheckSpace()
+	assert.True(t, putTo(s, 0, false).OK())
+	assert.AtMost(t, require.Value(s.LogSpace())(t).Used, 1<<20)
+}
+
 // fullForFiles is a disk without space for small files while full is set.
 type fullForFiles struct {
 	region.FS

@@ -94,9 +94,10 @@ type Store struct {
 	// removalFailed means that a file before the start of the log is still on the disk. Only cleanLoop uses it.
 	removalFailed bool
 	reserve       *reserve
-	spaceMu       sync.Mutex   // serializes checkSpace
-	clean         tasks.Signal // wakes cleanLoop
-	otherBytes    atomic.Int64 // see SetOtherBytes
+	spaceMu       sync.Mutex                   // serializes checkSpace
+	clean         tasks.Signal                 // wakes cleanLoop
+	otherBytes    atomic.Int64                 // see SetOtherBytes
+	yielding      atomic.Pointer[func() int64] // see CountAsFree
 
 	tuning  atomic.Pointer[Tuning]
 	maxBody atomic.Int64 // the largest body that clients may send, bytes

@@ -23,7 +23,7 @@ type entry struct {
 	logOffset int64
 	size      int32     // of the record, bytes
 	next      int32     // next message of the same millisecond, or next cancel with the same hash
-	topic     topicHash // set only in a large bucket; see peaks.go
+	topic     topicHash // see topics.go
 	ms        int16     // due time from the start of the second
 	state     entryState
 }
@@ -33,7 +33,7 @@ type entryState uint8
 
 const (
 	linked  entryState = 1 << iota // the message is in a queue
-	held                           // that is the held queue; see held.go
+	held                           // that is the held queue of its topic; see held.go
 	fetched                        // the prefetcher has copied its record, or found it unreadable
 )
 
@@ -50,15 +50,16 @@ func (e *entry) bytes() []byte {
 	return unsafe.Slice(e.record, e.size)
 }
 
-// chains order a bucket's messages by due time: one linked list per millisecond.
-type chains struct {
-	head, tail [chainCount]int32
-	unsorted   [chainCount]bool // the chain is not in arrival order
+// chain is a linked list of messages.
+type chain struct {
+	head, tail int32
+	unsorted   bool // it is not in the order of delivery
 }
 
-// dueQueue holds waiting messages of a bucket, by due time and then arrival.
+// dueQueue holds waiting messages of a bucket, by due time and then arrival. It has one chain for each millisecond. A held queue
+// receives its messages in order, so it has a single one.
 type dueQueue struct {
-	chains     *chains // may be nil when left is 0
+	chains     []chain // nil when left is 0
 	firstChain int     // all lower chains are empty
 	left       int     // entries in chains
 }
@@ -66,11 +67,14 @@ type dueQueue struct {
 // bucket holds the loaded entries of one second.
 type bucket struct {
 	second  int64
+	wall    bool // that of its timeline
 	entries []entry
-	queues  []dueQueue        // the first is for all topics that are not peaks, and the last is the held queue
-	left    int               // entries in queues
+	queues  []dueQueue // the first is for all topics that are not peaks
+	held    heldQueues
+	left    int               // entries in queues and held
 	peaks   map[topicHash]int // indexes in queues; nil until the census is complete
 	census  census
+	merged  bool // a message's topic is unknown; see mergeTopics
 	reader  *wheel.Reader
 	// cancels maps the hash of a cancelled key to a list of cancel entries.
 	cancels map[uint64]int32
@@ -81,10 +85,9 @@ type bucket struct {
 	copied   int64         // bytes of records copied to the heap
 
 	prefetch      *prefetch          // nil if no record is waiting to be read
-	staged        *wheel.StageReader // may be nil
+	staged        *wheel.StageReader // keeps the copies of its cancels mapped; may be nil
 	fetchedBytes  int64              // of the records that the prefetcher has copied and that are not delivered yet
-	newestUnread  int64              // the highest log offset of a record that was held without being read
-	awaitsDisk    bool               // the next message waits for the prefetcher
+	awaitsDisk    bool               // a due message waits for the prefetcher
 	inUse, closed bool               // the prefetcher is reading without the lock, and must complete a close
 
 	begun      bool  // delivery has started
@@ -99,7 +102,7 @@ type bucket struct {
 
 func (e *entry) chain() int { return min(max(int(e.ms), 0), chainCount-1) }
 
-func newBucket(second int64) *bucket { return &bucket{second: second, queues: make([]dueQueue, 2)} }
+func newBucket(second int64) *bucket { return &bucket{second: second, queues: make([]dueQueue, 1)} }
 
 func (b *bucket) beginMs() int64 { return b.second * 1000 }
 
@@ -114,37 +117,52 @@ func (r *records) add(b *bucket, item *wheel.Item) {
 	if len(item.Record) > 0 {
 		e.record = unsafe.SliceData(item.Record)
 	}
-	if len(b.peaks) > 0 {
-		e.topic = r.topicHashOf(&e)
-	}
+	e.topic = r.topicIn(b, &e, topicHash(item.Topic))
 	b.entries = append(b.entries, e)
 	b.link(int32(len(b.entries) - 1))
 }
 
-// link appends entry i to the chain of its millisecond.
+// link appends entry i to its queue.
 func (b *bucket) link(i int32) {
-	q := b.queueOf(&b.entries[i])
+	e := &b.entries[i]
+	q := b.queueOf(e)
 	if q.chains == nil {
-		q.chains, q.firstChain = &chains{}, chainCount
-		for ms := range q.chains.head {
-			q.chains.head[ms], q.chains.tail[ms] = noEntry, noEntry
-		}
+		q.open(e.state&held != 0)
 	}
-	c, e := q.chains, &b.entries[i]
-	ms := e.chain()
+	n := min(e.chain(), len(q.chains)-1)
+	c := &q.chains[n]
 	e.next = noEntry
 	e.state |= linked
-	if c.head[ms] == noEntry {
-		c.head[ms] = i
+	if c.head == noEntry {
+		c.head = i
 	} else {
-		last := &b.entries[c.tail[ms]]
+		last := &b.entries[c.tail]
 		last.next = i
-		c.unsorted[ms] = c.unsorted[ms] || last.logOffset > e.logOffset
+		c.unsorted = c.unsorted || e.precedes(last)
 	}
-	c.tail[ms] = i
-	q.firstChain = min(q.firstChain, ms)
+	c.tail = i
+	q.firstChain = min(q.firstChain, n)
 	q.left++
 	b.left++
+}
+
+func (q *dueQueue) open(single bool) {
+	q.firstChain = chainCount
+	if single {
+		q.firstChain = 1
+	}
+	q.chains = make([]chain, q.firstChain)
+	for n := range q.chains {
+		q.chains[n] = chain{head: noEntry, tail: noEntry}
+	}
+}
+
+// precedes is the order of delivery.
+func (e *entry) precedes(o *entry) bool {
+	if e.ms != o.ms && e.chain() != o.chain() {
+		return e.ms < o.ms
+	}
+	return e.logOffset < o.logOffset
 }
 
 // first returns the next message of a queue, or nil.
@@ -152,22 +170,23 @@ func (b *bucket) first(q *dueQueue) *entry {
 	if q.left == 0 {
 		return nil
 	}
-	c := q.chains
-	for c.head[q.firstChain] == noEntry {
+	for q.chains[q.firstChain].head == noEntry {
 		q.firstChain++
 	}
-	if c.unsorted[q.firstChain] {
-		b.sort(q, q.firstChain)
+	c := &q.chains[q.firstChain]
+	if c.unsorted {
+		b.sort(c)
 	}
-	return &b.entries[c.head[q.firstChain]]
+	return &b.entries[c.head]
 }
 
 // unlink takes the entry that first returned out of its queue and returns its index.
 func (b *bucket) unlink(q *dueQueue) int32 {
-	c := q.chains
-	i := c.head[q.firstChain]
-	if c.head[q.firstChain] = b.entries[i].next; c.head[q.firstChain] == noEntry {
-		c.tail[q.firstChain] = noEntry
+	c := &q.chains[q.firstChain]
+	i := c.head
+	c.head = b.entries[i].next
+	if c.head == noEntry {
+		c.tail = noEntry
 	}
 	q.left--
 	b.left--
@@ -198,42 +217,64 @@ func (b *bucket) setFetched(e *entry, record []byte) {
 	}
 }
 
-// sort restores the arrival order of a chain.
-func (b *bucket) sort(q *dueQueue, ms int) {
-	var list []int32
-	for i := q.chains.head[ms]; i != noEntry; i = b.entries[i].next {
-		list = append(list, i)
-	}
-	slices.SortFunc(list, func(i, j int32) int { return cmp.Compare(b.entries[i].logOffset, b.entries[j].logOffset) })
+// sort restores the order of a chain.
+func (b *bucket) sort(c *chain) {
+	list := slices.Collect(b.chained(c))
+	slices.SortFunc(list, func(i, j int32) int {
+		return cmp.Or(cmp.Compare(b.entries[i].chain(), b.entries[j].chain()), cmp.Compare(b.entries[i].logOffset, b.entries[j].logOffset))
+	})
 	for n, i := range list[1:] {
 		b.entries[list[n]].next = i
 	}
 	b.entries[list[len(list)-1]].next = noEntry
-	q.chains.head[ms], q.chains.tail[ms] = list[0], list[len(list)-1]
-	q.chains.unsorted[ms] = false
+	*c = chain{head: list[0], tail: list[len(list)-1]}
+}
+
+func (b *bucket) chained(c *chain) iter.Seq[int32] {
+	return func(yield func(int32) bool) {
+		for i := c.head; i != noEntry && yield(i); i = b.entries[i].next {
+		}
+	}
+}
+
+// allQueues yields the held queues, and then the others.
+func (b *bucket) allQueues(yield func(*dueQueue) bool) {
+	for _, h := range b.held.list {
+		if !yield(&h.dueQueue) {
+			return
+		}
+	}
+	for n := range b.queues {
+		if !yield(&b.queues[n]) {
+			return
+		}
+	}
 }
 
 // due returns the due time of the next message, or never.
-func (b *bucket) due() int64 { return b.dueIn(b.queues) }
-
-func (b *bucket) dueIn(queues []dueQueue) int64 {
+func (b *bucket) due() int64 {
 	first := never
-	for n := range queues {
-		if e := b.first(&queues[n]); e != nil {
-			first = min(first, b.dueOf(e))
-		}
+	for q := range b.allQueues {
+		first = min(first, b.dueIn(q))
 	}
 	return first
 }
 
-// waiting returns the indexes of the messages in one chain of all queues.
+func (b *bucket) dueIn(q *dueQueue) int64 {
+	if e := b.first(q); e != nil {
+		return b.dueOf(e)
+	}
+	return never
+}
+
+// waiting returns the indexes of the messages of one millisecond, without the held ones.
 func (b *bucket) waiting(ms int) iter.Seq[int32] {
 	return func(yield func(int32) bool) {
 		for _, q := range b.queues {
 			if q.left == 0 {
 				continue
 			}
-			for i := q.chains.head[ms]; i != noEntry; i = b.entries[i].next {
+			for i := range b.chained(&q.chains[ms]) {
 				if !yield(i) {
 					return
 				}
@@ -267,6 +308,7 @@ func (b *bucket) close() {
 	b.closed = true
 	if !b.inUse {
 		b.staged.Close()
+		b.prefetch.close()
 	}
 	if b.reader != nil {
 		b.reader.Close()

@@ -73,6 +73,7 @@ type changes struct {
 	scans    *fileScans
 	names    *names
 	blocked  *blockedTopics
+	stage    *wheel.Stage
 }
 
 // Cancel removes a pending message. It returns when the change is as durable as a send.
@@ -332,12 +333,7 @@ func (c *changes) locateLoaded(f *located, b *bucket, id ID) error {
 
 // waits reports whether entry i of a bucket is still undelivered.
 func (c *changes) waits(b *bucket, i int32) bool {
-	for at := range b.waiting(b.entries[i].chain()) {
-		if at == i {
-			return true
-		}
-	}
-	return c.blocked.has(b, i)
+	return b.entries[i].state&linked != 0 || c.blocked.has(b, i)
 }
 
 // notCancelled copies e into f and returns ErrNotPending if the bucket cancels it.

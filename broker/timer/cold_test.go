@@ -225,17 +225,6 @@ func (l *lab) flipBits(file string) {
 	require.NoError(l.t, l.disk.WriteFile(file, b))
 }
 
-func TestCold_TheStageGivesUpItsSpaceOnAFullDisk(t *testing.T) {
-	l := coldLab(t, 6<<20)
-	l.scatter(300)
-	l.age()
-	require.NotEqual(t, l.service.StagedBytes(), 0)
-	l.disk.SetLimit(1 << 40) // an unlimited disk reports no usage
-	l.disk.SetLimit(require.Value(l.disk.Space())(t).Used + int64(l.file))
-	l.await("the deletion of the runs", func() bool { return l.service.StagedBytes() == 0 && l.says("cannot stage") == 1 })
-	l.deliverCold(300)
-}
-
 func TestCold_OnlyTheirOwnTopicWaitsForTheDisk(t *testing.T) {
 	l := coldLab(t, 0)
 	l.scatter(coldTimers)

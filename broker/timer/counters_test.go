@@ -61,12 +61,9 @@ func (s *Service) recount() (err error) {
 }
 
 func (b *bucket) countChained() (n int) {
-	for _, q := range b.queues {
-		if q.chains == nil {
-			continue
-		}
-		for _, head := range q.chains.head[q.firstChain:] {
-			for i := head; i != noEntry; i = b.entries[i].next {
+	for q := range b.allQueues {
+		for i := q.firstChain; i < len(q.chains); i++ {
+			for range b.chained(&q.chains[i]) {
 				n++
 			}
 		}

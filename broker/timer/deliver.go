@@ -31,7 +31,7 @@ type delivery struct {
 	names      *names
 	series     *series
 	prefetcher *prefetcher
-	holdback   holdback  // of the timeline that is being delivered; inactive outside of deliverRoundRobin
+	holdback   holdback  // of the timeline that is being delivered; inactive outside of deliverTimeline
 	group      group     // copies that are built but not yet appended
 	idle       []*flight // for reuse
 	flights    []*flight
@@ -78,27 +78,39 @@ func (d *delivery) deliverAll(now int64) (next int64) {
 }
 
 // deliverRoundRobin delivers one batch of every due queue, so that a peak delays neither other topics nor the next second.
-// A held queue waits for all earlier seconds, which keeps the order of its topics.
+// held.go explains the order of the visits.
 func (d *delivery) deliverRoundRobin(now int64) error {
-	defer func() { d.holdback = holdback{} }()
 	for _, tl := range d.state.timelines {
-		tlNow, earlier := tl.now(now), false
-		d.holdback = holdback{timeline: tl}
-		for _, b := range tl.loaded {
-			d.holdback.include(b)
-			for n := range b.servedQueues(earlier) {
-				q := &b.queues[n]
-				if e := b.first(q); e == nil || b.dueOf(e) > tlNow || b.awaitsRepair(tlNow) {
-					continue
-				}
+		if err := d.deliverTimeline(tl, tl.now(now)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (d *delivery) deliverTimeline(tl *timeline, tlNow int64) error {
+	defer d.holdback.reset()
+	for _, b := range tl.loaded {
+		if err := d.deliverHeld(tl, b, tlNow); err != nil {
+			return err
+		}
+		for n := range b.queues {
+			if q := &b.queues[n]; b.isDue(q, tlNow) {
 				if err := d.deliverDue(tl, b, q, tlNow); err != nil {
 					return err
 				}
 			}
-			earlier = earlier || b.left > 0
+		}
+		if d.holdback.incomplete {
+			break
 		}
 	}
 	return nil
+}
+
+// isDue reports whether the first message of a queue may be delivered by now.
+func (b *bucket) isDue(q *dueQueue, tlNow int64) bool {
+	return b.dueIn(q) <= tlNow && !b.awaitsRepair(tlNow)
 }
 
 // deliverEarliest delivers only messages of the earliest due time, after Options.First has returned.
@@ -153,7 +165,6 @@ const (
 	sent    outcome = iota // its copy is in the next group
 	gone                   // delivered before, cancelled, parked or lost
 	waiting                // its topic rejected it or an earlier message
-	behind                 // an earlier message of its topic may be waiting for the disk
 	refused                // the store rejects everything
 )
 
@@ -187,9 +198,6 @@ func (d *delivery) collectDue(tl *timeline, b *bucket, q *dueQueue, until int64,
 		switch out {
 		case refused:
 			return err
-		case behind:
-			b.hold(q)
-			continue
 		case waiting:
 			// Store or queue the earlier messages first, to keep the topic's order.
 			if all, err := d.putGroup(f); err != nil {
@@ -261,8 +269,6 @@ func (d *delivery) deliverView(v *message.View, b *bucket, e *entry) (outcome, e
 		d.countOut(count, b, 1)
 		d.names.delivered(v, e.logOffset)
 		return gone, nil
-	case e.state&held == 0 && d.holdback.coversTopic(count, b):
-		return behind, nil
 	case reason == "" && d.blocked.blocks(c.Record.Topic):
 		return waiting, nil
 	case isNamed(v.Properties):
@@ -404,7 +410,7 @@ func (d *delivery) land(f *flight) {
 	d.inFlight -= n
 	if f.Failed() {
 		for _, i := range f.entries {
-			f.bucket.link(i)
+			f.bucket.relink(i)
 		}
 		d.state.loaded += n
 		d.storeRetry.Fail(d.clock.NowMillis(), errNotDurable)
@@ -505,7 +511,7 @@ func (d *delivery) putGroup(f *flight) (all bool, err error) {
 // relink returns messages whose copies were not stored to their bucket.
 func (d *delivery) relink(f *flight, copies []collected) {
 	for _, c := range copies {
-		f.bucket.link(c.entry)
+		f.bucket.relink(c.entry)
 		d.state.loaded++
 	}
 }

@@ -10,6 +10,7 @@
 //	            without the messages of a large one that were moved or cancelled by ID (load_survey.go);
 //	            another goroutine reads the timer files and the cancels first (load_preview.go)
 //	prefetch.go its record is read into memory, from the copy that stager.go made before it left the page cache
+//	topics.go   a hash of its topic is known before that
 //	peaks.go    in a large bucket, topics with many messages get queues of their own, so that they delay no others
 //	deliver.go  at its millisecond, a copy is appended to the real topic
 //
@@ -29,7 +30,7 @@
 // # Why a message can be late
 //
 //	deferred.go        the disk has no space for a far entry
-//	held.go            its record is still being read, or an earlier one that may be of its topic
+//	held.go            its record is still being read, or an earlier one of its topic
 //	blocked_topics.go  its topic temporarily rejects messages; a permanent rejection parks the message
 //	deliver.go         the store rejects all messages, or too many copies are unconfirmed
 //	load.go            its hour is still being sorted; if the sort fails, segments are read a minute at a time
@@ -52,7 +53,7 @@
 // cancel to its present second (rescheduled.go). Where that may not be enough, a recall also searches (find_recalled.go).
 //
 // A [Sweep] (sweep.go) reads a time range in file order for counts and bulk changes, which append the same records
-// (replace.go).
+// (replace.go). It takes cold records from the stage (sweep_staged.go).
 //
 // A [Finder] (find.go) looks messages up by key or ID in the store's index, and in a table of those that have outlived
 // their record in the commit log (outlived.go). It also finds the record that has ended a message (find_ending.go).

@@ -332,12 +332,11 @@ func (eq *enqueuer) enqueueAt(due message.Due, realTopic []byte, item *wheel.Ite
 	if eq.state.delivered.has(item.LogOffset) {
 		return nil
 	}
-	item.Due = due.Ms
+	t := eq.state.topics.OfBytes(realTopic)
+	item.Due, item.Topic = due.Ms, uint16(hashOfCount(t))
 	if err := eq.addMessage(eq.state.timelines.of(due.Wall), slotOf(due.Ms), item); err != nil {
 		return err
 	}
-	t := eq.state.topics.OfBytes(realTopic)
-	noteAge(t, eq.state.timelines.of(due.Wall), item.LogOffset, slotOf(due.Ms))
 	t.Pending++
 	t.Stats.enqueued(due.Ms-eq.state.timelines.of(due.Wall).now(now), now)
 	return nil

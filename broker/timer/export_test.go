@@ -131,7 +131,7 @@ func (s *Service) Quiet() bool {
 			return false
 		}
 		for _, b := range tl.loaded {
-			if b.dueIn(b.servedQueues(true)) <= now {
+			if slices.ContainsFunc(b.queues, func(q dueQueue) bool { return b.dueIn(&q) <= now }) {
 				return false
 			}
 		}
@@ -162,4 +162,20 @@ func (s *Service) FillRescheduled(second int64) {
 		s.state.rescheduled[hash] = rescheduledTo{second, true}
 	}
 	s.state.version++
+}
+
+const MinHorizon = minHorizon
+
+// Unread returns the number of loaded messages with a due time that have no copy in memory.
+func (s *Service) Unread(dueMs int64) (n int) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	for _, b := range s.loadedBuckets() {
+		for i := range b.entries {
+			if e := &b.entries[i]; b.dueOf(e) == dueMs && e.record == nil {
+				n++
+			}
+		}
+	}
+	return n
 }

@@ -69,6 +69,9 @@ func (s *Service) problem(now int64) string {
 		return fmt.Sprintf("timer files are corrupt: %s missing there; what the commit log still had is restored",
 			plural.Count(n, "entry was|entries were"))
 	}
+	if err := s.stager.obstacle.Load(); err != nil {
+		return fmt.Sprintf("timer messages have left the page cache and cannot be staged, so they may be late: %v", *err)
+	}
 	return s.slaveWarning(now)
 }
 

@@ -1,6 +1,8 @@
 package timer_test
 
 import (
+	"encoding/binary"
+	"fmt"
 	"math"
 	"sync/atomic"
 	"testing"
@@ -19,7 +21,7 @@ func (l *lab) awaitQuiet() {
 	})
 }
 
-// The first message of X is held only because of an earlier second's unread record, and that second ends first.
+// Two topics wait for different files, and the earlier second ends first.
 func TestHeld_OrderOutlastsAnEarlierSecond(t *testing.T) {
 	l := coldLab(t, 0)
 	s := int64(startMs + coldFromMs)
@@ -47,8 +49,7 @@ func TestHeld_OrderOutlastsAnEarlierSecond(t *testing.T) {
 	require.Equal(t, l.joined("X"), "0 1 ")
 }
 
-// The first message of X is in memory, and is held because X has an older one. The record that it then waits for is older than both.
-func TestHeld_ATopicStaysHeldWhileOneOfItsMessagesIs(t *testing.T) {
+func TestHeld_AnOlderPendingMessageDoesNotHoldItsTopic(t *testing.T) {
 	l := coldLab(t, 0)
 	s := int64(startMs + coldFromMs)
 	l.plain(100 << 10)
@@ -66,15 +67,77 @@ func TestHeld_ATopicStaysHeldWhileOneOfItsMessagesIs(t *testing.T) {
 	l.awaitQuiet()
 	l.clock.Set(s - 1000)
 	l.awaitQuiet()
-	l.clock.Set(s + 1200)
-	l.awaitQuiet()
-	l.cache.Stall(store.CommitLogDir + "/00000000000000000000")
-	l.await("A", func() bool { return l.count("A") == 1 })
 	l.clock.Set(s + 1900)
-	l.awaitQuiet()
+	l.await("the recent messages", func() bool { return l.joined("X") == "0 1 " })
+	require.Equal(t, l.count("A")+l.count("B"), 0)
+}
+
+// The peak is larger than the prefetcher's memory, and precedes the other topics' cold messages in its second.
+func TestPrefetch_APeakLeavesRoomForOtherTopics(t *testing.T) {
+	const messages, size = 800, 60_000
+	l := coldLab(t, 0)
+	s := int64(startMs + coldFromMs)
+	for i := range messages {
+		l.send("T", fmt.Sprintf("%06d%*s", i, size, ""), at(s+100))
+	}
+	l.send("SameSecond", "x", at(s+200))
+	l.plain(600 << 10)
+	l.send("NextSecond", "x", at(s+2200))
+	l.plain(600 << 10)
+	l.settleAt(s - 60_000)
+	l.dropCaches()
+	l.settleAt(s - 2500)
+	l.await("the limit", l.service.PrefetchPaused)
+	l.settleAt(s)
+	l.await("the next second", func() bool { return l.service.Unread(s+2200) == 0 })
+	l.cache.Stall(store.CommitLogDir)
+	l.clock.Set(s + 2200)
+	l.await("the other topics", func() bool { return l.count("SameSecond")+l.count("NextSecond") == 2 })
+	require.True(t, l.count("T") < messages, "the peak was not held")
 	l.cache.Stall("")
 	l.settle()
-	require.Equal(t, l.joined("X"), "0 1 ")
+	l.assertInOrder("T", messages)
+}
+
+// forgetTopics makes the timer logs of a closed lab look like those of a release that stored no topics.
+func (l *lab) forgetTopics() {
+	for _, dir := range []string{"timer/delay/timerlog", "timer/absolute/timerlog"} {
+		for _, file := range require.Value(l.disk.List(dir))(l.t) {
+			b := require.Value(l.disk.ReadFile(dir + "/" + file.Name))(l.t)
+			for rest := b; string(rest[4:6]) == "WB"; {
+				entries := int(binary.BigEndian.Uint16(rest[6:]))
+				trailer := rest[24+entries*16:]
+				clear(trailer[:entries*2+4])
+				rest = trailer[entries*2+4:]
+			}
+			require.NoError(l.t, l.disk.WriteFile(dir+"/"+file.Name, b))
+		}
+	}
+}
+
+func TestHeld_AMessageOfAnEarlierReleaseKeepsItsPlace(t *testing.T) {
+	l := coldLab(t, 0)
+	s := int64(startMs + coldFromMs)
+	l.send("X", "1", at(s+1100))
+	l.settleAndClose()
+	l.forgetTopics()
+	l.open()
+	l.send("X", "0", at(s+100))
+	l.plain(600 << 10)
+	l.settleAt(s - 60_000)
+	l.dropCaches()
+	l.cache.Stall(store.CommitLogDir)
+	l.plain(300 << 10)
+	l.send("X", "2", at(s+1200))
+	l.send("X", "3", at(s+2100))
+	l.send("New", "x", at(s+2200))
+	l.awaitQuiet()
+	l.clock.Set(s + 3000)
+	l.await("a topic without earlier messages", func() bool { return l.count("New") == 1 })
+	require.Equal(t, l.count("X"), 0)
+	l.cache.Stall("")
+	l.settle()
+	require.Equal(t, l.joined("X"), "0 1 2 3 ")
 }
 
 // A far message is older than an unread record, but it is in memory.

@@ -379,6 +379,7 @@ func (r *lister) newPage(c *cursor, limit int) *page {
 func (p *page) takeLoaded(b *bucket) {
 	defer p.catchFault()
 	p.lister.blocked.each(b, func(e *entry) { p.takeEntry(b, e) })
+	b.eachHeld(func(e *entry) { p.takeEntry(b, e) })
 	if b.left > 0 {
 		ms := 0
 		if p.after.second == b.second {
@@ -388,7 +389,7 @@ func (p *page) takeLoaded(b *bucket) {
 			for i := range b.waiting(ms) {
 				p.takeEntry(b, &b.entries[i])
 			}
-			// Later chains are due later, and blocked messages were added above, so a full page ends the loop.
+			// Later chains are due later, and blocked and held messages were added above, so a full page ends the loop.
 			if len(p.list) > p.limit {
 				p.trim()
 			}

@@ -140,7 +140,7 @@ func (ld *loader) beginLoad(tl *timeline, second int64) error {
 	if err != nil {
 		return err
 	}
-	b := newBucket(second)
+	b := tl.newBucket(second)
 	b.loading = true
 	tl.loading = &loading{from: second, buckets: []*bucket{b}, reader: r}
 	if n := tl.wheel.Count(second); n >= ld.surveyFrom && second != tl.damagedSecond {
@@ -161,7 +161,7 @@ func (ld *loader) beginBrowse(tl *timeline, second int64) {
 	for ; second < end; second++ {
 		var b *bucket
 		if tl.find(second) == nil {
-			b = newBucket(second)
+			b = tl.newBucket(second)
 			b.loading = true
 		}
 		g.buckets = append(g.buckets, b)

@@ -29,7 +29,7 @@ func (ld *loader) previewed(tl *timeline, second int64) bool {
 	if files == nil {
 		return true
 	}
-	v := &preview{second: second, staged: ld.prefetcher.stager.stage.Reader(second)}
+	v := &preview{second: second, staged: ld.prefetcher.stager.stage.ReaderOn(second, !tl.wall)}
 	tl.preview = v
 	ld.loop.Go(func() {
 		ld.prefetcher.runPreview(v, files)

@@ -52,7 +52,7 @@ func (s *Service) pass(now int64, p *due.Plan) {
 	// 4. Load the upcoming seconds into memory. Only loaded buckets are delivered, so an overdue second needs this first.
 	for _, tl := range s.state.timelines {
 		s.loader.load(tl, tl.now(now))
-		s.loader.findPeaks(tl, now, p)
+		s.loader.findPeaks(tl, p)
 	}
 
 	// 5. Deliver, unless a fault rule stalls delivery, the store has just rejected an append, or too many copies are
@@ -150,13 +150,11 @@ func (s *Service) addWork(tl *timeline, now int64, p *due.Plan) {
 // addLoadedWork adds the next work of the loaded buckets to p.
 func (s *Service) addLoadedWork(tl *timeline, now int64, p *due.Plan) {
 	tlNow := tl.now(now)
-	earlier := false
 	for _, b := range tl.loaded {
 		at := s.delivery.nextDue(b)
-		if b.heldQueue().left > 0 {
-			at = b.dueIn(b.servedQueues(earlier)) // the prefetcher wakes the loop for the others
+		if len(b.held.list) > 0 {
+			at = b.dueWithoutWaiting() // the prefetcher wakes the loop for the others
 		}
-		earlier = earlier || b.left > 0
 		switch {
 		case at == never && b.endMs() > tlNow:
 			// An empty bucket pins the commit log until advance drops it.

@@ -107,7 +107,7 @@ type topicStats struct {
 	delays    [len(delayBounds) + 1]int64 // histogram of the delay left when enqueued
 	delayMs   int64                       // sum of the delays
 	changedAt int64                       // time of the last arrival
-	ages      [2]topicAge                 // by timeline
+	hash      topicHash                   // see hashOfCount
 }
 
 func (f *topicStats) enqueued(delayMs, now int64) {

@@ -2,96 +2,54 @@ package timer
 
 import (
 	"cmp"
-	"hash/maphash"
 	"maps"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/broker/due"
-	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
-	"github.com/wheelmq/wheelmq/message"
 )
 
-// A peak is a topic with so many messages in one second that other topics would be late behind them. The timer files do not
-// name topics, so the loader takes a census of a large bucket, in steps, and then gives the peaks queues of their own. All
-// messages of a topic are in one queue, which keeps their order. Until the census is complete, the bucket has a single queue.
+// A peak is a topic with so many messages in one second that other topics would be late behind them. The loader takes a census
+// of a large bucket, in steps, and then gives the peaks queues of their own. All messages of a topic are in one queue, which
+// keeps their order. Until the census is complete, the bucket has a single queue.
 const (
-	censusFrom   = 1 << 14          // waiting messages of a bucket
-	censusStep   = 2048             // records that a pass reads
-	censusPollMs = 10               // the wait for a record that is not in memory
-	peakFrom     = deliverBatchSize // messages of a topic
+	censusFrom = 1 << 14          // waiting messages of a bucket
+	censusStep = 1 << 15          // entries that a pass counts
+	peakFrom   = deliverBatchSize // messages of a topic
 	// maxPeakQueues bounds the memory of a bucket and the batches of a pass. The smallest peaks share the last queue.
 	maxPeakQueues = 4
 )
 
-// topicHash identifies a topic. Two topics with the same hash merely share a queue.
-type topicHash uint32
-
 // census counts the entries of a bucket by topic.
 type census struct {
-	read   int // the entries before this index have their topic
+	read   int // the entries before this index are counted
 	counts map[topicHash]int
 }
 
-// topicHashOf reads the topic of an entry. It returns 0 for an unreadable record, which the delivery reports.
-func (r *records) topicHashOf(e *entry) topicHash {
-	defer pagefault.Arm().Ignore()
-	kept := e.bytes()
-	if kept == nil {
-		slice, err := r.store.Peek(e.logOffset, e.size)
-		if err != nil {
-			return 0
-		}
-		defer slice.Release()
-		kept = slice.Bytes
-	}
-	var record message.Outline
-	if !record.Parse(kept) {
-		return 0
-	}
-	_, topic, ok := message.PendingFirst(record.Properties)
-	if !ok {
-		topic = message.PropertyValue(record.Properties, message.PropertyRealTopic)
-	}
-	return topicHash(maphash.Bytes(keySeed, topic))
-}
-
-// findPeaks continues the census of the first bucket that needs one and can proceed.
-func (ld *loader) findPeaks(tl *timeline, now int64, p *due.Plan) {
+// findPeaks continues the census of the first bucket that needs one.
+func (ld *loader) findPeaks(tl *timeline, p *due.Plan) {
 	for _, b := range tl.loaded {
 		needed := b.left >= censusFrom || (b.census.read > 0 && b.left > 0)
-		if !needed || b.peaks != nil || ld.opts.InOrder {
-			continue
-		}
-		if ld.continueCensus(b) {
+		if needed && b.peaks == nil && !ld.opts.InOrder {
+			b.continueCensus()
 			p.Again = true
 			return
 		}
-		p.WakeAt(now + censusPollMs)
 	}
 }
 
-// continueCensus returns false at a record that the prefetcher has not read yet, because the loop must not wait for the disk.
-func (ld *loader) continueCensus(b *bucket) bool {
-	c, probe := &b.census, ld.store.Probe()
+func (b *bucket) continueCensus() {
+	c := &b.census
 	if c.counts == nil {
 		c.counts = make(map[topicHash]int)
 	}
 	for end := min(c.read+censusStep, len(b.entries)); c.read < end; c.read++ {
-		e := &b.entries[c.read]
-		if e.state&linked == 0 && e.record == nil {
-			continue // a cancel, or a message that is done
+		if e := &b.entries[c.read]; e.state&linked != 0 {
+			c.counts[e.topic]++
 		}
-		if !e.inMemory(&probe) {
-			ld.prefetcher.request(b)
-			return false
-		}
-		e.topic = ld.records.topicHashOf(e)
-		c.counts[e.topic]++
 	}
 	if c.read == len(b.entries) {
 		b.split(c.peaks())
 	}
-	return true
 }
 
 // peaks returns the topics that are peaks, the largest first.
@@ -106,20 +64,19 @@ func (b *bucket) split(peaks []topicHash) {
 	if len(peaks) == 0 {
 		return
 	}
-	b.releaseHeld() // the census has found all records in memory
 	for n, topic := range peaks {
 		b.peaks[topic] = min(1+n, maxPeakQueues)
 	}
 	all := b.queues[0]
-	b.queues = make([]dueQueue, 2+min(len(peaks), maxPeakQueues))
+	b.queues = make([]dueQueue, 1+min(len(peaks), maxPeakQueues))
 	q := &b.queues[1]
 	*q = all
-	for ms := q.firstChain; ms < chainCount; ms++ {
-		q.chains.tail[ms] = noEntry
-		for at := &q.chains.head[ms]; *at != noEntry; {
+	for ms := q.firstChain; ms < len(q.chains); ms++ {
+		q.chains[ms].tail = noEntry
+		for at := &q.chains[ms].head; *at != noEntry; {
 			i, e := *at, &b.entries[*at]
 			if e.topic == peaks[0] {
-				q.chains.tail[ms], at = i, &e.next
+				q.chains[ms].tail, at = i, &e.next
 				continue
 			}
 			*at = e.next
@@ -133,7 +90,7 @@ func (b *bucket) split(peaks []topicHash) {
 // queueOf returns the queue in which a message waits.
 func (b *bucket) queueOf(e *entry) *dueQueue {
 	if e.state&held != 0 {
-		return b.heldQueue()
+		return &b.held.of(e.topic).dueQueue
 	}
 	return &b.queues[b.peaks[e.topic]]
 }

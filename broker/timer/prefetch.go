@@ -18,10 +18,17 @@ const (
 	readBytes   = 2 << 20
 	// aheadPollMs is how often the prefetcher checks whether deliveries have made room for more records.
 	aheadPollMs = 10
+	// collectRound is the number of entries after which a round begins to examine no further bucket.
+	collectRound = 1 << 16
+	// A topic with 1/maxStreams of a bucket's cold bytes gets a stream of its own.
+	maxStreams = 16
 )
 
-// prefetcher reads the cold records of the loaded buckets before they are due, earliest first. It takes them from the stage if
-// they are there, and otherwise from the commit log. Its goroutines do not hold the lock while they read.
+// prefetcher reads the cold records of the loaded buckets before they are due. It takes them from the stage if they are there,
+// and otherwise from the commit log. Its goroutines do not hold the lock while they read.
+//
+// It works in rounds. Each gives one read to every topic, for its earliest records, so topics share the disk equally whatever
+// their backlogs are.
 //
 // It copies the records to the heap. When memory is short, Linux evicts pages that were read seconds ago before older pages of
 // the commit log, so the page cache would not keep them until they are due.
@@ -34,25 +41,58 @@ type prefetcher struct {
 	aheadLimit int64   // bytes
 
 	// Only run uses these buffers.
-	found []coldEntry
-	items []wheel.Item
+	turns  []turn
+	turnOf map[streamKey]int // indexes in turns
+	found  []coldEntry
+	items  []wheel.Item
 }
 
-// prefetch is the prefetcher's progress in a bucket. Only its goroutine uses the fields.
+// prefetch is the prefetcher's progress in a bucket. Only its goroutine changes the fields.
 type prefetch struct {
-	collected int         // the entries before this index have been examined
-	complete  bool        // all have, and cold is in delivery order
-	tight     bool        // a record is cold, so reading it may evict the others
-	cold      []coldEntry // not read yet
-	bytes     int64       // of all that were listed in cold
+	collected int  // the entries before this index have been examined
+	complete  bool // all have, and cold is divided into streams
+	tight     bool // a record is cold, so reading it may evict the others
+	cold      []coldEntry
+	streams   []*stream // those with unread records
 }
 
 // coldEntry is a message whose record may have to be read.
 type coldEntry struct {
 	logOffset    int64
 	size, index  int32
+	topic        topicHash
 	ms           int16
 	held, cached bool
+}
+
+// streamKey is a topicHash, or smallTopics.
+type streamKey int32
+
+// smallTopics stands for all topics that have no stream of their own. Reading them together needs fewer requests.
+const smallTopics streamKey = -1
+
+// A stream has the records of one topic in a bucket, in the order in which they are read.
+type stream struct {
+	key    streamKey
+	cold   []coldEntry        // not read yet
+	bytes  int64              // of all that were listed in cold
+	staged *wheel.StageReader // nil before the first read
+}
+
+// A turn is one read of a round.
+type turn struct {
+	bucket *bucket
+	stream *stream
+	at     int64 // when its first record is due, on the message clock
+}
+
+// close accepts a nil prefetch.
+func (f *prefetch) close() {
+	if f != nil {
+		for _, s := range f.streams {
+			s.staged.Close()
+		}
+	}
 }
 
 // request has the records of a bucket read. It needs the lock.
@@ -95,62 +135,111 @@ func (p *prefetcher) readAll() (paused bool) {
 	p.state.mu.Lock()
 	defer p.state.mu.Unlock()
 	for !p.stopped() {
-		b, paused := p.next()
-		if b == nil {
+		collected := p.collectAll()
+		turns, paused := p.plan()
+		if len(turns) == 0 && !collected {
 			return paused
 		}
-		b.inUse = true
-		if b.prefetch.complete {
-			p.readNext(b)
-		} else {
-			p.collect(b)
+		for _, t := range turns {
+			if !t.bucket.closed && !p.stopped() {
+				p.step(t.bucket, func() { p.readNext(t.bucket, t.stream) })
+			}
 		}
-		if b.prefetch.complete && len(b.prefetch.cold) == 0 {
-			b.prefetch = nil
-		}
-		b.inUse = false
-		if b.closed {
-			b.close()
-		}
-		if b.awaitsDisk {
-			b.awaitsDisk = false
-			p.loop.Wake()
-		}
+		clear(turns)
 	}
 	return false
 }
 
-// next returns the earliest bucket that needs reading. While the copies take more memory than aheadLimit,
-// only a bucket that the loop waits for is served.
-func (p *prefetcher) next() (first *bucket, paused bool) {
-	var awaited *bucket
-	ahead, firstAt, now := int64(0), never, p.clock.NowMillis()
+// step runs a part of the work for a bucket, which may release the lock.
+func (p *prefetcher) step(b *bucket, work func()) {
+	b.inUse = true
+	work()
+	if b.prefetch.complete && len(b.prefetch.streams) == 0 {
+		b.prefetch = nil
+	}
+	b.inUse = false
+	if b.closed {
+		b.close()
+	}
+	if b.awaitsDisk {
+		b.awaitsDisk = false
+		p.loop.Wake()
+	}
+}
+
+// collectAll examines the new buckets, which needs no disk. It reports whether there was one.
+func (p *prefetcher) collectAll() (found bool) {
 	for _, tl := range p.state.timelines {
-		tlNow := tl.now(now)
+		var buckets []*bucket
+		entries := 0
 		for _, b := range tl.loaded {
-			ahead += b.fetchedBytes
-			if b.prefetch == nil {
-				continue
+			if b.prefetch != nil && !b.prefetch.complete && entries < collectRound {
+				buckets = append(buckets, b)
+				entries += len(b.entries)
+				found = true
 			}
-			if at := toMessageTime(b.prefetch.nextDue(b), tlNow, now); at < firstAt {
-				first, firstAt = b, at
-			}
-			if b.awaitsDisk && awaited == nil {
-				awaited = b
+		}
+		for _, b := range buckets {
+			for !b.closed && !p.stopped() && b.prefetch != nil && !b.prefetch.complete {
+				p.step(b, func() { p.collect(b) })
 			}
 		}
 	}
-	if ahead < p.aheadLimit || first == nil {
-		return first, false
-	}
-	return awaited, true
+	return found
 }
 
-func (f *prefetch) nextDue(b *bucket) int64 {
-	if f.complete && !f.cold[0].cached {
-		return b.beginMs() + int64(f.cold[0].ms)
+// plan returns the reads of the next round, the most urgent first. paused means that a stream must wait for memory.
+func (p *prefetcher) plan() (turns []turn, paused bool) {
+	ahead, now := int64(0), p.clock.NowMillis()
+	for _, tl := range p.state.timelines {
+		for _, b := range tl.loaded {
+			ahead += b.fetchedBytes
+		}
 	}
-	return b.beginMs()
+	p.turns = p.turns[:0]
+	clear(p.turnOf)
+	for _, tl := range p.state.timelines {
+		tlNow := tl.now(now)
+		for _, b := range tl.loaded {
+			if b.prefetch == nil {
+				continue
+			}
+			for _, s := range b.prefetch.streams {
+				if !b.awaitsDisk && !p.hasRoom(s, ahead) {
+					paused = true
+				} else if p.offer(turn{b, s, toMessageTime(s.nextDue(b), tlNow, now)}) {
+					ahead += min(s.bytes, readBytes)
+				}
+			}
+		}
+	}
+	slices.SortFunc(p.turns, func(a, b turn) int { return cmp.Compare(a.at, b.at) })
+	return p.turns, paused
+}
+
+// hasRoom reports whether a stream may be read ahead while the copies take so many bytes. Small streams have a reserve, because
+// a peak fills the limit seconds before it is due.
+func (p *prefetcher) hasRoom(s *stream, ahead int64) bool {
+	reserve := max(p.aheadLimit/8, 4*readBytes)
+	return ahead < p.aheadLimit || (s.bytes <= reserve/4 && ahead < p.aheadLimit+reserve)
+}
+
+// offer adds a turn to the round, unless its topic has an earlier one. It reports whether the round has become longer.
+func (p *prefetcher) offer(t turn) (added bool) {
+	i, known := p.turnOf[t.stream.key]
+	if !known {
+		p.turnOf[t.stream.key], p.turns = len(p.turns), append(p.turns, t)
+	} else if t.at < p.turns[i].at {
+		p.turns[i] = t
+	}
+	return !known
+}
+
+func (s *stream) nextDue(b *bucket) int64 {
+	if s.cold[0].cached {
+		return b.beginMs()
+	}
+	return b.beginMs() + int64(s.cold[0].ms)
 }
 
 // collect examines the next entries of a bucket. It releases the lock while it asks the system about their pages.
@@ -159,7 +248,9 @@ func (p *prefetcher) collect(b *bucket) {
 	p.found = p.found[:0]
 	for end := min(f.collected+collectStep, len(b.entries)); f.collected < end; f.collected++ {
 		if e := &b.entries[f.collected]; e.record == nil && e.state&(linked|fetched) == linked {
-			p.found = append(p.found, coldEntry{logOffset: e.logOffset, size: e.size, index: int32(f.collected), ms: e.ms, held: e.state&held != 0})
+			p.found = append(p.found, coldEntry{
+				logOffset: e.logOffset, size: e.size, index: int32(f.collected), topic: e.topic, ms: e.ms, held: e.state&held != 0,
+			})
 		}
 	}
 	f.complete = f.collected >= len(b.entries)
@@ -171,26 +262,51 @@ func (f *prefetch) add(found []coldEntry, mayBeCold func(logOffset int64, size i
 	for _, e := range found {
 		e.cached = !e.held && !mayBeCold(e.logOffset, e.size)
 		if f.tight {
-			f.cold, f.bytes = append(f.cold, e), f.bytes+int64(e.size)
+			f.cold = append(f.cold, e)
 		} else if !e.cached {
 			*f = prefetch{tight: true}
 			return
 		}
 	}
-	if !f.complete {
-		return
+	if f.complete {
+		f.divide(aheadLimit)
 	}
-	// Cached records are copied first, while they still are cached, unless that leaves no room for those that are due earlier.
-	cachedFirst := f.bytes <= aheadLimit
-	slices.SortFunc(f.cold, func(a, b coldEntry) int {
-		if cachedFirst && a.cached != b.cached {
-			if a.cached {
-				return -1
-			}
-			return 1
+}
+
+// divide moves the cold entries to streams.
+func (f *prefetch) divide(aheadLimit int64) {
+	total, bytes := int64(0), make(map[topicHash]int64)
+	for _, e := range f.cold {
+		total += int64(e.size)
+		bytes[e.topic] += int64(e.size)
+	}
+	streams := make(map[streamKey]*stream)
+	for _, e := range f.cold {
+		key := smallTopics
+		if bytes[e.topic]*maxStreams >= total {
+			key = streamKey(e.topic)
 		}
-		return cmp.Or(cmp.Compare(a.ms, b.ms), cmp.Compare(a.logOffset, b.logOffset))
-	})
+		s := streams[key]
+		if s == nil {
+			s = &stream{key: key}
+			streams[key], f.streams = s, append(f.streams, s)
+		}
+		s.cold, s.bytes = append(s.cold, e), s.bytes+int64(e.size)
+	}
+	f.cold = nil
+	// Cached records are copied first, while they still are cached, unless that leaves no room for those that are due earlier.
+	cachedFirst := total <= aheadLimit
+	for _, s := range f.streams {
+		slices.SortFunc(s.cold, func(a, b coldEntry) int {
+			if cachedFirst && a.cached != b.cached {
+				if a.cached {
+					return -1
+				}
+				return 1
+			}
+			return cmp.Or(cmp.Compare(a.ms, b.ms), cmp.Compare(a.logOffset, b.logOffset))
+		})
+	}
 }
 
 // coldTest returns a test for the records that should be read. One that is old enough to be staged counts even if it is cached,
@@ -200,30 +316,35 @@ func (p *prefetcher) coldTest() func(logOffset int64, size int32) bool {
 	return func(logOffset int64, size int32) bool { return logOffset < staged || !probe.Holds(logOffset, size) }
 }
 
-// readNext reads the next records of a bucket, without the lock, and makes them available to the loop.
-func (p *prefetcher) readNext(b *bucket) {
-	f := b.prefetch
+// readNext reads the next records of a stream, without the lock, and makes them available to the loop.
+func (p *prefetcher) readNext(b *bucket, s *stream) {
 	p.items = p.items[:0]
-	for size := 0; len(p.items) < min(readRecords, len(f.cold)) && size < readBytes; {
-		e := &f.cold[len(p.items)]
-		p.items = append(p.items, wheel.Item{Entry: wheel.Entry{Due: b.beginMs() + int64(e.ms), LogOffset: e.logOffset, Size: e.size}})
+	for size := 0; len(p.items) < min(readRecords, len(s.cold)) && size < readBytes; {
+		e := &s.cold[len(p.items)]
+		p.items = append(p.items, wheel.Item{
+			Entry: wheel.Entry{Due: b.beginMs() + int64(e.ms), LogOffset: e.logOffset, Size: e.size, Topic: uint16(e.topic)},
+		})
 		size += int(e.size)
 	}
-	if b.staged == nil {
-		b.staged = p.stager.stage.Reader(b.second)
+	if s.staged == nil {
+		s.staged = p.stager.stage.ReaderOn(b.second, !b.wall)
 	}
 	p.state.unlocked(func() {
-		p.read(b.staged, p.items)
+		p.read(s.staged, p.items)
 		p.records.copyToHeap(p.items)
 	})
 	for n := range p.items {
 		// A finished bucket frees its entries, and late arrivals then reuse their indexes.
-		if i := f.cold[n].index; int(i) < len(b.entries) && b.entries[i].logOffset == f.cold[n].logOffset {
+		if i := s.cold[n].index; int(i) < len(b.entries) && b.entries[i].logOffset == s.cold[n].logOffset {
 			b.setFetched(&b.entries[i], p.items[n].Record)
 		}
 	}
 	clear(p.items)
-	f.cold = f.cold[len(p.items):]
+	s.cold = s.cold[len(p.items):]
+	if len(s.cold) == 0 {
+		s.staged.Close()
+		b.prefetch.streams = slices.DeleteFunc(b.prefetch.streams, func(other *stream) bool { return other == s })
+	}
 }
 
 // read brings records into the page cache, and sets Record for those that are staged. It is called without the lock.

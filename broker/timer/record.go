@@ -116,6 +116,7 @@ type records struct {
 	store       *store.Store
 	precisionMs int64 // timerPrecisionMs
 	log         logrus.FieldLogger
+	inherited   topicSet // the topics that had pending messages at the start
 
 	unreadable atomic.Int64 // lost messages
 	// scanErrors counts the records that a list, count or change could not read.

@@ -74,7 +74,7 @@ func (s *Service) restore(c *checkpoint) {
 	for name, n := range c.topics {
 		t := s.state.topics.Of(name)
 		t.Pending = n
-		s.state.inheritAge(t)
+		s.records.inherited.add(hashOfCount(t))
 	}
 }
 

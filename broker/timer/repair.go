@@ -415,6 +415,8 @@ func (r *records) visitQueued(u *store.Unit, visit func(item *wheel.Item, p *tim
 		}
 		if p.cancels != nil {
 			item.Flags = wheel.Cancel
+		} else {
+			item.Topic = uint16(hashOfTopic(p.realTopic))
 		}
 		more = visit(&item, &p)
 		return nil

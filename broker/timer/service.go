@@ -172,6 +172,7 @@ func New(opts Options) (*Service, error) {
 	if err := s.open(); err != nil {
 		return nil, err
 	}
+	s.stager.countAsFree()
 	s.openedAt = s.clock.NowMillis()
 	return s, nil
 }
@@ -192,19 +193,19 @@ func (s *Service) assemble() {
 	s.stager = stager{env: e, enqueuer: &s.enqueuer, loaded: make(chan struct{}),
 		stage: wheel.NewStage(wheel.Options{FS: o.FS, Dir: stageDir, Log: o.Log}, s.records.original)}
 	s.prefetcher = prefetcher{env: e, names: &s.names, stager: &s.stager, wake: tasks.NewSignal(), seconds: make(chan ID, maxNamePrefetches),
-		aheadLimit: priority.AheadLimit(o.CacheBytes)}
+		turnOf: make(map[streamKey]int), aheadLimit: priority.AheadLimit(o.CacheBytes)}
 	s.loader = loader{
 		env: e, sorter: &s.sorter, prefetcher: &s.prefetcher, cancelled: &s.delivery.cancelled, surveyFrom: surveyFrom, maxLoaded: maxLoaded,
 	}
 	s.delivery = delivery{env: e, copier: copier(), names: &s.names, series: &s.series, prefetcher: &s.prefetcher,
-		blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
+		holdback: holdback{inherited: &s.records.inherited}, blocked: blockedTopics{topics: make(map[string]*blockedTopic)}}
 	s.standby = standby{env: e, enqueuer: &s.enqueuer, delivery: &s.delivery, names: &s.names}
 	s.pin = pin{env: e, enqueuer: &s.enqueuer, saved: never, current: never, version: -1}
 	s.pin.from.Store(never)
 	s.saver = saver{env: e, enqueuer: &s.enqueuer, handover: &s.handover, pin: &s.pin, names: &s.names,
 		delivered: &s.delivery.delivered, rates: rates{at: o.WireClock.NowMillis()}}
 	s.changes = changes{env: e, enqueuer: &s.enqueuer, handover: &s.handover, scans: &s.scans, names: &s.names,
-		blocked: &s.delivery.blocked}
+		blocked: &s.delivery.blocked, stage: s.stager.stage}
 	s.LimitDelay(o.MaxDelayMs)
 	s.lister = lister{env: e, enqueuer: &s.enqueuer, blocked: &s.delivery.blocked, scans: &s.scans}
 	s.stats = statsCache{env: e, enqueuer: &s.enqueuer, collect: s.collectStats}

@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"sync/atomic"
 
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
+	"github.com/wheelmq/wheelmq/store/region"
 	wheel "github.com/wheelmq/wheelmq/store/timer"
 )
 
@@ -26,6 +28,12 @@ const (
 	minStagerMs, maxStagerMs = 50, 3000
 	// writePauseMs follows each write unless the stager is behind. It leaves the disk to the commit log.
 	writePauseMs = 20
+	// regrowMs is how long a reduced horizon lasts without a further eviction, before it is raised by an eighth. The cause may have
+	// passed, but each probe that fails costs a read of the log.
+	regrowMs = 5 * 60_000
+	// manyUnstaged is the number of timer records from which a failure to stage cold ones degrades health. A small disk reads
+	// fewer one by one within a few seconds.
+	manyUnstaged = 10_000
 )
 
 var errStageFull = errors.New("the disk is nearly full")
@@ -42,8 +50,13 @@ type stager struct {
 
 	next     atomic.Int64 // log offset of the first record that has not been considered
 	horizon  int64        // bytes
+	lead     int64        // seconds by which the message clock is ahead of the wall clock, for the current run
+	regrowAt int64        // on the wire clock
 	startEnd int64        // the end of the log at the start
 	failing  bool
+	manyCold bool // the last round has found many records without a copy, and one of them evicted
+	// obstacle is the reason why many cold records have no copy, or nil.
+	obstacle atomic.Pointer[error]
 }
 
 // original implements wheel.Original.
@@ -68,6 +81,15 @@ func (s *stager) maxHorizon() int64 {
 	return s.opts.CacheBytes / 3
 }
 
+// countAsFree hides the stage from the store's disk limits. It must precede the store's first round of retention.
+func (s *stager) countAsFree() {
+	if !s.opts.Enabled || s.maxHorizon() == 0 {
+		return // nothing would free the space when it is needed
+	}
+	s.report(s.stage.Measure())
+	s.store.CountAsFree(s.stage.DiskBytes)
+}
+
 func (s *stager) run() {
 	s.horizon, s.startEnd = s.maxHorizon(), s.store.LogEnd()
 	next, err := s.stage.Load(s.startEnd)
@@ -75,116 +97,161 @@ func (s *stager) run() {
 	close(s.loaded)
 	s.report(err)
 	for pause := int64(0); !s.stopped() && (pause == 0 || s.sleep(pause, nil)); {
-		if pause, err = s.round(); err != nil {
+		pause, err = s.round()
+		if err != nil && pause == 0 {
 			pause = maxStagerMs
 		}
 		s.report(err)
 	}
 }
 
-// report logs the first of consecutive failures. They lose nothing, and health reports it if messages become late.
+// report logs the first of consecutive failures. They lose nothing, but cold messages may become late.
 func (s *stager) report(err error) {
 	if err != nil && !s.failing && !s.stopped() {
 		s.log.WithError(err).Warn("cannot stage timer messages; they will be read from the commit log, which is slower")
 	}
 	s.failing = err != nil
+	if s.failing && s.manyCold {
+		s.obstacle.Store(&err)
+	} else {
+		s.obstacle.Store(nil)
+	}
 }
 
 // round deletes the runs that are done and writes at most one. It returns the pause before the next round.
 func (s *stager) round() (pauseMs int64, err error) {
 	defer store.CatchFault(&err)
 	end := s.store.Published() // first, because oldest says nothing about later records
-	oldest, done, now := s.position()
-	if err := s.stage.Drop(done); err != nil {
+	at := s.position()
+	if err := s.stage.DropDone(at.done); err != nil {
 		return 0, err
 	}
 	q := s.records.queue()
-	s.next.Store(max(s.next.Load(), min(oldest, end)))
+	s.next.Store(max(s.next.Load(), min(at.oldest, end)))
 	if s.horizon == 0 {
 		return maxStagerMs, nil
 	}
 	age, evicted := int64(0), false
-	if q != nil && oldest != never {
+	if q != nil && at.oldest != never {
 		age, evicted = end-s.next.Load(), s.findEviction(q)
 	}
+	s.manyCold = evicted && q.Max()-q.Search(s.next.Load()) >= manyUnstaged
 	needed := age >= s.horizon || evicted
-	pauseMs = min(max((s.horizon-age)/fastestLog, minStagerMs), maxStagerMs)
-	if !needed && s.stage.Bytes() == 0 {
+	pauseMs = stagerPause(s.horizon - age)
+	if !needed && s.stage.DiskBytes() == 0 {
 		return pauseMs, nil
 	}
-	room, err := s.makeRoom()
+	room, free, err := s.makeRoom(at.sortLacksSpace)
+	pauseMs = min(pauseMs, stagerPause(free/2))
 	switch {
-	case err != nil || !needed:
+	case err != nil || !needed || !s.stage.Vacant(s.next.Load()):
 		return pauseMs, err
 	case room <= 0:
-		return 0, errStageFull
+		return stagerPause(free / 2), errStageFull
 	case !evicted:
-		s.horizon = min(s.horizon+s.horizon/8, s.maxHorizon())
-		done = max(done, now+aheadSeconds+1) // the prefetcher reads these seconds while they are still cached
+		s.regrow()
+		// The prefetcher reads these seconds while they are still cached.
+		at.done = wheel.Clocks{Wall: max(at.done.Wall, at.now.Wall+aheadSeconds+1), Message: max(at.done.Message, at.now.Message+aheadSeconds+1)}
 	}
-	return 0, s.writeRun(q, done, min(room, maxRunBytes))
+	return 0, s.writeRun(q, at.done, min(room, maxRunBytes))
 }
 
-// position returns the oldest record that a near entry references, the first second that is not done, and the current second.
-func (s *stager) position() (oldest, done, now int64) {
+// stagerPause returns how long the log needs at least to grow by so many bytes, within the bounds of a pause.
+func stagerPause(bytes int64) int64 { return min(max(bytes/fastestLog, minStagerMs), maxStagerMs) }
+
+// stagerPosition is what the stager needs to know of the timelines.
+type stagerPosition struct {
+	oldest         int64        // the oldest record that a near entry references
+	done, now      wheel.Clocks // the first second that is not done, and the current one
+	sortLacksSpace bool
+}
+
+func (s *stager) position() stagerPosition {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
-	oldest = s.enqueuer.oldest()
-	done, now = never, never
-	for _, tl := range s.state.timelines {
-		if at, ok := tl.wheel.OldestReference(); ok {
-			oldest = min(oldest, at)
-		}
-		done, now = min(done, tl.wheel.LowWatermark()), min(now, tl.now(s.clock.NowMillis())/1000)
+	now, delay, absolute := s.clock.NowMillis(), s.state.timelines[delayTimeline], s.state.timelines[absoluteTimeline]
+	at := stagerPosition{
+		oldest: s.enqueuer.oldest(),
+		done:   wheel.Clocks{Wall: absolute.wheel.LowWatermark(), Message: delay.wheel.LowWatermark()},
+		now:    wheel.Clocks{Wall: absolute.now(now) / 1000, Message: now / 1000},
 	}
-	return oldest, done, now
+	for _, tl := range s.state.timelines {
+		if oldest, ok := tl.wheel.OldestReference(); ok {
+			at.oldest = min(at.oldest, oldest)
+		}
+		at.sortLacksSpace = at.sortLacksSpace || errors.Is(tl.jobError, region.ErrNoSpace)
+	}
+	return at
 }
 
-// makeRoom returns the disk space that a new run may take. The stage must not be the reason why the store deletes messages early
-// or rejects sends, so it gives up its space before that.
-func (s *stager) makeRoom() (room int64, err error) {
+// spare returns the free space of the disk, and the part of it that the stage may take.
+//
+// Retention keeps a busy disk at its limit forever, so the stage would never have room below that limit. The store therefore
+// counts the stage as free space. The stage in turn keeps half of the space above diskSpaceWarningLevelRatio really free, and
+// at least enough for the next log file and its queue entries.
+func (s *stager) spare() (spare, free int64, err error) {
 	space, err := s.opts.FS.Space()
 	if err != nil {
-		return 0, fmt.Errorf("timer: %w", err)
+		return 0, 0, fmt.Errorf("timer: %w", err)
 	}
-	limits, margin := s.store.RetentionOn(space), 2*s.store.CommitLogFileSize()
-	room = int64(min(limits.ForceRatio, limits.WarnRatio)*float64(space.Used+space.Free)) - space.Used - margin
-	if room < 0 && s.stage.Bytes() > 0 {
-		return 0, errors.Join(errStageFull, s.stage.Drop(never))
+	aboveLimit := float64(space.Used+space.Free) * (1 - s.store.RetentionOn(space).WarnRatio)
+	return space.Free - max(int64(aboveLimit/2), s.store.CommitLogFileSize()*5/4), space.Free, nil
+}
+
+// makeRoom returns the disk space that a new run may take. If there is too little, it deletes the newest runs, whose records are
+// staged again later.
+func (s *stager) makeRoom(dropAll bool) (room, free int64, err error) {
+	spare, free, err := s.spare()
+	if err != nil {
+		return 0, free, err
 	}
-	return room - margin, nil
+	if dropAll {
+		spare = -s.stage.Bytes() // timers depend on their own files, but not on the stage
+	}
+	next, shrunk, err := s.stage.Shrink(s.stage.Bytes() + spare)
+	if shrunk {
+		s.next.Store(next)
+		err = errors.Join(errStageFull, err)
+	}
+	// Each new log file takes its space at once. Without this margin, it would delete the run that was written before it.
+	return spare - s.store.CommitLogFileSize(), free, err
 }
 
 // findEviction reports whether a sample of the unstaged records has one that is not in memory. That is normal after a reboot. If
-// this process wrote the record, the cache is smaller than assumed, for example because other programs use it.
+// this process wrote the record, the cache is smaller than assumed, for example because other programs use it. The newest such
+// sample tells its size.
 func (s *stager) findEviction(q *store.ConsumeQueue) bool {
 	first := q.Search(s.next.Load())
 	count := q.Max() - first
-	for i := range min(count, residencySamples) {
-		u, ok := q.Unit(first + i*count/min(count, residencySamples))
+	samples := min(count, residencySamples)
+	for i := samples - 1; i >= 0; i-- {
+		u, ok := q.Unit(first + i*count/samples)
 		if !ok || s.store.InMemory(u.CommitLogOffset, u.Size) || kernel.Mincore.Refused() {
 			continue
 		}
 		if u.CommitLogOffset >= s.startEnd {
-			s.horizon = min(s.horizon, max((s.store.LogEnd()-u.CommitLogOffset)/2, minHorizon))
+			s.horizon = min(s.horizon, max((s.store.LogEnd()-u.CommitLogOffset)/3, minHorizon))
+			s.regrowAt = s.opts.WireClock.NowMillis() + regrowMs
 		}
 		return true
 	}
 	return false
 }
 
-// writeRun stages the older half of the horizon, without the seconds before a given one.
-func (s *stager) writeRun(q *store.ConsumeQueue, fromSecond, maxBytes int64) error {
-	list, to, err := s.collect(q, min(s.next.Load()+s.horizon/2, s.store.Published()), fromSecond, maxBytes)
+func (s *stager) regrow() {
+	if now := s.opts.WireClock.NowMillis(); now >= s.regrowAt {
+		s.horizon, s.regrowAt = min(s.horizon+s.horizon/8, s.maxHorizon()), now+regrowMs
+	}
+}
+
+// writeRun stages the older half of the horizon, without the seconds before the given ones.
+func (s *stager) writeRun(q *store.ConsumeQueue, from wheel.Clocks, maxBytes int64) error {
+	s.lead = -clock.WallOffsetMillis(s.clock) / 1000
+	list, to, err := s.collect(q, min(s.next.Load()+s.horizon/2, s.store.Published()), from, maxBytes)
 	if err != nil {
 		return err
 	}
-	bytes, err := s.stage.Add(s.next.Load(), to, list, func() error {
-		if s.store.LogEnd()-s.next.Load() < s.horizon*5/4 {
-			s.sleep(writePauseMs, nil)
-		}
-		return s.loop.Context().Err()
-	})
+	bytes, err := s.stage.AddWithLead(s.lead, s.next.Load(), to, list, s.betweenWrites)
 	if err != nil {
 		return err
 	}
@@ -193,9 +260,21 @@ func (s *stager) writeRun(q *store.ConsumeQueue, fromSecond, maxBytes int64) err
 	return nil
 }
 
+// betweenWrites pauses, and ends the run if the service stops or the store needs the space.
+func (s *stager) betweenWrites() error {
+	if s.store.LogEnd()-s.next.Load() < s.horizon*5/4 {
+		s.sleep(writePauseMs, nil)
+	}
+	spare, _, err := s.spare()
+	if err == nil && spare < 0 {
+		err = errStageFull
+	}
+	return errors.Join(err, s.loop.Context().Err())
+}
+
 // collect lists the records from s.next up to a log offset, and reads those that are not in memory in one sequential pass. It
 // returns the offset at which it has stopped.
-func (s *stager) collect(q *store.ConsumeQueue, to, fromSecond, maxBytes int64) (list []wheel.Staged, end int64, err error) {
+func (s *stager) collect(q *store.ConsumeQueue, to int64, from wheel.Clocks, maxBytes int64) (list []wheel.Staged, end int64, err error) {
 	var buffer [enqueueBatchSize]store.Unit
 	var cold []store.Unit
 	bytes := int64(0)
@@ -218,7 +297,7 @@ func (s *stager) collect(q *store.ConsumeQueue, to, fromSecond, maxBytes int64) 
 				return list, min(u.CommitLogOffset, to), nil
 			}
 			before := len(list)
-			list = s.appendStaged(list, u, fromSecond)
+			list = s.appendStaged(list, u, from)
 			bytes += int64(len(list)-before) * int64(u.Size)
 		}
 	}
@@ -227,18 +306,20 @@ func (s *stager) collect(q *store.ConsumeQueue, to, fromSecond, maxBytes int64) 
 
 // appendStaged appends a record once for each near second in which the enqueuer gave it an entry. An error in either direction
 // costs only a read or a write.
-func (s *stager) appendStaged(list []wheel.Staged, u store.Unit, fromSecond int64) []wheel.Staged {
+func (s *stager) appendStaged(list []wheel.Staged, u store.Unit, from wheel.Clocks) []wheel.Staged {
 	if u.Size > wheel.MaxStaged {
 		return list
 	}
 	// The delivery reports an unreadable record.
 	_ = s.records.withRecord(u.CommitLogOffset, u.Size, nil, func(v *message.View) error {
-		const hour = 3600
-		nearEnd := (v.StoreTimestamp/1000/hour + wheel.NearHours) * hour
-		add := func(second, dueMs int64, flags wheel.Flags) {
-			if second >= fromSecond && second < nearEnd {
-				e := wheel.Entry{Due: dueMs, LogOffset: u.CommitLogOffset, Size: u.Size, Flags: flags}
-				list = append(list, wheel.Staged{Entry: e, Slot: second})
+		add := func(wall bool, second int64, e wheel.Entry) {
+			first, storedMs := from.Wall, v.StoreTimestamp
+			if !wall {
+				first, storedMs = from.Message, clock.FromWall(s.clock, storedMs)
+			}
+			if second >= first && second < (storedMs/1000/secondsPerHour+wheel.NearHours)*secondsPerHour {
+				e.LogOffset, e.Size = u.CommitLogOffset, u.Size
+				list = append(list, wheel.Staged{Entry: e, Slot: second, MessageClock: !wall})
 			}
 		}
 		p, invalid := parseRecord(v, s.records.precisionMs)
@@ -246,14 +327,17 @@ func (s *stager) appendStaged(list []wheel.Staged, u store.Unit, fromSecond int6
 		case invalid != "":
 		case p.cancels != nil:
 			for _, second := range p.appendSeconds(make([]int64, 0, 4), s.records.precisionMs) {
-				add(second, second*1000, wheel.Cancel)
+				add(true, second, wheel.Entry{Due: second * 1000, Flags: wheel.Cancel})
+				if s.lead != 0 || second < from.Wall { // otherwise one copy serves both timelines
+					add(false, second, wheel.Entry{Due: second * 1000, Flags: wheel.Cancel})
+				}
 			}
 		case sup != nil && !sup.OfLevel():
-			add(sup.Second, sup.Second*1000, wheel.CancelRef)
+			add(sup.Wall, sup.Second, wheel.Entry{Due: sup.Second * 1000, Flags: wheel.CancelRef})
 			fallthrough
 		default:
 			if sup == nil || sup.Generation > 0 {
-				add(slotOf(p.due.Ms), p.due.Ms, 0)
+				add(p.due.Wall, slotOf(p.due.Ms), wheel.Entry{Due: p.due.Ms, Topic: uint16(hashOfTopic(p.realTopic))})
 			}
 		}
 		return nil

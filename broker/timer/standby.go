@@ -91,7 +91,7 @@ func (s *Service) follow(now int64, p *due.Plan) {
 func (s *Service) followTimeline(tl *timeline, p *due.Plan) {
 	tlNow, low := s.standby.now(tl), tl.wheel.LowWatermark()
 	s.loader.load(tl, max(tlNow, low*1000))
-	s.loader.findPeaks(tl, s.clock.NowMillis(), p)
+	s.loader.findPeaks(tl, p)
 	loaded := s.state.loaded
 	for _, b := range tl.loaded {
 		s.standby.sift(tl, b, tlNow)
@@ -154,16 +154,16 @@ func (sb *standby) visit(v *message.View) {
 // blocked topic or a RocketMQ master they are not, so an overdue bucket is searched as a whole, ever more rarely.
 func (sb *standby) sift(tl *timeline, b *bucket, tlNow int64) {
 	before := b.left
-	for n := range b.queues {
-		for q := &b.queues[n]; q.left > 0 && sb.handled(tl, b, b.first(q)); {
+	for q := range b.allQueues {
+		for q.left > 0 && sb.handled(tl, b, b.first(q)) {
 			b.pop(q)
 		}
 	}
 	if b.left > 1 && !b.awaitsDisk && tlNow >= max(b.endMs(), b.siftAt) {
 		b.siftAt = tlNow + max(siftMs, (tlNow-b.endMs())/2)
 		var kept []int32
-		for n := range b.queues {
-			for q := &b.queues[n]; q.left > 0; {
+		for q := range b.allQueues {
+			for q.left > 0 {
 				if sb.handled(tl, b, b.first(q)) {
 					b.pop(q)
 				} else {

@@ -145,9 +145,9 @@ func (c *changes) openStretch(tl *timeline, from, to int64) (*stretch, error) {
 func (c *changes) waitingIn(b *bucket) []int64 {
 	offsets := make([]int64, 0, b.left+b.blocked)
 	c.blocked.each(b, func(e *entry) { offsets = append(offsets, e.logOffset) })
-	for ms := 0; b.left > 0 && ms < chainCount; ms++ {
-		for i := range b.waiting(ms) {
-			offsets = append(offsets, b.entries[i].logOffset)
+	for i := range b.entries {
+		if e := &b.entries[i]; e.state&linked != 0 {
+			offsets = append(offsets, e.logOffset)
 		}
 	}
 	return offsets
@@ -166,15 +166,18 @@ func (st *stretch) run(ctx context.Context, sw *Sweep) (err error) {
 	}
 	first := st.browser.Clone()
 	defer first.Close()
-	if err := st.each(ctx, first, st.takeCancel); err != nil {
+	isCancel := func(item *wheel.Item) bool {
+		return item.Flags != 0 && (st.skipsCancel == nil || !st.skipsCancel(item))
+	}
+	if err := st.eachWithCopy(ctx, first, isCancel, st.takeCancel); err != nil {
 		return err
 	}
 	st.restoreLost(first)
 	m := Swept{stretch: st}
-	err = st.each(ctx, st.browser, func(second int64, item *wheel.Item) error {
-		if item.Flags != 0 || item.Due < sw.FromMs || item.Due >= sw.ToMs || !sw.Wants(item.LogOffset) {
-			return nil
-		}
+	isWanted := func(item *wheel.Item) bool {
+		return item.Flags == 0 && item.Due >= sw.FromMs && item.Due < sw.ToMs && sw.Wants(item.LogOffset)
+	}
+	err = st.eachWithCopy(ctx, st.browser, isWanted, func(second int64, item *wheel.Item) error {
 		m.ID, m.Due = ID{Wall: st.timeline.wall, Second: second, CommitLogOffset: item.LogOffset}, item.Due
 		m.record = item.Record
 		return st.visit(&m, item, sw.Visit)
@@ -221,6 +224,11 @@ func (st *stretch) each(ctx context.Context, b *wheel.Browser, visit func(second
 			return err
 		}
 	}
+	return st.interruption(ctx)
+}
+
+// interruption returns the reason to end the sweep early, or nil.
+func (st *stretch) interruption(ctx context.Context) error {
 	if st.stopped() {
 		return errStopping
 	}
@@ -228,9 +236,6 @@ func (st *stretch) each(ctx context.Context, b *wheel.Browser, visit func(second
 }
 
 func (st *stretch) takeCancel(second int64, item *wheel.Item) error {
-	if item.Flags == 0 || (st.skipsCancel != nil && st.skipsCancel(item)) {
-		return nil
-	}
 	if item.Flags&wheel.CancelRef != 0 {
 		offset, err := st.records.refOf(item)
 		st.countUnread(item, err)

@@ -187,6 +187,12 @@ func (tl *timeline) index(second int64) int {
 	return sort.Search(len(tl.loaded), func(i int) bool { return tl.loaded[i].second >= second })
 }
 
+func (tl *timeline) newBucket(second int64) *bucket {
+	b := newBucket(second)
+	b.wall = tl.wall
+	return b
+}
+
 func (tl *timeline) insert(b *bucket) { tl.loaded = slices.Insert(tl.loaded, tl.index(b.second), b) }
 
 // bucketFor returns the bucket that must receive a new entry, or nil if the second will be loaded later.
@@ -202,7 +208,7 @@ func (tl *timeline) bucketFor(second int64) *bucket {
 	if second > tl.loadedTo {
 		return nil
 	}
-	b := newBucket(second)
+	b := tl.newBucket(second)
 	tl.insert(b)
 	return b
 }

@@ -42,6 +42,20 @@ func Write(r Region, at int, b []byte) error {
 	return nil
 }
 
+// Discard frees the disk space of [from, to), which then reads as zeros. It returns false if the system cannot do that.
+func Discard(r Region, from, to int) bool {
+	file, ok := CacheOf(r).(*osRegion)
+	if !ok {
+		return false
+	}
+	f, err := osfile.Open(file.path, os.O_RDWR)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	return punchHole(f, from, to) == nil
+}
+
 // pages returns the whole pages that hold [from, to).
 func (r *osRegion) pages(from, to int) []byte {
 	to = min(to, len(r.b))

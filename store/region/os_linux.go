@@ -25,6 +25,10 @@ func zeroRange(f *os.File, from, to int) error {
 	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_ZERO_RANGE|unix.FALLOC_FL_KEEP_SIZE, int64(from), int64(to-from))
 }
 
+func punchHole(f *os.File, from, to int) error {
+	return unix.Fallocate(int(f.Fd()), unix.FALLOC_FL_PUNCH_HOLE|unix.FALLOC_FL_KEEP_SIZE, int64(from), int64(to-from))
+}
+
 // populateStep bounds one call, which holds the lock of the address space. A thread that maps memory waits for it, and
 // other threads' page faults wait for that thread.
 const populateStep = 256 << 10

@@ -9,6 +9,8 @@ import (
 
 func zeroRange(*os.File, int, int) error { return errors.ErrUnsupported }
 
+func punchHole(*os.File, int, int) error { return errors.ErrUnsupported }
+
 func populate([]byte) {}
 
 func dropPageEntries([]byte) {}

@@ -76,9 +76,8 @@ func (b *Browser) Next() (second int64, item Item, ok bool) {
 	}
 	for len(b.near) > 0 {
 		n := &b.near[0]
-		if len(n.entries) > 0 || n.nextBlock() {
-			e := entryOf(n.entries, n.second)
-			n.entries = n.entries[entrySize:]
+		if n.entries.len() > 0 || n.nextBlock() {
+			e := n.entries.pop(n.second)
 			b.countRestored(e.LogOffset)
 			return n.second, Item{Entry: e}, true
 		}

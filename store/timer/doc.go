@@ -5,7 +5,7 @@
 //
 // # Near entries
 //
-// An entry due before the split is a 16-byte reference to a commit log record. The wheel (wheel.go) has one slot
+// An entry due before the split is an 18-byte reference to a commit log record (block.go). The wheel (wheel.go) has one slot
 // per second, which points to a chain of blocks of up to 64 entries in the timer log (timerlog.go). A block that is
 // not full stays in memory, and a checkpoint writes it (near.go).
 //

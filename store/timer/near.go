@@ -102,10 +102,10 @@ func (n *near) add(e Entry, second int64) error {
 			return err
 		}
 	}
-	b, used := &n.open.at(s.open).b, &n.open.used[s.open]
-	putEntry(b[int(*used)*entrySize:], e, second)
+	block, used := n.open.at(s.open).list(0, blockEntries), &n.open.used[s.open]
+	block.set(int(*used), e, second)
 	if *used+1 == blockEntries {
-		pos, err := n.timerLog.append(second, s.base, b[:])
+		pos, err := n.timerLog.append(second, s.base, block)
 		if err != nil {
 			return err
 		}
@@ -148,7 +148,7 @@ func (n *near) begin(s *slot, second int64) error {
 // write appends the unwritten entries of an open block to the timer log as a partial block.
 func (n *near) write(s *slot, i int32) error {
 	o, entries := n.open.at(i), n.open.unwritten(i)
-	if len(entries) == 0 {
+	if entries.len() == 0 {
 		return nil
 	}
 	pos, err := n.timerLog.append(o.second, s.head, entries)
@@ -248,13 +248,19 @@ func (n *near) dropChunks() {
 type openBlock struct {
 	second  int64
 	written int // entries already written as partial blocks
-	b       [blockEntries * entrySize]byte
+	entries [blockEntries * entrySize]byte
+	topics  [blockEntries * topicSize]byte
+}
+
+// list returns the entries [from, to).
+func (o *openBlock) list(from, to int) entryList {
+	return entryList{o.entries[from*entrySize : to*entrySize], o.topics[from*topicSize : to*topicSize]}
 }
 
 const (
 	noBlock    = int32(-1)
 	slabBlocks = 64
-	// maxOpenBlocks bounds the memory of open blocks, 1 KiB each.
+	// maxOpenBlocks bounds the memory of open blocks, 1.1 KiB each.
 	maxOpenBlocks = 10_816
 )
 
@@ -270,10 +276,12 @@ type openBlocks struct {
 
 func (o *openBlocks) at(i int32) *openBlock { return &o.slabs[i/slabBlocks][i%slabBlocks] }
 
-func (o *openBlocks) entries(i int32) []byte { return o.at(i).b[:int(o.used[i])*entrySize] }
+func (o *openBlocks) entries(i int32) entryList { return o.at(i).list(0, int(o.used[i])) }
 
 // unwritten returns the entries of a block that are not in the timer log.
-func (o *openBlocks) unwritten(i int32) []byte { return o.entries(i)[o.at(i).written*entrySize:] }
+func (o *openBlocks) unwritten(i int32) entryList {
+	return o.at(i).list(o.at(i).written, int(o.used[i]))
+}
 
 // take returns an empty block, or noBlock at the limit.
 func (o *openBlocks) take(second int64) int32 {

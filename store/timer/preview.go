@@ -1,8 +1,6 @@
 package timer
 
 import (
-	"slices"
-
 	"github.com/wheelmq/wheelmq/internal/disk/pagefault"
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -20,7 +18,7 @@ type Preview struct {
 	second int64
 	log    *timerLog // a snapshot with the files that the chain spans
 	base   int64     // newest block of the chain
-	open   []byte    // the entries that are in memory
+	open   entryList // the entries that are in memory
 	owner  *far      // counts the Preview as a Browser while far is set
 	far    *source   // nil without sorted far entries
 }
@@ -30,7 +28,7 @@ func (t *Timeline) Preview(second int64) *Preview {
 	p := &Preview{second: second, base: none, log: new(timerLog)}
 	if s := t.near.wheel.slot(second); s != nil {
 		if s.open != noBlock {
-			p.open = slices.Clone(t.near.open.entries(s.open))
+			p.open = t.near.open.entries(s.open).clone()
 		}
 		p.base = s.base
 		if p.base != none {
@@ -85,9 +83,9 @@ func (p *Preview) Run(farBytes int64) (cancels []Entry) {
 	return cancels
 }
 
-func appendCancels(cancels []Entry, entries []byte, second int64) []Entry {
-	for ; len(entries) > 0; entries = entries[entrySize:] {
-		if e := entryOf(entries, second); e.Flags != 0 {
+func appendCancels(cancels []Entry, entries entryList, second int64) []Entry {
+	for entries.len() > 0 {
+		if e := entries.pop(second); e.Flags != 0 {
 			cancels = append(cancels, e)
 		}
 	}

@@ -73,8 +73,8 @@ type nearReader struct {
 	second  int64
 	blocks  []blockRef // newest first
 	held    []*chunk
-	entries []byte // rest of the current block
-	open    []byte // copy of the open block, returned last
+	entries entryList // rest of the current block
+	open    entryList // copy of the open block, returned last
 	err     error
 	missing logRange // holds the records of missing entries
 }
@@ -90,8 +90,8 @@ func (n *near) read(second int64) *nearReader {
 	}
 	valid := int64(0)
 	if s.open != noBlock {
-		r.open = append(r.open, n.open.entries(s.open)...)
-		valid = int64(len(r.open) / entrySize)
+		r.open = n.open.entries(s.open).clone()
+		valid = int64(r.open.len())
 	}
 	for pos := s.base; pos != none && r.err == nil; {
 		p, entries, prev, err := n.timerLog.block(pos, second)
@@ -101,7 +101,7 @@ func (n *near) read(second int64) *nearReader {
 		}
 		r.hold(p.chunk)
 		r.blocks = append(r.blocks, p)
-		valid += int64(len(entries) / entrySize)
+		valid += int64(entries.len())
 		pos = prev
 	}
 	if valid != int64(s.count) || r.err != nil {
@@ -128,10 +128,10 @@ func (r *nearReader) damaged(s *slot, valid int64) {
 	if n := len(r.blocks); n > 0 {
 		// read has just verified this block.
 		if entries, _, err := readBlock(r.blocks[n-1].bytes(), r.second); err == nil {
-			r.missing.to = entryOf(entries, r.second).LogOffset
+			r.missing.to = entries.pop(r.second).LogOffset
 		}
-	} else if len(r.open) > 0 {
-		r.missing.to = entryOf(r.open, r.second).LogOffset
+	} else if open := r.open; open.len() > 0 {
+		r.missing.to = open.pop(r.second).LogOffset
 	}
 	r.near.lost(r.second, int64(s.count)-valid)
 }
@@ -146,15 +146,13 @@ func (n *near) lost(second, entries int64) {
 
 // next returns the next entry in arrival order.
 func (r *nearReader) next() (Item, bool) {
-	for len(r.entries) == 0 {
+	for r.entries.len() == 0 {
 		if !r.nextBlock() {
 			r.close()
 			return Item{}, false
 		}
 	}
-	e := entryOf(r.entries, r.second)
-	r.entries = r.entries[entrySize:]
-	return Item{Entry: e}, true
+	return Item{Entry: r.entries.pop(r.second)}, true
 }
 
 func (r *nearReader) nextBlock() bool {
@@ -165,15 +163,15 @@ func (r *nearReader) nextBlock() bool {
 		if err != nil {
 			// The block was damaged after read verified it.
 			r.blocks = nil
-			r.open = nil
+			r.open = entryList{}
 			r.err = fmt.Errorf("timer: second %d: %w", r.second, err)
 			return false
 		}
 		r.entries = entries
 		return true
 	}
-	r.entries, r.open = r.open, nil
-	return len(r.entries) > 0
+	r.entries, r.open = r.open, entryList{}
+	return r.entries.len() > 0
 }
 
 // close releases the files. It may be called twice.
@@ -183,8 +181,7 @@ func (r *nearReader) close() {
 	}
 	r.held = nil
 	r.blocks = nil
-	r.entries = nil
-	r.open = nil
+	r.entries, r.open = entryList{}, entryList{}
 }
 
 // runReader reads one part of a run. The records stay mapped until close.

@@ -9,8 +9,10 @@ import (
 	"math"
 	"path"
 	"slices"
+	"sort"
 	"strings"
 	"sync"
+	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/store/region"
 )
@@ -23,7 +25,7 @@ const MaxStaged = 40 << 10
 // is read from the commit log.
 //
 // The copies are far records. Each run holds those of one range of the commit log, and is written once. A Stage is safe for
-// concurrent use, but only one goroutine may call Load, Add, Drop and Close.
+// concurrent use, but only one goroutine may call the methods that add or delete runs.
 type Stage struct {
 	opts     Options
 	original Original
@@ -31,7 +33,12 @@ type Stage struct {
 	mu      sync.Mutex   // guards the fields below, and the readers of each run
 	runs    []*stagedRun // by log offset
 	dropped []*stagedRun // deleted once they have no readers
+
+	onDisk atomic.Int64 // see DiskBytes
 }
+
+// Clocks is a second on each of the two clocks that due times follow. They differ after the wall clock was stepped.
+type Clocks struct{ Wall, Message int64 }
 
 // Original calls use with a record of the commit log.
 type Original func(logOffset int64, size int32, use func(record []byte)) error
@@ -42,18 +49,52 @@ type stagedRun struct {
 	from, to int64
 	last     int64 // latest second
 	length   int64 // bytes
-	// marks are at least minRead apart, unless a large second follows. That keeps the index small however few records a second has.
+	// lead is how many seconds the message clock was ahead of the wall clock. All seconds of a run are on the wall clock.
+	lead     int64
+	version1 bool // the last two milliseconds of a second are sorted as one
+	// marks are at least minRead apart, unless a large second or a section follows. That keeps the index small however few
+	// records a second has.
 	marks []stageMark
 	// proof identifies the newest record. A replica may truncate its log and then receive other records at the same offsets.
 	proof    Entry
 	proofSum uint32
 
 	region  region.Region // nil without copies
-	readers int
+	readers map[int64]int // the open StageReaders, by second
+	done    int64         // no reader may open an earlier second
+	freed   int64         // the bytes at the start of the file that have no disk space any more
 }
 
-// stageMark is the position of the first record of a second.
-type stageMark struct{ second, pos int64 }
+// stageMark is the position of the first record of a second, or of a section. A section holds the messages of one topic that
+// takes at least minRead of its second, so that other topics can be read without it. The sections end their second.
+type stageMark struct {
+	second int64
+	topic  uint16 // 0 unless it is a section
+	pos    int64
+}
+
+// secondOf converts a second of the message clock, or else of the wall clock, to a second of the run.
+func (r *stagedRun) secondOf(second int64, messageClock bool) int64 {
+	if messageClock {
+		return second - r.lead
+	}
+	return second
+}
+
+// firstMark returns the index of the first mark in or after a second.
+func (r *stagedRun) firstMark(second int64) int {
+	return sort.Search(len(r.marks), func(i int) bool { return r.marks[i].second >= second })
+}
+
+// markPos returns the position of mark i, or the length after the last mark.
+func (r *stagedRun) markPos(i int) int64 {
+	if i == len(r.marks) {
+		return r.length
+	}
+	return r.marks[i].pos
+}
+
+func (r *stagedRun) diskBytes() int64 { return r.length - r.freed }
 
 // NewStage returns an empty Stage in opts.Dir. Load adds the runs of an earlier process.
 func NewStage(opts Options, original Original) *Stage { return &Stage{opts: opts, original: original} }
@@ -90,6 +131,7 @@ func (s *Stage) Load(logEnd int64) (next int64, err error) {
 			err = errors.Join(err, s.opts.FS.Remove(name))
 		}
 	}
+	s.onDisk.Store(s.Bytes())
 	return next, err
 }
 
@@ -130,44 +172,6 @@ func (s *Stage) mapRun(r *stagedRun) (err error) {
 	return nil
 }
 
-// Bytes returns the disk space of the runs.
-func (s *Stage) Bytes() (n int64) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, r := range s.runs {
-		n += r.length
-	}
-	return n
-}
-
-// Drop deletes the runs that have no record in or after a second. A run that is being read is deleted by a later call.
-func (s *Stage) Drop(below int64) (err error) {
-	var unused []*stagedRun
-	s.mu.Lock()
-	s.runs, s.dropped = moveRuns(s.runs, s.dropped, func(r *stagedRun) bool { return r.last < below })
-	s.dropped, unused = moveRuns(s.dropped, nil, func(r *stagedRun) bool { return r.readers == 0 })
-	s.mu.Unlock()
-	for _, r := range unused {
-		err = errors.Join(err, s.remove(r))
-	}
-	return err
-}
-
-func moveRuns(from, to []*stagedRun, moves func(*stagedRun) bool) (_, _ []*stagedRun) {
-	from = slices.DeleteFunc(from, func(r *stagedRun) bool {
-		if moves(r) {
-			to = append(to, r)
-			return true
-		}
-		return false
-	})
-	return from, to
-}
-
-func (s *Stage) remove(r *stagedRun) error {
-	return errors.Join(r.unmap(), s.opts.FS.Remove(indexFile(s.file(r))), s.opts.FS.Remove(s.file(r)))
-}
-
 func (r *stagedRun) unmap() error {
 	if r.region == nil {
 		return nil
@@ -186,14 +190,22 @@ func (s *Stage) Close() (err error) {
 	return err
 }
 
-// stageKey is the order of a run: by second, then the cancels, then the messages in the order of their delivery.
+// stageKey is the order between two marks: by second, then the cancels, then the messages in the order of their delivery.
 type stageKey struct{ slot, ms, logOffset int64 }
 
 func stageKeyOf(e *Entry, slot int64) stageKey {
 	if e.Flags != 0 {
 		return stageKey{slot, -1, e.LogOffset}
 	}
-	return stageKey{slot, msInSlot(e.Due, slot), e.LogOffset}
+	return stageKey{slot, min(max(e.Due-slot*1000, 0), 1000), e.LogOffset}
+}
+
+func (r *stagedRun) keyOf(e *Entry, slot int64) stageKey {
+	key := stageKeyOf(e, slot)
+	if r.version1 {
+		key.ms = min(key.ms, 999)
+	}
+	return key
 }
 
 func (k stageKey) compare(o stageKey) int {
@@ -203,21 +215,25 @@ func (k stageKey) compare(o stageKey) int {
 // The index of a staged run is written after its records are durable. docs/internals/formats.md has the layout.
 const (
 	stageMagic   = "WMQS"
-	stageVersion = 1
+	stageVersion = 2 // version 1 has neither a lead nor sections
 )
 
 func (r *stagedRun) appendIndex(b []byte) []byte {
 	b = append(append(b, stageMagic...), stageVersion)
-	b = appendVarints(b, r.from, r.to, r.last, r.length, r.proof.LogOffset, int64(r.proof.Size), int64(r.proofSum), int64(len(r.marks)))
+	b = appendVarints(b, r.from, r.to, r.last, r.length, r.proof.LogOffset, int64(r.proof.Size), int64(r.proofSum), r.lead, int64(len(r.marks)))
 	var last stageMark
 	for _, m := range r.marks {
-		b, last = appendVarints(b, m.second-last.second, (m.pos-last.pos)/farAlign), m
+		b, last = appendVarints(b, m.second-last.second, (m.pos-last.pos)/farAlign, int64(m.topic)), m
 	}
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 func (r *stagedRun) decodeIndex(b []byte) error {
-	d, err := indexReader(b, stageMagic, stageVersion)
+	d, err := indexReader(b, stageMagic, 1)
+	r.version1 = err == nil
+	if !r.version1 {
+		d, err = indexReader(b, stageMagic, stageVersion)
+	}
 	if err != nil {
 		return err
 	}
@@ -228,10 +244,16 @@ func (r *stagedRun) decodeIndex(b []byte) error {
 	r.proof.LogOffset = d.next(0, r.to)
 	r.proof.Size = int32(d.next(0, MaxStaged))
 	r.proofSum = uint32(d.next(0, math.MaxUint32))
+	if !r.version1 {
+		r.lead = d.next(-maxSecond, maxSecond)
+	}
 	var m stageMark
 	for n := d.length(2); n > 0 && !d.bad; n-- {
 		m.second += d.next(0, r.last-m.second)
 		m.pos += d.next(0, (r.length-m.pos)/farAlign) * farAlign
+		if !r.version1 {
+			m.topic = uint16(d.next(0, math.MaxUint16))
+		}
 		r.marks = append(r.marks, m)
 	}
 	if d.bad || len(d.b) != 0 {

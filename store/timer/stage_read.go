@@ -1,7 +1,7 @@
 package timer
 
 import (
-	"slices"
+	"iter"
 	"sort"
 
 	"github.com/wheelmq/wheelmq/store/region"
@@ -9,13 +9,27 @@ import (
 
 // A StageReader finds the staged copies of one second. It is not safe for concurrent use.
 type StageReader struct {
-	stage   *Stage
-	second  int64
-	cursors map[*stagedRun]*stageCursor
+	stage        *Stage
+	second       int64
+	messageClock bool
+	runs         map[*stagedRun]bool // kept from deletion
+	cursors      map[stagePart]*stageCursor
 }
 
-// Reader returns a StageReader, which also sees the runs that are added later. It must be closed.
-func (s *Stage) Reader(second int64) *StageReader { return &StageReader{stage: s, second: second} }
+// stagePart is the part of a run from one mark to the next.
+type stagePart struct {
+	run  *stagedRun
+	mark int
+}
+
+// Reader is ReaderOn for the wall clock.
+func (s *Stage) Reader(second int64) *StageReader { return s.ReaderOn(second, false) }
+
+// ReaderOn returns a StageReader for a second of the message clock, or else of the wall clock. It also sees the runs that are
+// added later. It must be closed.
+func (s *Stage) ReaderOn(second int64, messageClock bool) *StageReader {
+	return &StageReader{stage: s, second: second, messageClock: messageClock}
+}
 
 // End returns the log offset from which no record is staged.
 func (s *Stage) End() int64 {
@@ -31,47 +45,84 @@ func (s *Stage) End() int64 {
 // The files are read sequentially if all calls list the cancels by log offset, and then the messages by due time and log offset.
 func (r *StageReader) Find(items []Item) {
 	// All runs get their first request before any is awaited, so that the disk can serve them in parallel.
-	cursors := make([]*stageCursor, len(items))
+	runs := make([]*stagedRun, len(items))
 	for i := range items {
-		cursors[i] = r.cursorFor(&items[i].Entry)
+		runs[i] = r.hold(&items[i].Entry)
+		for range r.cursorsFor(runs[i], &items[i].Entry) {
+		}
 	}
-	for i, c := range cursors {
-		if c != nil {
-			items[i].Record = c.find(stageKeyOf(&items[i].Entry, r.second), items[i].Size)
+	for i, run := range runs {
+		item := &items[i]
+		for c := range r.cursorsFor(run, &item.Entry) {
+			key := run.keyOf(&item.Entry, r.second)
+			key.slot = run.secondOf(r.second, r.messageClock)
+			item.Record = c.find(key, item.Size)
+			if item.Record != nil {
+				break
+			}
 		}
 	}
 }
 
-// cursorFor returns the cursor of the run that may hold an entry, or nil.
-func (r *StageReader) cursorFor(e *Entry) *stageCursor {
-	run, opened := r.hold(e)
-	if opened {
-		r.cursors[run] = newStageCursor(run, r.second)
+// cursorsFor yields the cursors for the parts of a run that may hold an entry. Only a message of an unknown topic has several.
+func (r *StageReader) cursorsFor(run *stagedRun, e *Entry) iter.Seq[*stageCursor] {
+	return func(yield func(*stageCursor) bool) {
+		if run == nil {
+			return
+		}
+		second := run.secondOf(r.second, r.messageClock)
+		first, end := run.firstMark(second), run.firstMark(second+1)
+		for i := first; i < end && e.Flags == 0; i++ {
+			if topic := run.marks[i].topic; topic != 0 && (e.Topic == topic || e.Topic == 0) {
+				if !yield(r.cursorAt(run, i)) || e.Topic != 0 {
+					return
+				}
+			}
+		}
+		if first == end || run.marks[first].topic != 0 {
+			first-- // the records outside of sections share the mark of an earlier second
+		}
+		if first >= 0 && run.marks[first].topic == 0 && (run.marks[first].second == second || run.markPos(first+1)-run.markPos(first) <= minRead) {
+			yield(r.cursorAt(run, first))
+		}
 	}
-	return r.cursors[run]
 }
 
-// hold returns the run that may hold an entry, or nil. If the reader has not used the run before, hold keeps it from deletion.
-func (r *StageReader) hold(e *Entry) (run *stagedRun, first bool) {
+func (r *StageReader) cursorAt(run *stagedRun, mark int) *stageCursor {
+	c := r.cursors[stagePart{run, mark}]
+	if c == nil {
+		c = newStageCursor(run, mark)
+		r.cursors[stagePart{run, mark}] = c
+	}
+	return c
+}
+
+// hold returns the run that may hold an entry, or nil. It keeps the run from deletion.
+func (r *StageReader) hold(e *Entry) *stagedRun {
 	s := r.stage
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := sort.Search(len(s.runs), func(i int) bool { return s.runs[i].to > e.LogOffset })
-	if i == len(s.runs) || e.Size > MaxStaged {
-		return nil, false
+	if i == len(s.runs) || e.LogOffset < s.runs[i].from || e.Size > MaxStaged {
+		return nil
 	}
-	run = s.runs[i]
-	if e.LogOffset < run.from || len(run.marks) == 0 || r.second < run.marks[0].second || r.second > run.last {
-		return nil, false
+	run := s.runs[i]
+	if r.runs[run] {
+		return run
 	}
-	if r.cursors[run] != nil {
-		return run, false
+	second := run.secondOf(r.second, r.messageClock)
+	if run.length == 0 || second < run.done || second > run.last {
+		return nil
 	}
-	if r.cursors == nil {
-		r.cursors = make(map[*stagedRun]*stageCursor)
+	if r.runs == nil {
+		r.runs, r.cursors = make(map[*stagedRun]bool), make(map[stagePart]*stageCursor)
 	}
-	run.readers++
-	return run, true
+	if run.readers == nil {
+		run.readers = make(map[int64]int)
+	}
+	r.runs[run] = true
+	run.readers[second]++
+	return run
 }
 
 // Close releases the runs. It accepts a nil StageReader.
@@ -81,30 +132,29 @@ func (r *StageReader) Close() {
 	}
 	r.stage.mu.Lock()
 	defer r.stage.mu.Unlock()
-	for run := range r.cursors {
-		run.readers--
+	for run := range r.runs {
+		second := run.secondOf(r.second, r.messageClock)
+		run.readers[second]--
+		if run.readers[second] == 0 {
+			delete(run.readers, second)
+		}
 	}
-	r.cursors = nil
+	r.runs, r.cursors = nil, nil
 }
 
-// stageCursor walks through the records between the two marks that enclose a second.
+// stageCursor walks through the records between two marks.
 type stageCursor struct {
 	cursor
-	region          region.Region
+	run             *stagedRun
 	from            int64
 	fetched, loaded int64     // the file is requested, and in memory, up to these positions
 	current         farRecord // the first record that is not before asked; its b is nil if it must be read
 	asked           stageKey
 }
 
-func newStageCursor(run *stagedRun, second int64) *stageCursor {
-	after, _ := slices.BinarySearchFunc(run.marks, second+1, func(m stageMark, second int64) int { return int(m.second - second) })
-	from, end := run.marks[after-1].pos, run.length
-	if after < len(run.marks) {
-		end = run.marks[after].pos
-	}
-	c := &stageCursor{region: run.region, from: from}
-	c.cursor = cursor{x: &extent{chunk: run.length, b: run.region.Bytes()}, id: uint64(run.from), end: end, below: run.to}
+func newStageCursor(run *stagedRun, mark int) *stageCursor {
+	c := &stageCursor{run: run, from: run.markPos(mark)}
+	c.cursor = cursor{x: &extent{chunk: run.length, b: run.region.Bytes()}, id: uint64(run.from), end: run.markPos(mark + 1), below: run.to}
 	c.rewind()
 	return c
 }
@@ -119,7 +169,7 @@ func (c *stageCursor) rewind() {
 // fetch requests the two steps that follow the loaded part.
 func (c *stageCursor) fetch() {
 	if to := min(c.end, c.loaded+2*readStep); to > c.fetched {
-		c.region.Fetch(int(c.fetched), int(to))
+		c.run.region.Fetch(int(c.fetched), int(to))
 		c.fetched = to
 	}
 }
@@ -128,7 +178,7 @@ func (c *stageCursor) fetch() {
 func (c *stageCursor) load() {
 	for c.loaded < min(c.end, c.pos+farSize(MaxStaged)) {
 		to := min(c.end, c.loaded+readStep)
-		if cache := region.CacheOf(c.region); cache != nil {
+		if cache := region.CacheOf(c.run.region); cache != nil {
 			cache.Await(int(c.loaded), int(to))
 		}
 		c.loaded = to
@@ -150,7 +200,7 @@ func (c *stageCursor) find(key stageKey, size int32) []byte {
 				return nil
 			}
 		}
-		switch order := stageKeyOf(&c.current.Entry, c.current.slot).compare(key); {
+		switch order := c.run.keyOf(&c.current.Entry, c.current.slot).compare(key); {
 		case order == 0 && c.current.Size == size:
 			return c.current.record()
 		case order >= 0:

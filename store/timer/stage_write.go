@@ -11,24 +11,43 @@ import (
 	"github.com/wheelmq/wheelmq/store/region"
 )
 
-// Staged is a record to be staged under a second. The LogOffset of a cancel is that of its record.
+// Staged is a record to be staged under a second. The LogOffset of a cancel is that of its record, and its Topic is 0.
 type Staged struct {
 	Entry
-	Slot int64
+	Slot         int64
+	MessageClock bool // Due and Slot are not on the wall clock
 }
+
+func (s *Staged) key() stageKey { return stageKeyOf(&s.Entry, s.Slot) }
 
 // writeStep is how much of a run is written and synced at once. A sync of the commit log waits for no more than that.
 const writeStep = 1 << 20
 
-// Add writes the run for the log range [from, to), which must follow the earlier runs, and returns its size. It reorders
-// records. It calls pause after each write, and fails with its error. After an error nothing has changed.
+// Add is AddWithLead for clocks that agree.
 func (s *Stage) Add(from, to int64, records []Staged, pause func() error) (bytes int64, err error) {
+	return s.AddWithLead(0, from, to, records, pause)
+}
+
+// AddWithLead writes the run for the log range [from, to), which must follow the earlier runs and be Vacant, and returns its size.
+// The message clock is lead seconds ahead of the wall clock. AddWithLead changes records. It calls pause after each write, and fails
+// with its error. After an error nothing has changed.
+func (s *Stage) AddWithLead(lead, from, to int64, records []Staged, pause func() error) (bytes int64, err error) {
 	if len(records) == 0 {
 		return 0, nil
 	}
-	slices.SortFunc(records, func(a, b Staged) int { return stageKeyOf(&a.Entry, a.Slot).compare(stageKeyOf(&b.Entry, b.Slot)) })
-	r := &stagedRun{from: from, to: to, last: records[len(records)-1].Slot}
-	if records = r.layOut(records); len(records) > 0 {
+	r := &stagedRun{from: from, to: to, lead: lead}
+	for i := range records {
+		if record := &records[i]; record.MessageClock {
+			record.Slot -= r.lead
+			record.Due -= r.lead * 1000
+		}
+	}
+	slices.SortFunc(records, func(a, b Staged) int { return a.key().compare(b.key()) })
+	records = slices.CompactFunc(records, func(a, b Staged) bool { return a.key() == b.key() }) // a cancel is on both clocks
+	r.last = records[len(records)-1].Slot
+	records = r.layOut(records)
+	s.onDisk.Add(r.length)
+	if len(records) > 0 {
 		err = s.write(r, records, pause)
 	}
 	if err == nil {
@@ -43,40 +62,65 @@ func (s *Stage) Add(from, to int64, records []Staged, pause func() error) (bytes
 	return r.length, nil
 }
 
-// layOut sets the marks and the length, and returns the records that are worth a copy.
+// layOut sets the marks and the length. It returns the records that are worth a copy, in the order of the file.
 func (r *stagedRun) layOut(sorted []Staged) []Staged {
 	kept := sorted[:0]
-	for second := range bySecond(sorted) {
-		bytes := int64(0)
-		for i := range second {
-			bytes += farSize(int(second[i].Size))
-		}
+	for second := range groups(sorted, func(s *Staged) int64 { return s.Slot }) {
 		// Records that fill half of their part of the log, such as a single one, can be read just as well from there.
-		if slices.MaxFunc(second, byLogOffset).LogOffset-slices.MinFunc(second, byLogOffset).LogOffset < 2*bytes {
+		if slices.MaxFunc(second, byLogOffset).LogOffset-slices.MinFunc(second, byLogOffset).LogOffset < 2*sizeOf(second) {
 			continue
 		}
-		if n := len(r.marks); n == 0 || r.length+bytes-r.marks[n-1].pos > minRead {
-			r.marks = append(r.marks, stageMark{second[0].Slot, r.length})
+		sortIntoSections(second)
+		for part := range groups(second, func(s *Staged) int64 { return int64(s.Topic) }) {
+			bytes, n := sizeOf(part), len(r.marks)
+			// A section is larger than minRead, so it gets a mark, and so does whatever follows it.
+			if n == 0 || r.length+bytes-r.marks[n-1].pos > minRead {
+				r.marks = append(r.marks, stageMark{part[0].Slot, part[0].Topic, r.length})
+			}
+			r.length += bytes
 		}
-		r.length += bytes
 		kept = append(kept, second...)
 	}
 	return kept
 }
 
+// sortIntoSections clears the Topic of the records that get no section, and sorts a second by it.
+func sortIntoSections(second []Staged) {
+	bytes := make(map[uint16]int64)
+	for i := range second {
+		bytes[second[i].Topic] += farSize(int(second[i].Size))
+	}
+	for i := range second {
+		if bytes[second[i].Topic] <= minRead {
+			second[i].Topic = 0
+		}
+	}
+	if len(bytes) > 1 {
+		slices.SortFunc(second, func(a, b Staged) int { return cmp.Or(cmp.Compare(a.Topic, b.Topic), a.key().compare(b.key())) })
+	}
+}
+
+func sizeOf(records []Staged) (bytes int64) {
+	for i := range records {
+		bytes += farSize(int(records[i].Size))
+	}
+	return bytes
+}
+
 func byLogOffset(a, b Staged) int { return cmp.Compare(a.LogOffset, b.LogOffset) }
 
-func bySecond(sorted []Staged) iter.Seq[[]Staged] {
+// groups yields the consecutive records that have the same key.
+func groups(records []Staged, key func(*Staged) int64) iter.Seq[[]Staged] {
 	return func(yield func([]Staged) bool) {
-		for len(sorted) > 0 {
+		for len(records) > 0 {
 			n := 1
-			for n < len(sorted) && sorted[n].Slot == sorted[0].Slot {
+			for n < len(records) && key(&records[n]) == key(&records[0]) {
 				n++
 			}
-			if !yield(sorted[:n]) {
+			if !yield(records[:n]) {
 				return
 			}
-			sorted = sorted[n:]
+			records = records[n:]
 		}
 	}
 }

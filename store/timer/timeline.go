@@ -42,6 +42,9 @@ type Entry struct {
 	LogOffset int64
 	Size      int32 // of the record, bytes
 	Flags     Flags
+	// Topic is a hash of a near message's topic, which tells the topics apart before their records are read. It is 0 if unknown,
+	// as in the files of releases before 0.6.0, and in far entries, which have their records.
+	Topic uint16
 }
 
 // fits reports whether e can be stored in slot. Clamping must never make a message due earlier.

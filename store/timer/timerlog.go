@@ -2,10 +2,8 @@ package timer
 
 import (
 	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"math"
 	"path"
 	"slices"
@@ -114,7 +112,7 @@ func (l *timerLog) openChunk(base, size int64) error {
 }
 
 // append writes a block and returns its position. It leaves a file whose page fails. An error adds no block.
-func (l *timerLog) append(second, prev int64, entries []byte) (pos int64, err error) {
+func (l *timerLog) append(second, prev int64, entries entryList) (pos int64, err error) {
 	if pos, err = l.write(second, prev, entries); !pagefault.Is(err) {
 		return pos, err
 	}
@@ -122,9 +120,9 @@ func (l *timerLog) append(second, prev int64, entries []byte) (pos int64, err er
 	return l.write(second, prev, entries)
 }
 
-func (l *timerLog) write(second, prev int64, entries []byte) (pos int64, err error) {
+func (l *timerLog) write(second, prev int64, entries entryList) (pos int64, err error) {
 	defer pagefault.Arm().Catch(&err)
-	size := int64(blockHeader + len(entries))
+	size := int64(entries.blockSize())
 	pos = l.end
 	if left := l.chunkSize - pos%l.chunkSize; left < size {
 		pos += left
@@ -212,18 +210,18 @@ type blockRef struct {
 func (p blockRef) bytes() []byte { return p.chunk.region.Bytes()[p.at:] }
 
 // block verifies the block at pos and returns its location, its entries and the position of the previous block.
-func (l *timerLog) block(pos, second int64) (p blockRef, entries []byte, prev int64, err error) {
+func (l *timerLog) block(pos, second int64) (p blockRef, entries entryList, prev int64, err error) {
 	p.chunk = l.find(pos)
 	if p.chunk == nil {
-		return p, nil, 0, fmt.Errorf("%w: no file has position %d", ErrDamaged, pos)
+		return p, entryList{}, 0, fmt.Errorf("%w: no file has position %d", ErrDamaged, pos)
 	}
 	p.at = int(pos - p.chunk.base)
 	to := min(l.end-pos, maxBlock, l.chunkSize-int64(p.at))
 	if entries, prev, err = readBlock(p.bytes()[:to], second); err != nil {
-		return p, nil, 0, fmt.Errorf("%s at %d: %w", l.path(p.chunk), p.at, err)
+		return p, entryList{}, 0, fmt.Errorf("%s at %d: %w", l.path(p.chunk), p.at, err)
 	}
 	if prev >= pos {
-		return p, nil, 0, fmt.Errorf("%w: block at %d links forward to %d", ErrDamaged, pos, prev)
+		return p, entryList{}, 0, fmt.Errorf("%w: block at %d links forward to %d", ErrDamaged, pos, prev)
 	}
 	return p, entries, prev, nil
 }
@@ -308,74 +306,4 @@ func (l *timerLog) close() error {
 	l.dropped = nil
 	l.unsynced = nil
 	return errors.Join(errs...)
-}
-
-// A block holds entries of one second in the timer log, big-endian:
-//
-//	CRC-32C of the rest u4, magic u2, entries u2, second i8, position of the previous block i8 or -1
-//	entries, 16 bytes each
-const (
-	blockEntries = 64
-	blockHeader  = 24
-	blockMagic   = 0x5742 // "WB"
-	maxBlock     = blockHeader + blockEntries*entrySize
-)
-
-var castagnoli = crc32.MakeTable(crc32.Castagnoli)
-
-func blockSize(entries int) int { return blockHeader + entries*entrySize }
-
-// putBlock writes a block of encoded entries to b.
-func putBlock(b []byte, second, prev int64, entries []byte) {
-	b = b[:blockHeader+len(entries)]
-	binary.BigEndian.PutUint16(b[4:], blockMagic)
-	binary.BigEndian.PutUint16(b[6:], uint16(len(entries)/entrySize))
-	binary.BigEndian.PutUint64(b[8:], uint64(second))
-	binary.BigEndian.PutUint64(b[16:], uint64(prev))
-	copy(b[blockHeader:], entries)
-	binary.BigEndian.PutUint32(b, crc32.Checksum(b[4:], castagnoli))
-}
-
-// readBlock returns the entries of the block at the start of b and the position of the previous block. The error
-// wraps ErrDamaged unless b holds a valid block of that second.
-func readBlock(b []byte, second int64) (entries []byte, prev int64, err error) {
-	if err := pagefault.Try(func() error { pagefault.Touch(b[:min(len(b), maxBlock)]); return nil }); err != nil {
-		return nil, 0, fmt.Errorf("%w: %w", ErrDamaged, err) // the commit log restores the entries
-	}
-	if len(b) < blockHeader {
-		return nil, 0, fmt.Errorf("%w: block truncated to %d bytes", ErrDamaged, len(b))
-	}
-	n := int(binary.BigEndian.Uint16(b[6:]))
-	if binary.BigEndian.Uint16(b[4:]) != blockMagic || n == 0 || n > blockEntries || blockSize(n) > len(b) {
-		return nil, 0, fmt.Errorf("%w: invalid block header", ErrDamaged)
-	}
-	b = b[:blockSize(n)]
-	if crc32.Checksum(b[4:], castagnoli) != binary.BigEndian.Uint32(b) {
-		return nil, 0, fmt.Errorf("%w: block checksum mismatch", ErrDamaged)
-	}
-	if got := int64(binary.BigEndian.Uint64(b[8:])); got != second {
-		return nil, 0, fmt.Errorf("%w: block belongs to second %d", ErrDamaged, got)
-	}
-	return b[blockHeader:], int64(binary.BigEndian.Uint64(b[16:])), nil
-}
-
-// entrySize is the size of a near entry: ms from the start of its slot i2, flags u2, record size i4, log offset i8.
-const entrySize = 16
-
-// putEntry encodes an entry. It clamps a due time that is too far in the past for an i2.
-func putEntry(b []byte, e Entry, slot int64) {
-	ms := min(max(e.Due-slot*1000, math.MinInt16), math.MaxInt16)
-	binary.BigEndian.PutUint16(b, uint16(ms))
-	binary.BigEndian.PutUint16(b[2:], uint16(e.Flags))
-	binary.BigEndian.PutUint32(b[4:], uint32(e.Size))
-	binary.BigEndian.PutUint64(b[8:], uint64(e.LogOffset))
-}
-
-func entryOf(b []byte, slot int64) Entry {
-	return Entry{
-		Due:       slot*1000 + int64(int16(binary.BigEndian.Uint16(b))),
-		Flags:     Flags(binary.BigEndian.Uint16(b[2:])),
-		Size:      int32(binary.BigEndian.Uint32(b[4:])),
-		LogOffset: int64(binary.BigEndian.Uint64(b[8:])),
-	}
 }

@@ -39,6 +39,7 @@ func (s *Service) fileSizes(used int64) (map[string]int64, error) {
 			return err
 		})
 	}
+	delete(sizes, "timerstage") // the store counts it as free space
 	if err != nil {
 		return nil, fmt.Errorf("measure %s: %w", s.opts.Dir, err)
 	}
