@@ -82,3 +82,15 @@ func TestDueReads_ComeFirst(t *testing.T) {
 		})
 	}
 }
+
+func TestLoadDue_SparseRecordsNeedNeitherAReadEachNorTheWholeLog(t *testing.T) {
+	s, cache, units := coldStore(t, 6000)
+	var sparse []Unit
+	for i := 0; i < len(units); i += 28 {
+		sparse = append(sparse, units[i])
+	}
+	s.LoadDue(sparse)
+	counts := cache.TakeCounts()
+	assert.AtMost(t, counts.Reads, int64(len(sparse))/2)
+	assert.AtMost(t, counts.Bytes, s.LogEnd()*3/4)
+}

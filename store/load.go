@@ -34,7 +34,7 @@ func (s *Store) Load(units []Unit, limit int64) (n int) { return s.LoadShared(un
 // records of the other queues, so each queue makes a wider gap worth reading.
 func (s *Store) LoadShared(units []Unit, limit int64, queues int) (n int) {
 	s.dueReads.Yield()
-	extents, n := s.extentsOf(units, limit, int64(queues)*maxGap)
+	extents, n := s.extentsOf(units, limit, func(_ extent, gap int64) bool { return gap <= int64(queues)*maxGap })
 	var missing []extent
 	for _, one := range extents {
 		// Another queue's load has often read all but the last chunks.
@@ -71,15 +71,15 @@ func (s *Store) awaitFetched(one extent) {
 	one.file.await(one.from, one.to)
 }
 
-// extentsOf merges the records of the first n units into reads, across gaps up to a size.
-func (s *Store) extentsOf(units []Unit, limit, gap int64) (extents []extent, n int) {
+// extentsOf merges the records of the first n units into reads. bridges decides whether a read continues across a gap.
+func (s *Store) extentsOf(units []Unit, limit int64, bridges func(read extent, gap int64) bool) (extents []extent, n int) {
 	for covered := int64(0); n < len(units) && (n == 0 || covered < limit); n++ {
 		u := units[n]
 		next, ok := s.extentOf(u)
 		if !ok {
 			continue
 		}
-		if i := len(extents) - 1; i >= 0 && extents[i].isJustBefore(next, gap) {
+		if i := len(extents) - 1; i >= 0 && extents[i].precedes(next) && bridges(extents[i], next.from-extents[i].to) {
 			covered += next.to - extents[i].to
 			extents[i].to = next.to
 			continue
@@ -102,9 +102,7 @@ func (s *Store) extentOf(u Unit) (extent, bool) {
 	return extent{f, u.CommitLogOffset - f.start, u.CommitLogOffset - f.start + int64(u.Size)}, s.mayHold(u)
 }
 
-func (s extent) isJustBefore(next extent, gap int64) bool {
-	return s.file == next.file && next.from >= s.to && next.from-s.to <= gap
-}
+func (s extent) precedes(next extent) bool { return s.file == next.file && next.from >= s.to }
 
 // LoadRecord is Load for the record at a log offset, whose size is not known.
 func (s *Store) LoadRecord(offset int64) {
