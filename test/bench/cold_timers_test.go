@@ -74,12 +74,20 @@ func (c *coldClient) send(t *testing.T, topic string, due time.Time) {
 		binary.BigEndian.PutUint64(c.body, uint64(due.UnixMilli()))
 		delay = fmt.Sprintf(`TIMER_DELIVER_MS\u0001%d\u0002`, due.UnixMilli())
 	}
+	c.request(t, topic, delay, func([]byte) {})
+}
+
+// request sends c.body with further properties, and passes the header of the response to answered.
+func (c *coldClient) request(t *testing.T, topic, properties string, answered func(header []byte)) {
 	select {
 	case c.inFlight <- struct{}{}:
 	case <-time.After(steadyPatience):
 		t.Fatalf("%s does not respond", c.kind)
 	}
-	c.producer.request(wire.SendMessageV2, sendFields(topic, rand.IntN(conns), delay), c.body, func(_, _ []byte) { <-c.inFlight })
+	c.producer.request(wire.SendMessageV2, sendFields(topic, rand.IntN(conns), properties), c.body, func(header, _ []byte) {
+		answered(header)
+		<-c.inFlight
+	})
 }
 
 // TestColdTimers measures the lateness of timers whose records have left the page cache. Time is compressed: a small machine with
@@ -106,7 +114,7 @@ func TestColdTimers(t *testing.T) {
 		for range envInt("WHEELMQ_BENCH_ROUNDS", sized(rounds, 1)) {
 			for _, kind := range serverKinds() {
 				t.Run(kind, func(t *testing.T) {
-					got := scatterTimers(t, startSmallMachine(t, kind, w.memory), w.span)
+					got := scatterTimers(t, startSmallMachine(t, kind, w.memory, nil), w.span)
 					late.add(kind, got.lateP99)
 					witness.add(kind, got.witnessP99)
 					read.add(kind, got.readMiB)
@@ -165,7 +173,7 @@ func TestColdTimersRealTime(t *testing.T) {
 	requireBench(t)
 	const minutes, rate, catchUpAt, peakAt, rebootAt = 45, 1000, 24, 34, 39.5
 	minute := time.Duration(sized(60, 1)) * time.Second
-	m := startSmallMachine(t, peer.TargetKind(), 1<<30)
+	m := startSmallMachine(t, peer.TargetKind(), 1<<30, nil)
 	began := time.Now().Truncate(minute).Add(minute)
 	at := func(minutes float64) time.Time { return began.Add(time.Duration(minutes * float64(minute))) }
 	var mu sync.Mutex // guards late

@@ -25,7 +25,7 @@ type smallMachine struct {
 
 // startSmallMachine starts a server on a new machine. RocketMQ's heap does not count against the memory, so that both servers
 // have the same page cache.
-func startSmallMachine(t *testing.T, kind string, memoryBytes int64) *smallMachine {
+func startSmallMachine(t *testing.T, kind string, memoryBytes int64, conf map[string]string) *smallMachine {
 	cgroups := string(require.Value(os.ReadFile("/proc/self/cgroup"))(t))
 	_, own, v1 := strings.Cut(cgroups, ":memory:")
 	if !v1 || os.Geteuid() != 0 {
@@ -41,7 +41,7 @@ func startSmallMachine(t *testing.T, kind string, memoryBytes int64) *smallMachi
 	if kind == peer.Ours {
 		require.NoError(t, limit(memoryBytes))
 	}
-	m.inside(t, func() { m.target = peer.StartForBenchmarkIn(t, kind, m.home, nil) })
+	m.inside(t, func() { m.target = peer.StartForBenchmarkIn(t, kind, m.home, conf) })
 	t.Cleanup(m.target.Kill) // a clean stop would write gigabytes
 	if kind == peer.Real {
 		pids := m.target.PIDs()
