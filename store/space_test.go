@@ -201,7 +201,7 @@ func TestStore_Retention_ForcedByTheDisk(t *testing.T) {
 
 func TestStore_ACacheThatYields_CountsAsFreeSpace(t *testing.T) {
 	t.Parallel()
-	const cache = 7 << 20
+	const cache = 15 << 19
 	opts, disk := onSmallDisk(8 << 20)
 	s := started(t, opts)
 	s.CountAsFree(func() int64 { return cache })
