@@ -133,6 +133,7 @@ func fillToTheLimit(t *testing.T, m *smallMachine, s subject) {
 	missing := int64(mixedDiskRatio*float64(space.Used+space.Free)) - space.Used
 	out, err := exec.Command("fallocate", "-l", strconv.FormatInt(missing, 10), filepath.Join(m.home, "ballast")).CombinedOutput()
 	require.NoError(t, err, "%s", out)
+	require.NoError(t, region.OS{Root: m.home}.SyncAll()) // the load does not start behind these writes
 }
 
 func (r *mixedRun) at(minutes float64) time.Time {
