@@ -221,6 +221,7 @@ func (s *Service) Start() {
 	}
 	s.series.start()
 	s.saver.started = true
+	s.stager.startEnd = s.store.LogEnd() // its goroutine may begin after the first sends
 	s.loop.Go(func() { s.loop.Run(s.pass) })
 	for _, run := range []func(){s.sorter.run, s.stager.run, s.prefetcher.run, s.prefetcher.runNames, s.saver.run} {
 		s.loop.Go(run)

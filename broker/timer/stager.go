@@ -91,7 +91,7 @@ func (s *stager) countAsFree() {
 }
 
 func (s *stager) run() {
-	s.horizon, s.startEnd = s.maxHorizon(), s.store.LogEnd()
+	s.horizon = s.maxHorizon()
 	next, err := s.stage.Load(s.startEnd)
 	s.next.Store(next)
 	close(s.loaded)
