@@ -91,7 +91,7 @@ func (s *Store) makeSpare() error {
 	end := l.end.Load()
 	if space, err := s.LogSpace(); err == nil { // checkSpace reports the error
 		below = end + space.Free - roomyFiles*l.fileSize
-		if yielding := s.yielding.Load(); yielding != nil {
+		if yielding := s.yielding.Load(); yielding != nil && s.LogDisk() == "" {
 			below -= (*yielding)() // that space is not free yet
 		}
 	}

@@ -308,7 +308,6 @@ func (b *bucket) close() {
 	b.closed = true
 	if !b.inUse {
 		b.staged.Close()
-		b.prefetch.close()
 	}
 	if b.reader != nil {
 		b.reader.Close()

@@ -97,15 +97,7 @@ func (s *Service) Sorted() bool {
 }
 
 // PrefetchPaused reports whether the prefetcher has reached its limit.
-func (s *Service) PrefetchPaused() bool {
-	s.state.mu.Lock()
-	defer s.state.mu.Unlock()
-	var bytes int64
-	for _, b := range s.loadedBuckets() {
-		bytes += b.fetchedBytes
-	}
-	return bytes >= s.prefetcher.aheadLimit
-}
+func (s *Service) PrefetchPaused() bool { return s.FetchedBytes() >= s.prefetcher.aheadLimit }
 
 func (s *Service) loadedBuckets() []*bucket {
 	return slices.Concat(s.state.timelines[delayTimeline].loaded, s.state.timelines[absoluteTimeline].loaded)
@@ -178,4 +170,14 @@ func (s *Service) Unread(dueMs int64) (n int) {
 		}
 	}
 	return n
+}
+
+// FetchedBytes returns the size of the copies that the prefetcher has made.
+func (s *Service) FetchedBytes() (bytes int64) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	for _, b := range s.loadedBuckets() {
+		bytes += b.fetchedBytes
+	}
+	return bytes
 }

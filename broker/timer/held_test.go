@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -97,6 +98,40 @@ func TestPrefetch_APeakLeavesRoomForOtherTopics(t *testing.T) {
 	l.cache.Stall("")
 	l.settle()
 	l.assertInOrder("T", messages)
+}
+
+func TestPrefetch_APeakOfManyTopicsLeavesRoomForASmallOne(t *testing.T) {
+	l := coldLab(t, 0)
+	s := int64(startMs + coldFromMs)
+	l.send("Small", "x", at(s+500))
+	l.plain(600 << 10)
+	for i := range 600 {
+		l.send(fmt.Sprint("Peak", i%20), fmt.Sprintf("%60000d", i), at(s+100))
+	}
+	l.plain(600 << 10)
+	l.settleAt(s - 60_000)
+	l.dropCaches()
+	l.settleAt(s - 2500)
+	l.await("the small topic's record", func() bool { return l.service.Unread(s+500) == 0 })
+}
+
+func TestPrefetch_AnAwaitedTopicDoesNotLiftTheLimitForAnother(t *testing.T) {
+	l := coldLab(t, 0)
+	s := int64(startMs + coldFromMs)
+	for i := range 1000 {
+		l.send("Later", fmt.Sprintf("%60000d", i), at(s+990))
+		for range 8 {
+			l.send("Due", fmt.Sprintf("%1000d", i), at(s+1))
+		}
+	}
+	l.plain(600 << 10)
+	l.settleAt(s - 60_000)
+	l.dropCaches()
+	l.settleAt(s - 2500)
+	l.await("the limit", l.service.PrefetchPaused)
+	l.settleAt(s + 1)
+	require.Equal(t, l.count("Due"), 8000)
+	require.AtMost(t, l.service.FetchedBytes(), priority.AheadLimit(0)*3/2)
 }
 
 // forgetTopics makes the timer logs of a closed lab look like those of a release that stored no topics.

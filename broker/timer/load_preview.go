@@ -68,6 +68,9 @@ func (p *prefetcher) runPreview(v *preview, files *wheel.Preview) {
 			p.records.copyToHeap(items)
 		}
 	}
+	if room >= 0 {
+		v.staged.Close() // the second may be blocked for long, and the stage must be able to yield its space
+	}
 }
 
 // supply sets the record of a near cancel to its copy.

@@ -2,6 +2,7 @@ package timer
 
 import (
 	"cmp"
+	"math/bits"
 	"slices"
 
 	"github.com/wheelmq/wheelmq/internal/base/tasks"
@@ -22,12 +23,14 @@ const (
 	collectRound = 1 << 16
 	// A topic with 1/maxStreams of a bucket's cold bytes gets a stream of its own.
 	maxStreams = 16
+	// The topics below smallestClass bytes are one size class.
+	smallestClass = 32 << 10
 )
 
 // prefetcher reads the cold records of the loaded buckets before they are due. It takes them from the stage if they are there,
 // and otherwise from the commit log. Its goroutines do not hold the lock while they read.
 //
-// It works in rounds. Each gives one read to every topic, for its earliest records, so topics share the disk equally whatever
+// It works in rounds. Each gives one read to every topic (see streamKeyOf), for its earliest records, so topics share the disk equally whatever
 // their backlogs are.
 //
 // It copies the records to the heap. When memory is short, Linux evicts pages that were read seconds ago before older pages of
@@ -65,13 +68,20 @@ type coldEntry struct {
 	held, cached bool
 }
 
-// streamKey is a topicHash, or smallTopics.
+// streamKey is the topicHash of a topic that has a stream of its own, and negative for a size class of the others.
 type streamKey int32
 
-// smallTopics stands for all topics that have no stream of their own. Reading them together needs fewer requests.
-const smallTopics streamKey = -1
+// streamKeyOf returns the stream of a topic with so many of a bucket's cold bytes. A stream for each of hundreds of topics would scan
+// the parts of the stage that they share hundreds of times. So the smaller topics are read together with those of about their
+// size, and none waits for a much larger one.
+func streamKeyOf(topic topicHash, bytes, total int64) streamKey {
+	if bytes*maxStreams >= total {
+		return streamKey(topic)
+	}
+	return -streamKey(bits.Len64(uint64(bytes|smallestClass)) / 2)
+}
 
-// A stream has the records of one topic in a bucket, in the order in which they are read.
+// A stream has the records of one topic or size class in a bucket, in the order in which they are read.
 type stream struct {
 	key    streamKey
 	cold   []coldEntry        // not read yet
@@ -84,15 +94,6 @@ type turn struct {
 	bucket *bucket
 	stream *stream
 	at     int64 // when its first record is due, on the message clock
-}
-
-// close accepts a nil prefetch.
-func (f *prefetch) close() {
-	if f != nil {
-		for _, s := range f.streams {
-			s.staged.Close()
-		}
-	}
 }
 
 // request has the records of a bucket read. It needs the lock.
@@ -205,7 +206,9 @@ func (p *prefetcher) plan() (turns []turn, paused bool) {
 				continue
 			}
 			for _, s := range b.prefetch.streams {
-				if !b.awaitsDisk && !p.hasRoom(s, ahead) {
+				// What the loop waits for leaves the memory at once. A standby waits by its master's clock.
+				awaited := b.awaitsDisk && (s.nextDue(b) <= tlNow || p.following.Load())
+				if !awaited && !p.hasRoom(s, ahead) {
 					paused = true
 				} else if p.offer(turn{b, s, toMessageTime(s.nextDue(b), tlNow, now)}) {
 					ahead += min(s.bytes, readBytes)
@@ -282,10 +285,7 @@ func (f *prefetch) divide(aheadLimit int64) {
 	}
 	streams := make(map[streamKey]*stream)
 	for _, e := range f.cold {
-		key := smallTopics
-		if bytes[e.topic]*maxStreams >= total {
-			key = streamKey(e.topic)
-		}
+		key := streamKeyOf(e.topic, bytes[e.topic], total)
 		s := streams[key]
 		if s == nil {
 			s = &stream{key: key}
@@ -332,6 +332,7 @@ func (p *prefetcher) readNext(b *bucket, s *stream) {
 	p.state.unlocked(func() {
 		p.read(s.staged, p.items)
 		p.records.copyToHeap(p.items)
+		s.staged.Release() // the stream may pause for long, and the stage must be able to yield its space
 	})
 	for n := range p.items {
 		// A finished bucket frees its entries, and late arrivals then reuse their indexes.
@@ -342,7 +343,6 @@ func (p *prefetcher) readNext(b *bucket, s *stream) {
 	clear(p.items)
 	s.cold = s.cold[len(p.items):]
 	if len(s.cold) == 0 {
-		s.staged.Close()
 		b.prefetch.streams = slices.DeleteFunc(b.prefetch.streams, func(other *stream) bool { return other == s })
 	}
 }

@@ -83,11 +83,14 @@ func (s *stager) maxHorizon() int64 {
 
 // countAsFree hides the stage from the store's disk limits. It must precede the store's first round of retention.
 func (s *stager) countAsFree() {
-	if !s.opts.Enabled || s.maxHorizon() == 0 {
-		return // nothing would free the space when it is needed
+	switch {
+	case s.maxHorizon() == 0: // the stage is not used, for example by a command that only reads the store
+	case s.opts.Enabled:
+		s.report(s.stage.Measure())
+		s.store.CountAsFree(s.stage.DiskBytes)
+	default: // nothing would free the space when it is needed
+		s.report(s.opts.FS.Remove(stageDir))
 	}
-	s.report(s.stage.Measure())
-	s.store.CountAsFree(s.stage.DiskBytes)
 }
 
 func (s *stager) run() {
@@ -153,7 +156,12 @@ func (s *stager) round() (pauseMs int64, err error) {
 		// The prefetcher reads these seconds while they are still cached.
 		at.done = wheel.Clocks{Wall: max(at.done.Wall, at.now.Wall+aheadSeconds+1), Message: max(at.done.Message, at.now.Message+aheadSeconds+1)}
 	}
-	return 0, s.writeRun(q, at.done, min(room, maxRunBytes))
+	if err := s.writeRun(q, at.done, min(room, maxRunBytes)); errors.Is(err, errStageFull) {
+		return minStagerMs, err // the next round makes room
+	} else if err != nil {
+		return maxStagerMs, err
+	}
+	return 0, nil
 }
 
 // stagerPause returns how long the log needs at least to grow by so many bytes, within the bounds of a pause.
@@ -195,7 +203,15 @@ func (s *stager) spare() (spare, free int64, err error) {
 		return 0, 0, fmt.Errorf("timer: %w", err)
 	}
 	aboveLimit := float64(space.Used+space.Free) * (1 - s.store.RetentionOn(space).WarnRatio)
-	return space.Free - max(int64(aboveLimit/2), s.store.CommitLogFileSize()*5/4), space.Free, nil
+	return space.Free - max(int64(aboveLimit/2), s.nextLogFile()+s.store.CommitLogFileSize()/4), space.Free, nil
+}
+
+// nextLogFile returns the space that a new log file takes on the disk of the stage.
+func (s *stager) nextLogFile() int64 {
+	if s.store.LogDisk() != "" {
+		return 0
+	}
+	return s.store.CommitLogFileSize()
 }
 
 // makeRoom returns the disk space that a new run may take. If there is too little, it deletes the newest runs, whose records are
@@ -206,15 +222,15 @@ func (s *stager) makeRoom(dropAll bool) (room, free int64, err error) {
 		return 0, free, err
 	}
 	if dropAll {
-		spare = -s.stage.Bytes() // timers depend on their own files, but not on the stage
+		spare = -s.stage.DiskBytes() // timers depend on their own files, but not on the stage
 	}
-	next, shrunk, err := s.stage.Shrink(s.stage.Bytes() + spare)
+	next, shrunk, err := s.stage.Shrink(s.stage.DiskBytes() + spare)
 	if shrunk {
 		s.next.Store(next)
 		err = errors.Join(errStageFull, err)
 	}
 	// Each new log file takes its space at once. Without this margin, it would delete the run that was written before it.
-	return spare - s.store.CommitLogFileSize(), free, err
+	return spare - s.nextLogFile(), free, err
 }
 
 // findEviction reports whether a sample of the unstaged records has one that is not in memory. That is normal after a reboot. If
@@ -260,11 +276,16 @@ func (s *stager) writeRun(q *store.ConsumeQueue, from wheel.Clocks, maxBytes int
 	return nil
 }
 
-// betweenWrites pauses, and ends the run if the service stops or the store needs the space.
+// betweenWrites pauses unless the stager is behind.
 func (s *stager) betweenWrites() error {
 	if s.store.LogEnd()-s.next.Load() < s.horizon*5/4 {
 		s.sleep(writePauseMs, nil)
 	}
+	return s.interruption()
+}
+
+// interruption returns the reason to give up the current run, or nil.
+func (s *stager) interruption() error {
 	spare, _, err := s.spare()
 	if err == nil && spare < 0 {
 		err = errStageFull
@@ -280,7 +301,7 @@ func (s *stager) collect(q *store.ConsumeQueue, to int64, from wheel.Clocks, max
 	bytes := int64(0)
 	for at, last := q.Search(s.next.Load()), q.Search(to); at < last; {
 		n, err := q.Units(at, buffer[:min(last-at, enqueueBatchSize)])
-		if err = errors.Join(err, s.loop.Context().Err()); err != nil || n == 0 {
+		if err = errors.Join(err, s.interruption()); err != nil || n == 0 {
 			return list, to, err // n == 0: retention has deleted the start of the queue
 		}
 		at += int64(n)

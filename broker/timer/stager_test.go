@@ -2,6 +2,7 @@ package timer_test
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 
 	appender "github.com/wheelmq/wheelmq/broker/append"
@@ -64,6 +65,70 @@ func TestStager_YieldsToAFullDiskAndCopiesAgain(t *testing.T) {
 	l.dropCaches()
 	l.deliverCold(coldTimers)
 	assertSequential(t, l.cache.TakeCounts())
+}
+
+// awaitYield fills the disk and waits until the stage has left it.
+func (l *lab) awaitYield() {
+	l.t.Helper()
+	require.NotEqual(l.t, l.service.StagedBytes(), 0)
+	l.leaveFree(0)
+	l.await("the deletion of the files", func() bool {
+		l.leaveFree(0)
+		return len(require.Value(l.disk.List("timerstage"))(l.t)) == 0
+	})
+	l.disk.SetLimit(0)
+}
+
+func TestStager_YieldsWhileItsReadersWait(t *testing.T) {
+	t.Parallel()
+	t.Run("a blocked second with recalls", func(t *testing.T) {
+		l := coldLab(t, 6<<20)
+		for i, due := range l.scatter(300)[:100] {
+			l.send("T", "0", at(due), cancels(fmt.Sprint("K", i)))
+			l.plain(10 << 10)
+		}
+		l.settle()
+		l.age()
+		l.refuse.Store(new("T"))
+		l.settleAt(startMs + coldFromMs + 1000)
+		l.awaitYield()
+	})
+	t.Run("a slow sweep", func(t *testing.T) {
+		l := coldLab(t, 6<<20)
+		l.scatter(300)
+		l.age()
+		yield := sync.OnceFunc(l.awaitYield)
+		unread, err := l.service.Sweep(t.Context(), timer.Sweep{ToMs: startMs + hour, Wants: func(int64) bool { return true },
+			Visit: func(*timer.Swept) error {
+				yield()
+				return nil
+			}})
+		require.NoError(t, err)
+		assert.Equal(t, unread, 0)
+	})
+	t.Run("a peak that fills the prefetcher's memory", func(t *testing.T) {
+		l := coldLab(t, 6<<20)
+		for i := range 600 {
+			l.send("T", fmt.Sprintf("%06d%30000s", i, ""), delay(coldFromMs))
+			l.plain(40 << 10)
+		}
+		l.settle()
+		l.age()
+		l.settleAt(startMs + coldFromMs - 1)
+		l.await("the limit", l.service.PrefetchPaused)
+		l.awaitYield()
+		l.settleAt(startMs + coldFromMs)
+		l.assertInOrder("T", 600)
+	})
+}
+
+func TestStager_WithoutTimersTheStageIsDeleted(t *testing.T) {
+	l := coldLab(t, 6<<20)
+	l.scatter(300)
+	l.age()
+	l.off = true
+	l.reopen()
+	assert.Equal(t, len(require.Value(l.disk.List("timerstage"))(t)), 0)
 }
 
 func TestStager_HealthReportsManyColdTimersWithoutCopies(t *testing.T) {

@@ -61,10 +61,7 @@ func (st *stretch) visitBatch(ctx context.Context, second int64, items []wheel.I
 		sorted[n] = items[i]
 		sorted[n].LogOffset = recordOffset(&items[i])
 	}
-	reader := st.stage.ReaderOn(second, !st.timeline.wall)
-	defer reader.Close()
-	st.store.DueReads().Yield()
-	reader.Find(sorted)
+	st.copyStaged(second, sorted)
 	for n, i := range order {
 		items[i].Record = sorted[n].Record
 	}
@@ -77,4 +74,14 @@ func (st *stretch) visitBatch(ctx context.Context, second int64, items []wheel.I
 		}
 	}
 	return nil
+}
+
+// copyStaged sets each Record that is staged to a copy on the heap. A visit may take long, and the stage must be able to yield its space.
+func (st *stretch) copyStaged(second int64, items []wheel.Item) {
+	reader := st.stage.ReaderOn(second, !st.timeline.wall)
+	defer reader.Close()
+	reader.Find(items)
+	for i := range items {
+		items[i].Record = slices.Clone(items[i].Record)
+	}
 }

@@ -41,7 +41,7 @@ func (s *Stage) End() int64 {
 	return s.runs[len(s.runs)-1].to
 }
 
-// Find sets the Record of each item that has an intact copy, and returns when these are in memory. They are valid until Close.
+// Find sets the Record of each item that has an intact copy, and returns when these are in memory. They are valid until Release.
 // The files are read sequentially if all calls list the cancels by log offset, and then the messages by due time and log offset.
 func (r *StageReader) Find(items []Item) {
 	// All runs get their first request before any is awaited, so that the disk can serve them in parallel.
@@ -125,11 +125,16 @@ func (r *StageReader) hold(e *Entry) *stagedRun {
 	return run
 }
 
-// Close releases the runs. It accepts a nil StageReader.
+// Close is Release for a reader that is not used again. It accepts a nil StageReader.
 func (r *StageReader) Close() {
-	if r == nil {
-		return
+	if r != nil {
+		r.Release()
+		r.runs, r.cursors = nil, nil
 	}
+}
+
+// Release invalidates the records that were found, and lets their runs be deleted. The next Find continues where the last has ended.
+func (r *StageReader) Release() {
 	r.stage.mu.Lock()
 	defer r.stage.mu.Unlock()
 	for run := range r.runs {
@@ -139,7 +144,7 @@ func (r *StageReader) Close() {
 			delete(run.readers, second)
 		}
 	}
-	r.runs, r.cursors = nil, nil
+	clear(r.runs)
 }
 
 // stageCursor walks through the records between two marks.
