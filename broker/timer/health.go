@@ -70,6 +70,9 @@ func (s *Service) problem(now int64) string {
 			plural.Count(n, "entry was|entries were"))
 	}
 	if err := s.stager.obstacle.Load(); err != nil {
+		if errors.Is(*err, errStageFull) {
+			return priority.NoRoomToStage
+		}
 		return fmt.Sprintf("timer messages have left the page cache and cannot be staged, so they may be late: %v", *err)
 	}
 	return s.slaveWarning(now)

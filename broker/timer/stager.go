@@ -138,7 +138,7 @@ func (s *stager) round() (pauseMs int64, err error) {
 	if q != nil && at.oldest != never {
 		age, evicted = end-s.next.Load(), s.findEviction(q)
 	}
-	s.manyCold = evicted && q.Max()-q.Search(s.next.Load()) >= manyUnstaged
+	s.manyCold = evicted && min(at.entries, q.Max()-q.Search(s.next.Load())) >= manyUnstaged
 	needed := age >= s.horizon || evicted
 	pauseMs = stagerPause(s.horizon - age)
 	if !needed && s.stage.DiskBytes() == 0 {
@@ -171,6 +171,7 @@ func stagerPause(bytes int64) int64 { return min(max(bytes/fastestLog, minStager
 type stagerPosition struct {
 	oldest         int64        // the oldest record that a near entry references
 	done, now      wheel.Clocks // the first second that is not done, and the current one
+	entries        int64        // near ones
 	sortLacksSpace bool
 }
 
@@ -187,6 +188,7 @@ func (s *stager) position() stagerPosition {
 		if oldest, ok := tl.wheel.OldestReference(); ok {
 			at.oldest = min(at.oldest, oldest)
 		}
+		at.entries += tl.wheel.Stats().Near
 		at.sortLacksSpace = at.sortLacksSpace || errors.Is(tl.jobError, region.ErrNoSpace)
 	}
 	return at

@@ -8,6 +8,7 @@ import (
 	appender "github.com/wheelmq/wheelmq/broker/append"
 	"github.com/wheelmq/wheelmq/broker/timer"
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/message"
@@ -141,7 +142,7 @@ func TestStager_HealthReportsManyColdTimersWithoutCopies(t *testing.T) {
 	l.leaveFree(int64(l.file))
 	l.dropCaches()
 	l.service.Start()
-	l.awaitHealth(health.Degraded, "cannot be staged, so they may be late: the disk is nearly full")
+	l.awaitHealth(health.Degraded, priority.NoRoomToStage)
 	l.disk.SetLimit(0)
 	l.awaitHealth(health.Up, "")
 }

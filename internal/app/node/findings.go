@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/base/calllimit"
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
 	"github.com/wheelmq/wheelmq/internal/base/scrape"
+	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 )
@@ -60,6 +61,9 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	}
 	if part == "store" && result.Readable {
 		return finding.DiskFull.Found(evidence, "free up or add disk space; wheelmq disk shows what is using it")
+	}
+	if result.Reason == priority.NoRoomToStage {
+		return finding.DiskFilling.Found(evidence, "add disk space, or run wheelmq disk to see how to free some")
 	}
 	switch part {
 	case "store", "retention":

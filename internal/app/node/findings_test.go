@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/health"
+	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
@@ -23,4 +24,8 @@ func TestWithFindings_ThePartNamesTheLargestLoss(t *testing.T) {
 	losses := []finding.Finding{finding.UnreadDeleted.Found("many", ""), finding.UnreadDeleted.Found("one", "")}
 	report := withFindings(health.Report{State: health.Up, Parts: make(map[string]health.Result)}, losses)
 	assert.Equal(t, report.Parts["unread-deleted"].Reason, "many")
+}
+
+func TestFindingOfPart_TimersWithoutRoomToStageLeadToTheDisk(t *testing.T) {
+	assert.Contains(t, findingOfPart("timers", health.Result{State: health.Degraded, Reason: priority.NoRoomToStage}).Cure, "wheelmq disk")
 }

@@ -67,6 +67,9 @@ func (g *Gate) Yield() {
 // SlowDisk is the reason that health checks give for due messages that are late because their records are still being read.
 const SlowDisk = "the disk cannot read them fast enough"
 
+// NoRoomToStage is the reason that health checks give before that, if the disk is too full for copies in the order of the due times.
+const NoRoomToStage = "timer messages have left the page cache and may be late, because the disk has no room to stage them"
+
 // AheadLimit returns how many bytes of due messages a service may read before it needs them, given the size of the memory. Copies
 // on the heap must also leave room below Go's memory limit.
 func AheadLimit(cacheBytes int64) int64 {

@@ -14,6 +14,9 @@ import (
 	"github.com/wheelmq/wheelmq/store"
 )
 
+// stageDir is the directory that the store counts as free space.
+const stageDir = "timerstage"
+
 // fileSizes returns the space that each directory of the store takes on the disk of the log.
 func (s *Service) fileSizes(used int64) (map[string]int64, error) {
 	if s.opts.Dir == "" {
@@ -39,7 +42,6 @@ func (s *Service) fileSizes(used int64) (map[string]int64, error) {
 			return err
 		})
 	}
-	delete(sizes, "timerstage") // the store counts it as free space
 	if err != nil {
 		return nil, fmt.Errorf("measure %s: %w", s.opts.Dir, err)
 	}

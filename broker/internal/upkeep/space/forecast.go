@@ -195,7 +195,7 @@ func (s *Service) measureStore(space region.Space) {
 	}
 	var others int64
 	for name, size := range sizes {
-		if name != store.CommitLogDir && name != carried.Dir {
+		if name != store.CommitLogDir && name != carried.Dir && name != stageDir {
 			others += size
 		}
 	}

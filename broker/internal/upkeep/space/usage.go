@@ -37,6 +37,10 @@ func (s *Service) Usage(topics, pending []diskuse.Item, pin store.Pinner) (disku
 	}
 	others := o.Used
 	for name, bytes := range sizes {
+		if name == stageDir {
+			u.Files = append(u.Files, diskuse.Item{Name: "timerstage, which counts as free space", Bytes: bytes})
+			continue
+		}
 		u.Files = append(u.Files, diskuse.Item{Name: name, Bytes: bytes})
 		others -= bytes
 	}
