@@ -84,11 +84,11 @@ type bucket struct {
 	arrivals []wheel.Entry // messages enqueued while loading
 	copied   int64         // bytes of records copied to the heap
 
-	prefetch      *prefetch          // nil if no record is waiting to be read
-	staged        *wheel.StageReader // keeps the copies of its cancels mapped; may be nil
-	fetchedBytes  int64              // of the records that the prefetcher has copied and that are not delivered yet
-	awaitsDisk    bool               // a due message waits for the prefetcher
-	inUse, closed bool               // the prefetcher is reading without the lock, and must complete a close
+	prefetch     *prefetch          // nil if no record is waiting to be read
+	staged       *wheel.StageReader // keeps the copies of its cancels mapped; may be nil
+	fetchedBytes int64              // of the records that the prefetcher has copied and that are not delivered yet
+	awaitsDisk   bool               // a due message waits for the prefetcher
+	closed       bool
 
 	begun      bool  // delivery has started
 	copiesFrom int64 // end of the commit log when delivery started
@@ -306,9 +306,7 @@ func (b *bucket) trim() {
 
 func (b *bucket) close() {
 	b.closed = true
-	if !b.inUse {
-		b.staged.Close()
-	}
+	b.staged.Close()
 	if b.reader != nil {
 		b.reader.Close()
 		b.reader = nil

@@ -24,7 +24,7 @@ const (
 	// A topic with 1/maxStreams of a bucket's cold bytes gets a stream of its own.
 	maxStreams = 16
 	// The topics below smallestClass bytes are one size class.
-	smallestClass = 32 << 10
+	smallestClass = 128 << 10
 )
 
 // prefetcher reads the cold records of the loaded buckets before they are due. It takes them from the stage if they are there,
@@ -78,7 +78,7 @@ func streamKeyOf(topic topicHash, bytes, total int64) streamKey {
 	if bytes*maxStreams >= total {
 		return streamKey(topic)
 	}
-	return -streamKey(bits.Len64(uint64(bytes|smallestClass)) / 2)
+	return -streamKey(bits.Len64(uint64(max(bytes, smallestClass-1))) / 2)
 }
 
 // A stream has the records of one topic or size class in a bucket, in the order in which they are read.
@@ -153,14 +153,9 @@ func (p *prefetcher) readAll() (paused bool) {
 
 // step runs a part of the work for a bucket, which may release the lock.
 func (p *prefetcher) step(b *bucket, work func()) {
-	b.inUse = true
 	work()
 	if b.prefetch.complete && len(b.prefetch.streams) == 0 {
 		b.prefetch = nil
-	}
-	b.inUse = false
-	if b.closed {
-		b.close()
 	}
 	if b.awaitsDisk {
 		b.awaitsDisk = false
@@ -291,14 +286,14 @@ func (f *prefetch) divide(aheadLimit int64) {
 			s = &stream{key: key}
 			streams[key], f.streams = s, append(f.streams, s)
 		}
+		// Cached records are copied first, while they still are cached, unless that leaves no room for those that are due earlier.
+		e.cached = e.cached && total <= aheadLimit
 		s.cold, s.bytes = append(s.cold, e), s.bytes+int64(e.size)
 	}
 	f.cold = nil
-	// Cached records are copied first, while they still are cached, unless that leaves no room for those that are due earlier.
-	cachedFirst := total <= aheadLimit
 	for _, s := range f.streams {
 		slices.SortFunc(s.cold, func(a, b coldEntry) int {
-			if cachedFirst && a.cached != b.cached {
+			if a.cached != b.cached {
 				if a.cached {
 					return -1
 				}

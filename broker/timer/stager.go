@@ -3,7 +3,9 @@ package timer
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"sync/atomic"
+	"unsafe"
 
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/base/kernel"
@@ -19,6 +21,8 @@ const (
 	// A run ends at this many records or bytes. They bound the memory for sorting it and the time for writing it.
 	maxRunRecords = 1 << 18
 	maxRunBytes   = 256 << 20
+	// copyOverhead is the most that a copy takes beside its record, in bytes.
+	copyOverhead = 40
 	// minHorizon is the lowest horizon to which evictions can reduce it, in bytes.
 	minHorizon = 32 << 20
 	// residencySamples is the number of unstaged records that each round checks for eviction.
@@ -231,8 +235,33 @@ func (s *stager) makeRoom(dropAll bool) (room, free int64, err error) {
 		s.next.Store(next)
 		err = errors.Join(errStageFull, err)
 	}
+	if spare < 0 && s.stage.DiskBytes() > s.stage.Bytes() {
+		s.detachCancels()
+	}
 	// Each new log file takes its space at once. Without this margin, it would delete the run that was written before it.
-	return spare - s.nextLogFile(), free, err
+	// The margin also covers the last record of a run, which exceeds the room.
+	return spare - s.store.CommitLogFileSize(), free, err
+}
+
+// detachCancels moves the cancels of the loaded seconds from the stage to the heap, so that the next round can delete their runs.
+// A second may last until that space is free, because its own deliveries need it.
+func (s *stager) detachCancels() {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	for _, tl := range s.state.timelines {
+		for _, b := range tl.loaded {
+			if b.staged == nil {
+				continue
+			}
+			for _, i := range b.cancels {
+				for ; i != noEntry; i = b.entries[i].next {
+					b.entries[i].record = unsafe.SliceData(slices.Clone(b.entries[i].bytes()))
+				}
+			}
+			b.staged.Close()
+			b.staged = nil
+		}
+	}
 }
 
 // findEviction reports whether a sample of the unstaged records has one that is not in memory. That is normal after a reboot. If
@@ -321,7 +350,7 @@ func (s *stager) collect(q *store.ConsumeQueue, to int64, from wheel.Clocks, max
 			}
 			before := len(list)
 			list = s.appendStaged(list, u, from)
-			bytes += int64(len(list)-before) * int64(u.Size)
+			bytes += int64(len(list)-before) * (int64(u.Size) + copyOverhead)
 		}
 	}
 	return list, to, nil

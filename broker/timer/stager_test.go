@@ -94,6 +94,23 @@ func TestStager_YieldsWhileItsReadersWait(t *testing.T) {
 		l.settleAt(startMs + coldFromMs + 1000)
 		l.awaitYield()
 	})
+	t.Run("a loaded second with more recalls than the heap should hold", func(t *testing.T) {
+		l := coldLab(t, 6<<20)
+		due := int64(startMs + coldFromMs)
+		l.send("T", "kept", at(due))
+		for i := range 100 {
+			l.send("T", "recalled", at(due), key(fmt.Sprint("K", i)))
+			l.send("T", fmt.Sprintf("%30000d", i), at(due), cancels(fmt.Sprint("K", i)))
+			l.plain(100 << 10)
+		}
+		l.settle()
+		l.age()
+		l.settleAt(due - 1000)
+		l.awaitYield()
+		l.store.CheckSpace()
+		l.settleAt(due + 1000)
+		assert.Equal(t, l.joined("T"), "kept ")
+	})
 	t.Run("a slow sweep", func(t *testing.T) {
 		l := coldLab(t, 6<<20)
 		l.scatter(300)
