@@ -246,7 +246,7 @@ type Broker struct {
 	killed    atomic.Bool
 	standby   atomic.Bool // it only ends; a demotion opens a new Broker
 	services  []service
-	listeners []listener
+	listeners [256][]listener // by the first byte of the topics that they may hear
 	deciders  []decide.Source
 	closers   []func() error // in start order
 }

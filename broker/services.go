@@ -100,9 +100,19 @@ func (b *Broker) add(s service) {
 	if s.decides != nil {
 		b.deciders = append(b.deciders, s.decides)
 	}
-	if s.arrived != nil {
-		b.listeners = append(b.listeners, listener{s.hears, s.arrived})
+	for first := range b.listeners {
+		if s.arrived != nil && (s.hears == "" || s.hears[0] == byte(first)) {
+			b.listeners[first] = append(b.listeners[first], listener{s.hears, s.arrived})
+		}
 	}
+}
+
+// listenersOf returns the listeners that may hear a topic. Most topics then need no comparison with the system topics.
+func (b *Broker) listenersOf(topic string) []listener {
+	if topic == "" {
+		return b.listeners[0]
+	}
+	return b.listeners[topic[0]]
 }
 
 // listener holds the fields of a service that are checked for every stored record.
@@ -113,7 +123,7 @@ type listener struct {
 
 // arrived notifies the services of a readable record.
 func (b *Broker) arrived(a store.Arrival) {
-	for _, l := range b.listeners {
+	for _, l := range b.listenersOf(a.Topic) {
 		if strings.HasPrefix(a.Topic, l.prefix) {
 			l.arrived(a)
 		}

@@ -133,7 +133,7 @@ func (b *Broker) Due() (next, messages int64) {
 
 // mayBeDue notifies auto-skip of a record in a topic that a service hears by its whole name.
 func (b *Broker) mayBeDue(a store.Arrival) {
-	if slices.ContainsFunc(b.listeners, func(l listener) bool { return l.prefix == a.Topic }) {
+	if slices.ContainsFunc(b.listenersOf(a.Topic), func(l listener) bool { return l.prefix == a.Topic }) {
 		b.time.Kick()
 	}
 }

@@ -2,6 +2,9 @@ package clock
 
 // WallMillis returns the wall clock that belongs to c, or c's own time if it has none.
 func WallMillis(c Clock) int64 {
+	if l, ok := c.(*Timeline); ok { // every send comes here, and this is cheaper than asking for an interface
+		return l.WallMillis()
+	}
 	if w, ok := c.(interface{ WallMillis() int64 }); ok {
 		return w.WallMillis()
 	}
