@@ -55,25 +55,29 @@ func TestReset_NamesPoppedMessagesInABackoff(t *testing.T) {
 	assert.Equal(t, l.row().Retrying, 0)
 }
 
-func TestConfirmShrinking(t *testing.T) {
-	ask := func(ctx context.Context, in io.Reader) (string, error) {
+func TestTopicsCreate_WarnsOfAShrinkAndNamesItsUndo(t *testing.T) {
+	t.Parallel()
+	l, _, _ := newOrdersLab(t)
+	l.expect(0, "", "topics create orders --queues 3")
+	l.await("send orders x --queue 2", "SEND_OK")
+	l.expect(0, "hides 1 message from consumers; to undo that, run wheelmq topics set orders --queues 3", "topics create orders --queues 1 --yes")
+	l.expect(0, "", "topics set orders --queues 3")
+	l.expect(0, "exported 1 stored", "export orders")
+}
+
+func TestAgrees(t *testing.T) {
+	ask := func(ctx context.Context, in io.Reader) bool {
 		var cmd cobra.Command
-		var out strings.Builder
 		cmd.SetIn(in)
-		cmd.SetErr(&out)
-		err := confirmShrinking(ctx, &cmd, "orders", 2)(8, 5)
-		return out.String(), err
+		cmd.SetErr(io.Discard)
+		return agrees(ctx, &cmd, "Cancel 5 messages?")
 	}
-	question, err := ask(t.Context(), strings.NewReader("y\n"))
-	assert.NoError(t, err)
-	assert.Equal(t, question, "orders already exists with 8 queues. Reduce them to 2, and hide 5 messages from consumers? [y/N] ")
-	_, err = ask(t.Context(), strings.NewReader("\n"))
-	assert.ErrorContains(t, err, "nothing was changed")
+	assert.True(t, ask(t.Context(), strings.NewReader("y\n")))
+	assert.False(t, ask(t.Context(), strings.NewReader("\n")))
 
 	interrupted, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	silent, user := io.Pipe()
 	defer user.Close()
-	_, err = ask(interrupted, silent)
-	assert.ErrorContains(t, err, "nothing was changed")
+	assert.False(t, ask(interrupted, silent))
 }

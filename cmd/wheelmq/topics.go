@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/topic"
 	"github.com/wheelmq/wheelmq/internal/app/operations"
 	"github.com/wheelmq/wheelmq/internal/text/duration"
+	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -165,7 +166,7 @@ func (f *topicsFlags) topicQueues(ctx context.Context, cmd *cobra.Command, c *ad
 func (f *askFlags) createTopic() *cobra.Command {
 	var queues int32
 	var kind, perm, window, expiration string
-	var retries, yes bool
+	var retries bool
 	cmd := &cobra.Command{Use: "create TOPIC", Short: "Create a topic on every broker, or update an existing one", Args: cobra.ExactArgs(1)}
 	cmd.Flags().Int32VarP(&queues, "queues", "q", admin.NewTopicQueues, "number of queues per broker; if omitted, an existing topic is unchanged")
 	cmd.Flags().StringVar(&kind, "type", "",
@@ -174,7 +175,7 @@ func (f *askFlags) createTopic() *cobra.Command {
 	cmd.Flags().StringVar(&expiration, "lite-expiration", "", "how long to keep a lite topic after its last message, from 1m to 30d, or never")
 	cmd.Flags().StringVar(&window, "dedup-window", "", "deduplication window for WMQ_DEDUP_KEY, from 1s to 7d; topics default to 10m")
 	cmd.Flags().BoolVar(&retries, "dedup-retries", false, "deduplicate a client's automatic send retries; --dedup-retries=false disables this")
-	cmd.Flags().BoolVarP(&yes, "yes", "y", false, "skip the confirmation prompt for a lower number of queues")
+	cmd.Flags().BoolP("yes", "y", false, "has no effect, because this command does not prompt")
 	var others attributeFlags
 	others.add(cmd, "message.ttl=1h")
 	cmd.RunE = f.asking(func(ctx context.Context, cmd *cobra.Command, c *admin.Client, args []string) error {
@@ -215,14 +216,17 @@ func (f *askFlags) createTopic() *cobra.Command {
 		})
 		p := put{cmd: cmd, kind: "topic", name: args[0], list: c.TopicNames}
 		change.Check = p.check
-		if !yes && interactive(cmd) {
-			change.Shrinks = confirmShrinking(ctx, cmd, args[0], queues)
+		// A prompt would hang the scripts that run on a terminal, and a shrink can be undone.
+		var before int32
+		change.Shrinks = func(from int32, _ int64) error {
+			before = from
+			return nil
 		}
 		change.Created = func(broker string) { p.lacking = append(p.lacking, broker) }
 		hidden, err := c.ChangeTopic(ctx, args[0], change)
 		if hidden > 0 {
-			fmt.Fprintf(cmd.ErrOrStderr(), "the reduced queue count hides %s from consumers; restore the previous number of queues to make them visible\n",
-				plural.Count(hidden, "message"))
+			cmd.PrintErrf("wheelmq: warning: the reduced queue count hides %s from consumers; to undo that, run wheelmq topics set %s --queues %d\n",
+				plural.Count(hidden, "message"), plaintext.ShellWord(args[0]), before)
 		}
 		if err != nil {
 			return nameKnown(err, topic.Attributes())
@@ -230,20 +234,6 @@ func (f *askFlags) createTopic() *cobra.Command {
 		return p.print(map[string]any{"hidden": hidden})
 	})
 	return cmd
-}
-
-// confirmShrinking returns an admin.TopicChange.Shrinks that asks the user.
-func confirmShrinking(ctx context.Context, cmd *cobra.Command, topic string, to int32) func(from int32, hidden int64) error {
-	return func(from int32, hidden int64) error {
-		question := fmt.Sprintf("%s already exists with %d queues. Reduce them to %d", topic, from, to)
-		if hidden > 0 {
-			question += ", and hide " + plural.Count(hidden, "message") + " from consumers"
-		}
-		if !agrees(ctx, cmd, question+"?") {
-			return errors.New("nothing was changed")
-		}
-		return nil
-	}
 }
 
 // pendingAfterDeletion says what becomes of the delayed messages of a deleted topic.
