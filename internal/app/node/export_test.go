@@ -8,6 +8,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/health"
 	"github.com/wheelmq/wheelmq/remoting"
+	"github.com/wheelmq/wheelmq/store/region"
 )
 
 // Crash is Kill without the new start, for a store on disk.
@@ -32,3 +33,6 @@ func (i *Instance) AddCheck(part string, check health.Check) { i.node.health.Reg
 
 // NameServerRoutes returns the request codes of the built-in name server.
 func (i *Instance) NameServerRoutes() []*remoting.Route { return i.node.namesrvRouter.Routes() }
+
+// Memory returns the store in memory.
+func (i *Instance) Memory() *region.Memory { return i.memory }

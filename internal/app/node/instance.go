@@ -268,6 +268,7 @@ func (i *Instance) Close(ctx context.Context) error {
 	if n := i.detach(errors.New("closed")); n != nil {
 		all = append(all, n.close(ctx))
 	}
+	i.dropMemory()
 	all = append(all, i.closeOperations())
 	if i.faults != nil {
 		all = append(all, i.faults.Close())

@@ -177,6 +177,16 @@ func (i *Instance) setMemory(m *region.Memory) {
 	i.memory = m
 }
 
+// dropMemory frees the store of a closed instance. Package testing keeps the cleanups of a parallel test, and with them the
+// instance, until the whole run ends.
+func (i *Instance) dropMemory() {
+	i.mu.Lock()
+	defer i.mu.Unlock()
+	if i.memory != nil {
+		i.memory, i.snapshots = region.NewMemory(), nil
+	}
+}
+
 var errNotInMemory = fmt.Errorf("%w: only with a store in memory", control.ErrRefused)
 
 // Reset restarts the server on the same ports with an empty store.

@@ -4,12 +4,15 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"runtime"
 	"sync"
 	"testing"
+	"weak"
 
 	"github.com/wheelmq/wheelmq/fault"
 	"github.com/wheelmq/wheelmq/internal/app/node"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -114,4 +117,17 @@ func TestInMemory_ConcurrentRestarts(t *testing.T) {
 	}
 	all.Wait()
 	i.send("x")
+}
+
+func TestInMemory_CloseDropsTheStore(t *testing.T) {
+	i := inMemory(t)
+	i.send("1")
+	require.NoError(t, i.Snapshot(t.Context(), "one"))
+	store := weak.Make(i.Memory())
+	require.NoError(t, i.Close(t.Context()))
+	await.Until(t, "the collection of the store", func() bool {
+		runtime.GC()
+		return store.Value() == nil
+	})
+	assert.Equal(t, len(i.Snapshots()), 0)
 }
