@@ -18,8 +18,8 @@ RELEASE=${RELEASE:-$current}
 RELEASE=${RELEASE#v}
 # Earlier manuals built every release as 0.1.0. Images and Maven modules keep that name as an alias, and a build under that
 # name still works, but its binary must not pose as that release.
-BINARY_VERSION=$RELEASE
-[ "$RELEASE" != 0.1.0 ] || BINARY_VERSION=$current
+BINARY_VERSION=$RELEASE alias=0.1.0
+[ "$RELEASE" != 0.1.0 ] || BINARY_VERSION=$current alias=$current # the Compose files name the current version
 [[ $RELEASE =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.]+)?$ ]] || { echo "RELEASE=$RELEASE: want 1.2.3 or 1.2.3-rc.1" >&2; exit 1; }
 # GoReleaser reads no commit from a repository without a remote.
 read -r COMMIT SOURCE_DATE_EPOCH COMMIT_DATE < <(TZ=UTC git log -1 --format='%H %ct %cd' --date=format-local:%FT%TZ)
@@ -50,7 +50,7 @@ sbom() {
 
 # images [-rocketmq] BINARY...
 images() {
-  go run -C tools/release/image . -out "$dist" -version "$RELEASE" -alias 0.1.0 -commit "$COMMIT" \
+  go run -C tools/release/image . -out "$dist" -version "$RELEASE" -alias "$alias" -commit "$COMMIT" \
     -time "$SOURCE_DATE_EPOCH" -licenses "$work/share/LICENSES" "$@"
 }
 
