@@ -18,7 +18,7 @@ func (m *Memory) Crash() *Memory {
 	return m.clone(m.kept, func(f, left *memoryFile) {
 		f.mu.Lock()
 		defer f.mu.Unlock()
-		left.fill(len(f.synced), func(page []byte, at int) { copy(page, f.synced[at:]) })
+		left.fill(len(f.synced), f.readDurable)
 	})
 }
 
@@ -29,8 +29,13 @@ func (f *memoryFile) fill(size int, read func(page []byte, at int)) {
 	for at := 0; at < size; at += memoryPage {
 		page := buffer[:min(memoryPage, size-at)]
 		read(page, at)
-		if !isZero(page) {
-			copy(f.b[at:], page)
+		if isZero(page) {
+			continue
+		}
+		copy(f.b[at:], page)
+		if f.appendOnly {
+			f.syncAppended(at + len(page))
+		} else {
 			copy(f.synced[at:], page)
 		}
 	}
@@ -87,14 +92,14 @@ func (m *Memory) powerCut(next func() sectorMask) *Memory {
 // clone builds a tree from names, with contents set by fill. Caller holds mu.
 func (m *Memory) clone(names map[string]*memoryFile, fill func(f, left *memoryFile)) *Memory {
 	clone := NewMemory()
-	clone.mapped = m.mapped
+	clone.mapped, clone.appendOnly = m.mapped, m.appendOnly
 	for _, name := range sortedNames(names) {
 		// A directory sorts before its entries. An entry's directory may be lost.
 		dir := path.Dir(name)
 		if names[dir] != names[name].parent || (dir != "." && clone.names[dir] == nil) {
 			continue
 		}
-		f := &memoryFile{fs: clone, dir: names[name].dir, parent: clone.names[dir]}
+		f := &memoryFile{fs: clone, dir: names[name].dir, parent: clone.names[dir], appendOnly: names[name].appendOnly}
 		fill(names[name], f)
 		clone.names[name], clone.kept[name] = f, f
 	}
@@ -119,8 +124,7 @@ func (f *memoryFile) copySurviving(left *memoryFile, next func() sectorMask) {
 		size = len(f.b)
 	}
 	left.fill(size, func(page []byte, at int) {
-		copied := copy(page, f.synced[min(at, len(f.synced)):])
-		clear(page[copied:])
+		f.readDurable(page, at)
 		written := f.b[at : at+len(page)]
 		if bytes.Equal(page, written) {
 			return
@@ -140,7 +144,7 @@ func (m *Memory) WriteBack(rng *rand.Rand) {
 	for _, name := range sortedNames(m.names) {
 		f := m.names[name]
 		f.mu.Lock()
-		for at := 0; at < len(f.b); at += memoryPage {
+		for at := 0; at < len(f.b) && !f.appendOnly; at += memoryPage {
 			end := min(at+memoryPage, len(f.b))
 			dirty := end > len(f.synced) || !bytes.Equal(f.b[at:end], f.synced[at:end])
 			if dirty && rng.IntN(4) == 0 {

@@ -23,6 +23,8 @@ type Memory struct {
 	limit int64                  // disk size in bytes; 0: unlimited
 	used  int64                  // reserved bytes
 
+	appendOnly string // a directory; see AppendOnly
+
 	mapped bool // large files are outside of the Go heap
 	onSync func()
 }
@@ -79,7 +81,7 @@ func (m *Memory) Open(name string, size int) (Region, error) {
 		if size <= 0 {
 			return nil, fmt.Errorf("region: %s: %w", name, ErrNotExist)
 		}
-		f = &memoryFile{fs: m}
+		f = &memoryFile{fs: m, appendOnly: path.Dir(name) == m.appendOnly}
 		m.put(name, f)
 	}
 	f.grow(size)
@@ -176,7 +178,11 @@ func (m *Memory) SyncAll() error {
 	for _, f := range m.names {
 		f.mu.Lock()
 		f.sizeSynced()
-		copyChanged(f.synced, f.b)
+		if f.appendOnly {
+			f.syncAppended(len(f.b))
+		} else {
+			copyChanged(f.synced, f.b)
+		}
 		f.mu.Unlock()
 	}
 	return nil
@@ -263,10 +269,13 @@ type memoryFile struct {
 	b        []byte
 	reserved []bool // by page; guarded by fs.mu
 
-	mu      sync.Mutex     // guards the fields below
-	synced  []byte         // durable content; shorter than b until the size is synced
-	failing bool           // see FailSyncs
-	dropped map[int][]byte // by page, the content that a failed sync has left in memory only
+	appendOnly bool // synced stays blank, and the durable content is b up to durableEnd
+
+	mu         sync.Mutex     // guards the fields below
+	synced     []byte         // durable content; shorter than b until the size is synced
+	durableEnd int            // see appendOnly
+	failing    bool           // see FailSyncs
+	dropped    map[int][]byte // by page, the content that a failed sync has left in memory only
 }
 
 // grow makes the file size bytes long when it is shorter.
@@ -326,6 +335,10 @@ func (f *memoryFile) Sync(from, to int) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.sizeSynced()
+	if f.appendOnly && !f.failing {
+		f.syncAppended(to)
+		return nil
+	}
 	if f.failing || len(f.dropped) > 0 {
 		return f.syncAfterFailure(from, to)
 	}
