@@ -4,6 +4,7 @@ import (
 	"net/netip"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -45,6 +46,17 @@ func (s *Server) advertise(conn remoting.Conn) Advertise {
 			return r.BrokerAddr
 		}
 		return seen
+	}
+}
+
+// nameSharedBroker tells a command that it can reach the local broker over this connection if the advertised address fails,
+// as that of a published port does inside the container.
+func (s *Server) nameSharedBroker(ex *remoting.Exchange) {
+	if s.opts.SharedBroker == nil || ex.Conn == nil {
+		return
+	}
+	if addr := s.opts.SharedBroker(ex.Conn.LocalAddr().Addr(), ex.Conn.RemoteAddr().Addr()); addr != "" {
+		handover.SharedBroker{Advertised: addr, SameHost: !hostOf(ex.Conn).IsValid()}.AddTo(&ex.Reply)
 	}
 }
 

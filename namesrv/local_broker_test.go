@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/wheelmq/wheelmq/internal/base/compat"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -72,7 +73,7 @@ func TestLocalBroker_AdvertisedTo(t *testing.T) {
 
 func TestRoute_OfAFutureRetryTopic_NeverLeavesOutABrokerGroup(t *testing.T) {
 	local := localBroker(10911)
-	f := startParallel(t, "", func(ns *Server) {
+	f := start(t, "", func(ns *Server) {
 		ns.SetRetryShare(func(string) (remoting.QueueData, bool) {
 			return remoting.QueueData{BrokerName: local.BrokerName, ReadQueueNums: 1, WriteQueueNums: 1, Perm: permReadWrite}, true
 		})
@@ -82,8 +83,19 @@ func TestRoute_OfAFutureRetryTopic_NeverLeavesOutABrokerGroup(t *testing.T) {
 	assert.True(t, ok, "no route with one broker group")
 
 	f.join(testBroker{name: "broker-b", addr: "198.51.100.7:10911", version: 1, topics: []string{"T"}})
+	body, _ := f.dial("127.0.0.1").route("%RETRY%G")
+	assert.ContainsAll(t, body, `"broker-b"`, `"local"`, `"readQueueNums":1`)
+
+	strict := Registration{BrokerIdentity: remoting.BrokerIdentity{BrokerName: "strict", BrokerAddr: "198.51.100.8:10911", ClusterName: "C"}}
+	strict.Topics = testBroker{topics: []string{"T"}}.wrapper()
+	delete(strict.Topics.TopicConfigTable, "TBW102")
+	f.ns.RegisterLocal(strict)
 	_, ok = f.dial("127.0.0.1").route("%RETRY%G")
-	assert.False(t, ok, "a route with two broker groups")
+	assert.False(t, ok, "a route although one broker group creates nothing")
+
+	t.Setenv(compat.Env, string(compat.V040))
+	body, _ = f.dial("127.0.0.1").route("%RETRY%G")
+	assert.Contains(t, body, `"local"`, "as in 0.4.0")
 }
 
 func TestRoute_RetryTopic_EnsuredAtFirstQuery(t *testing.T) {

@@ -2,6 +2,7 @@ package namesrv
 
 import (
 	"errors"
+	"net/netip"
 	"sync"
 	"sync/atomic"
 
@@ -41,6 +42,9 @@ type Options struct {
 	Missing func(topic string) bool
 	// TracksMessage, if set, reports whether a client needs the cluster info only to compare it with a message's store host.
 	TracksMessage func(remoting.Conn) bool
+	// SharedBroker, if set, returns the address that is configured for a client, of a broker that also answers on the name
+	// server's port. It may return "".
+	SharedBroker func(reached, client netip.Addr) string
 	// MayConsume, if set, decides whether a route query is shown its sender's future retry topic.
 	MayConsume func(ex *remoting.Exchange, topic string) bool
 	// Restricted, if set, reports whether the sender of a request has limited permissions.

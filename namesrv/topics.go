@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/difference"
+	"github.com/wheelmq/wheelmq/internal/base/compat"
 	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/model/clientversion"
@@ -114,6 +115,9 @@ func (s *Server) route(ex *remoting.Exchange, req *remoting.GetRouteInfoRequest)
 		filterZone(&route, req.ZoneName)
 	}
 	s.routeThroughRelays(&route, ex.Conn)
+	if req.Inspect {
+		s.nameSharedBroker(ex)
+	}
 	if ex.Conn != nil && fromApplication(req) {
 		s.loopback.note(ex.Conn, req.Topic, &route, s.opts.WireClock.NowMillis())
 	}
@@ -138,19 +142,37 @@ func filterZone(route *remoting.TopicRouteData, zone string) {
 // futureRetryRoute returns the route that a retry topic will have on the broker of this process. A consumer asks for it
 // just before the heartbeat that creates the topic, and would not ask again for 30 s.
 //
-// With several broker groups there is no such route. Admin clients ask only its brokers for a group's progress, and connectors
-// fail if that leaves out queues of their topic.
+// With several broker groups the route must name them all. Admin clients ask only its brokers for a group's progress, and
+// connectors fail if that leaves out queues of their topic.
 func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remoting.TopicRouteData, ok bool) {
 	group, isRetry := topicname.CutRetry(topic)
-	if s.retry == nil || !isRetry || group == "" || s.table.groupCount() > 1 ||
-		!s.opts.Differences.On(difference.RetryRouteAtFirstQuery) {
+	if s.retry == nil || !isRetry || group == "" || !s.opts.Differences.On(difference.RetryRouteAtFirstQuery) {
 		return route, false
 	}
 	queues, ok := s.retry(topic)
 	if !ok {
 		return route, false
 	}
+	if s.table.groupCount() > 1 {
+		if route, ok = s.retryRouteToAll(advertise); ok || !compat.Keeps(compat.V040) {
+			return route, ok
+		}
+	}
 	return s.table.routeTo(queues, advertise)
+}
+
+// retryRouteToAll returns a retry topic's future route, if every broker group shows by its TBW102 that it creates things on demand.
+func (s *Server) retryRouteToAll(advertise Advertise) (route remoting.TopicRouteData, ok bool) {
+	route, ok = s.table.Route(message.TopicAutoCreate, advertise)
+	if len(route.BrokerDatas) < s.table.groupCount() {
+		return remoting.TopicRouteData{}, false
+	}
+	for i := range route.QueueDatas {
+		q := &route.QueueDatas[i]
+		q.ReadQueueNums, q.WriteQueueNums = 1, 1 // a group's default
+		q.Perm &= permReadWrite
+	}
+	return route, ok
 }
 
 func (s *Server) cluster(ex *remoting.Exchange, req *remoting.ClusterInfoRequest) error {
@@ -159,6 +181,7 @@ func (s *Server) cluster(ex *remoting.Exchange, req *remoting.ClusterInfoRequest
 		advertise = func(r *Registration) string { return r.BrokerAddr }
 	}
 	info := s.table.Cluster(advertise)
+	s.nameSharedBroker(ex)
 	if req.Absent {
 		info = s.table.withAbsent(info)
 	} else if _, wanted := ex.Req.Ext.Get(handover.RemoteMasterField); wanted {

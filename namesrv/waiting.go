@@ -11,7 +11,6 @@ import (
 	"github.com/wheelmq/wheelmq/internal/model/clientversion"
 	"github.com/wheelmq/wheelmq/internal/model/groupname"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
-	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -106,15 +105,7 @@ func (s *Server) retryRouteOfWaiter(ex *remoting.Exchange, topic string, adverti
 	if !willExist || ex.Req.Version >= clientversion.Java5 || !s.waiting.awaitsTopic(ex.Conn) {
 		return route, false
 	}
-	route, ok = s.table.Route(message.TopicAutoCreate, advertise)
-	if len(route.BrokerDatas) < s.table.groupCount() {
-		return remoting.TopicRouteData{}, false // an admin client would miss the progress on the other groups
-	}
-	for i := range route.QueueDatas {
-		q := &route.QueueDatas[i]
-		q.ReadQueueNums, q.WriteQueueNums = 1, 1 // a group's default
-		q.Perm &= permReadWrite
-	}
+	route, ok = s.retryRouteToAll(advertise)
 	return route, ok && s.opts.Differences.Use(difference.RetryRouteAtFirstQuery)
 }
 
