@@ -70,6 +70,8 @@ type connections struct {
 	names  sync.Map // of the masters that name servers have listed, by address
 	probes sync.Map // functions that return the result of a probe, by address
 
+	sharedPorts sync.Map // *sharedPort by a broker's advertised address
+
 	pool conns.Pool
 }
 
@@ -126,9 +128,7 @@ func (c *Client) call(ctx context.Context, addr string, code int32, ext *remotin
 	if c.isLocal(addr) {
 		return c.opts.Local.Call(ctx, code, ext, body)
 	}
-	dialing, cancel := context.WithTimeout(ctx, c.opts.Timeout)
-	defer cancel()
-	conn, err := c.pool.Get(dialing, addr, c.opts.Dialer.Dial)
+	conn, err := c.connect(ctx, addr)
 	if err != nil {
 		return nil, c.unreachable(addr, err)
 	}
@@ -137,6 +137,9 @@ func (c *Client) call(ctx context.Context, addr string, code int32, ext *remotin
 	reply, err := conn.Exchange(waiting, code, ext, body)
 	if err != nil {
 		return nil, c.unreachable(addr, err)
+	}
+	if code == remoting.GetRouteInfoByTopic || code == remoting.GetBrokerClusterInfo {
+		c.noteSharedPort(addr, reply)
 	}
 	return reply, nil
 }

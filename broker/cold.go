@@ -45,6 +45,15 @@ func (b *Broker) cacheBytes() int64 {
 	return memory.Resident().Bytes
 }
 
+// memoryUse returns store.Options.MemoryUse. It ignores memoryLimit, because only a real limit gets the process killed.
+func (b *Broker) memoryUse() func() (used, limit int64) {
+	if b.opts.Memory == nil {
+		return nil
+	}
+	limit := memory.Resident().Bytes
+	return func() (int64, int64) { return memory.Used(), limit }
+}
+
 // recentRatio is RocketMQ's accessMessageInMemoryMaxRatio.
 const recentRatio = 40
 

@@ -130,7 +130,8 @@ func (l *loopbackRoutes) findings(nowMs int64) []finding.Finding {
 	f := finding.LoopbackRoute.Found(
 		fmt.Sprintf("clients on other hosts are told that %s is at %s, which is their own machine, and they have not reached the broker",
 			plaintext.Line(l.local.BrokerName), plaintext.Line(given)),
-		"set brokerIP1, or advertise if it is set, to an address that these clients can reach, then restart the server")
+		"set brokerIP1, or advertise if it is set, to an address that these clients can reach, then restart the server; "+
+			"for a container's published port, replace advertise with publishedAddress")
 	f.Clusters = []string{l.local.ClusterName}
 	return []finding.Finding{f.Quoting(strings.Join(hosts[:min(len(hosts), quotedHosts)], ", "))}
 }

@@ -130,6 +130,10 @@ func (s *Store) checkSpace() {
 		}
 		return
 	}
+	if why := s.memoryShortage(); why != "" {
+		s.setFull(why, 0)
+		return
+	}
 	dir, space, err := s.fullestDisk()
 	if errors.Is(err, region.ErrNoSpace) {
 		s.noSpace(err)

@@ -51,6 +51,7 @@ type Store struct {
 	abandoned  bool
 	refusal    error // why the role refused the last put, or nil
 	failing    bool  // the last append failed and was logged
+	measureAt  int64 // the log offset at which a store in memory next calls measureMemory
 	closed     bool
 
 	older    olderStamps               // meta.OlderStamps, readable without a lock

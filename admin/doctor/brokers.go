@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"net"
-	"net/netip"
 	"slices"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/base/rpc"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/internal/text/plural"
@@ -31,7 +32,7 @@ func (e *examiner) brokers(ctx context.Context, c *admin.Client) {
 		used = e.route(ctx, c, registered)
 	}
 	for _, b := range used {
-		if e.reach(ctx, b) {
+		if e.reach(ctx, c, b) {
 			e.checkAccess(ctx, c, b)
 			e.checkBinding(ctx, c, b)
 		}
@@ -114,7 +115,7 @@ func (e *examiner) route(ctx context.Context, c *admin.Client, registered []admi
 	case errors.Is(err, admin.ErrNotFound):
 		// The topic may be missing because no producer reaches a broker to create it.
 		for _, b := range registered {
-			e.reach(ctx, b)
+			e.reach(ctx, c, b)
 		}
 		e.missing(ctx, c)
 		return nil
@@ -156,7 +157,7 @@ func (e *examiner) missing(ctx context.Context, c *admin.Client) {
 }
 
 // reach reports whether a broker responds at its advertised address.
-func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
+func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) bool {
 	found, err := e.probe(ctx, b.Addr)
 	if found == broker || found == nameServer {
 		e.report.ok(b.Name + " responds at " + b.Addr + ", its advertised address")
@@ -168,6 +169,11 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 		e.report.fail(TLSMismatch, err.Error())
 		return false
 	case connectionRefused:
+		if onlyLocal(b.Addr) && e.runsBeside(ctx, c, b) {
+			e.report.warn(fmt.Sprintf("%s responds on the name server's port, but not at %s, its advertised address; that is expected inside "+
+				"a container that publishes this port, where publishedAddress=%[2]s instead of advertise also serves clients in containers", b.Name, b.Addr))
+			return true
+		}
 		why = "nothing is listening there"
 	case unresponsive:
 		e.report.fail(Unreachable, b.Name+" at "+b.Addr+", its advertised address, "+
@@ -182,16 +188,21 @@ func (e *examiner) reach(ctx context.Context, b admin.Broker) bool {
 	if onlyLocal(b.Addr) {
 		says += "; that address works only on the broker's machine"
 	}
-	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to an address that clients can reach")
+	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to an address that clients can reach"+
+		"; for a container's published port, set publishedAddress instead")
 	return false
+}
+
+// runsBeside reports whether this command runs on the host or in the container of a broker, and reaches it through a name server's port.
+func (e *examiner) runsBeside(ctx context.Context, c *admin.Client, b admin.Broker) bool {
+	return slices.ContainsFunc(e.NameServers, func(addr string) bool {
+		response, err := c.Request(ctx, addr, remoting.GetBrokerClusterInfo, &remoting.ClusterInfoRequest{Absent: true}, nil)
+		return err == nil && handover.SharedBrokerOf(response) == handover.SharedBroker{Advertised: b.Addr, SameHost: true}
+	})
 }
 
 // onlyLocal reports whether an address works only on the broker's machine.
 func onlyLocal(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	ip, err := netip.ParseAddr(host)
-	return err == nil && ip.IsLoopback()
+	return err == nil && config.IsLoopback(host)
 }

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -73,78 +72,6 @@ func localAddr(bind string, port uint16) string {
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
-
-// advertised is the parsed key advertise: the addresses that routes carry when ports are mapped.
-type advertised struct {
-	rules   []advertiseRule
-	general string // for clients that match no rule; may be empty
-}
-
-// An advertiseRule applies to clients that are in the network or reach the server at an address in it.
-type advertiseRule struct {
-	network netip.Prefix
-	address string
-}
-
-// parseAdvertise reads host:port, network=host:port, or several of them separated by semicolons; the
-// first rule that fits counts. A network is an address or a prefix such as 172.17.0.0/16.
-func parseAdvertise(text string) (a advertised, err error) {
-	for item := range strings.SplitSeq(text, ";") {
-		if item = strings.TrimSpace(item); item == "" {
-			continue
-		}
-		network, address, mapped := strings.Cut(item, "=")
-		if !mapped {
-			network, address = "", item
-		}
-		if err := checkAdvertised(address); err != nil {
-			return a, fmt.Errorf("config: advertise=%q: %w", text, err)
-		}
-		if !mapped {
-			a.general = address
-			continue
-		}
-		prefix, err := parseNetwork(network)
-		if err != nil {
-			return a, fmt.Errorf("config: advertise=%q: %w", text, err)
-		}
-		a.rules = append(a.rules, advertiseRule{prefix, address})
-	}
-	return a, nil
-}
-
-func checkAdvertised(address string) error {
-	host, port, err := net.SplitHostPort(address)
-	if err != nil {
-		return fmt.Errorf("%q: expected host:port: %w", address, err)
-	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" {
-		return fmt.Errorf("%q: expected host:port, the port from 1 to 65535", address)
-	}
-	return nil
-}
-
-func parseNetwork(text string) (netip.Prefix, error) {
-	if addr, err := netip.ParseAddr(text); err == nil {
-		return netip.PrefixFrom(addr, addr.BitLen()), nil
-	}
-	prefix, err := netip.ParsePrefix(text)
-	if err != nil {
-		return prefix, fmt.Errorf("%q: expected an address or a network such as 172.17.0.0/16: %w", text, err)
-	}
-	return prefix.Masked(), nil
-}
-
-// to returns the address for a client that connected to reached.
-func (a *advertised) to(reached, client netip.Addr) string {
-	reached, client = reached.Unmap().WithZone(""), client.Unmap().WithZone("")
-	for _, rule := range a.rules {
-		if rule.network.Contains(reached) || rule.network.Contains(client) {
-			return rule.address
-		}
-	}
-	return a.general
-}
 
 // ports are the ports of an instance. They stay the same across restarts.
 type ports struct {

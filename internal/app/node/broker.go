@@ -25,7 +25,7 @@ func (n *node) startBroker() error {
 		pages.Resident([]byte{0}) // shows a refusal before the first consumer meets it
 	}
 	var err error
-	if n.advertised, err = parseAdvertise(n.cfg.Advertise); err != nil {
+	if n.advertised, err = advertisedBy(n.cfg.Config); err != nil {
 		return err
 	}
 	host, why, err := n.findHost()

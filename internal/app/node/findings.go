@@ -17,6 +17,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/disk/priority"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // shownFindings bounds the findings of one kind in /health and in the metrics.
@@ -58,6 +59,9 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 	}
 	if part == "server" && strings.HasPrefix(result.Reason, errStarting.Error()) {
 		return finding.Service.Found(evidence, "wait, because a restart makes recovery start over")
+	}
+	if part == "store" && strings.Contains(result.Reason, store.MemoryFull) {
+		return finding.DiskFull.Found(evidence, "reset the server, give it more memory, or keep its store on disk")
 	}
 	if part == "store" && result.Readable {
 		return finding.DiskFull.Found(evidence, "free up or add disk space; wheelmq disk shows what is using it")

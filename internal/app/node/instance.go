@@ -126,7 +126,7 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 		i.faults = fault.New(fault.Options{Wire: clock.Real{}, Log: cfg.Log})
 		i.exchanges = exchangelog.New(exchangelog.Options{WireClock: clock.Real{}})
 		if cfg.Test.Memory {
-			i.memory = region.NewMappedMemory()
+			i.memory = newMemory()
 		}
 	}
 	i.control = control.New(control.Options{Server: controlled{i}, Differences: differences, Faults: i.faults, Exchanges: i.exchanges})

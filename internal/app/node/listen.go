@@ -79,7 +79,7 @@ func (n *node) listenNameServer() error {
 			n.slot.connClosed(c)
 			n.namesrv.ConnClosed(c)
 		}
-		if n.cfg.Advertise != "" { // routes may lead all traffic here
+		if n.advertised.isSet() { // routes may lead all traffic here
 			opts.NumEventLoop = n.cfg.EventLoops
 		}
 	}

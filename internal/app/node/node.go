@@ -244,6 +244,9 @@ func (n *node) startNameServer() error {
 			return err
 		}
 	}
+	if n.sharesRequests() {
+		opts.SharedBroker = n.advertised.to // startBroker fills it before the port opens
+	}
 	ns := namesrv.New(opts)
 	if err := ns.OpenKVConfig(n.kvConfigFile()); err != nil {
 		return err

@@ -159,7 +159,8 @@ func (n *node) listenGRPC() (net.Listener, error) {
 }
 
 // grpcAdvertise returns proxy.Options.Advertise. Beside a broker, the port in advertise is the broker's,
-// so only its host applies.
+// so only its host applies. A loopback host, or that of a published port, is no better than the one that the client has
+// just used, and it is wrong for a client in another container.
 func (c *Config) grpcAdvertise() (func(local, remote netip.Addr) (string, int32), error) {
 	rules, err := parseAdvertise(cmp.Or(c.GRPCAdvertise, c.Advertise))
 	if err != nil && c.GRPCAdvertise != "" {
@@ -169,9 +170,12 @@ func (c *Config) grpcAdvertise() (func(local, remote netip.Addr) (string, int32)
 	return func(local, remote netip.Addr) (string, int32) {
 		host, portText, _ := net.SplitHostPort(rules.to(local, remote)) // empty, or checked above
 		port, _ := strconv.ParseInt(portText, 10, 32)
-		if !withPort {
-			port = 0
+		switch {
+		case withPort:
+			return host, int32(port)
+		case config.IsLoopback(host) || c.Advertise == c.PublishedAddress:
+			return "", 0
 		}
-		return host, int32(port)
+		return host, 0
 	}, err
 }

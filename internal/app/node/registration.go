@@ -73,7 +73,7 @@ func (n *node) newLocalRegistration(b *broker.Broker) *localRegistration {
 	if n.cfg.BrokerIP1 == "" {
 		l.entry.LocalPort = n.ports.broker
 	}
-	if n.cfg.Advertise != "" {
+	if n.advertised.isSet() {
 		l.entry.AdvertisedTo = n.advertised.to
 	}
 	return l

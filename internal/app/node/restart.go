@@ -88,6 +88,9 @@ func (i *Instance) replace(ctx context.Context, why string, end func(*node) erro
 		i.hadPeers = b.HasPeers(ctx)
 	}
 	err := end(n)
+	if i.inMemory() {
+		collectIfShort(0) // the previous store
+	}
 	i.rewound.Load().Resume()
 	return errors.Join(err, i.startNode(ctx))
 }
@@ -109,6 +112,9 @@ func (i *Instance) Restart(ctx context.Context) error {
 
 // Kill simulates a crash and starts the server again on the same ports.
 func (i *Instance) Kill(ctx context.Context) error {
+	if err := roomToCopy(i.currentMemory()); err != nil {
+		return fmt.Errorf("kill: %w", err)
+	}
 	return i.replace(ctx, killed, func(n *node) error {
 		n.abortConnections()
 		if !i.inMemory() {
@@ -168,25 +174,6 @@ func (i *Instance) rewind(n *node, m *region.Memory) {
 	i.restarted.Store(nil) // remembered has the groups too
 }
 
-// inMemory reports whether the store is in memory.
-func (i *Instance) inMemory() bool { return i.cfg.Test != nil && i.cfg.Test.Memory }
-
-func (i *Instance) setMemory(m *region.Memory) {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	i.memory = m
-}
-
-// dropMemory frees the store of a closed instance. Package testing keeps the cleanups of a parallel test, and with them the
-// instance, until the whole run ends.
-func (i *Instance) dropMemory() {
-	i.mu.Lock()
-	defer i.mu.Unlock()
-	if i.memory != nil {
-		i.memory, i.snapshots = region.NewMemory(), nil
-	}
-}
-
 var errNotInMemory = fmt.Errorf("%w: only with a store in memory", control.ErrRefused)
 
 // Reset restarts the server on the same ports with an empty store.
@@ -201,7 +188,7 @@ func (i *Instance) Reset(ctx context.Context) error {
 		i.differences.Reset()
 		i.control.Forget()
 		i.exchanges.Clear()
-		i.rewind(n, region.NewMappedMemory())
+		i.rewind(n, newMemory())
 		return err
 	})
 }
@@ -221,6 +208,9 @@ func (i *Instance) Snapshot(_ context.Context, name string) error {
 		if err := b.Save(); err != nil {
 			return fmt.Errorf("snapshot: %w", err)
 		}
+	}
+	if err := roomToCopy(i.currentMemory()); err != nil {
+		return fmt.Errorf("snapshot: %w", err)
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
@@ -242,6 +232,9 @@ func (i *Instance) Restore(ctx context.Context, name string) error {
 	i.mu.RUnlock()
 	if kept == nil {
 		return fmt.Errorf("snapshot %q: %w", name, control.ErrNotFound)
+	}
+	if err := roomToCopy(kept); err != nil {
+		return fmt.Errorf("restore: %w", err)
 	}
 	return i.replace(ctx, "restoring", func(n *node) error {
 		err := i.closeNode(ctx, n)

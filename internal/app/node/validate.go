@@ -82,7 +82,7 @@ func (c *Config) checkBroker() error {
 	if c.WithoutBroker {
 		return nil
 	}
-	if _, err := parseAdvertise(c.Advertise); err != nil {
+	if _, err := advertisedBy(c.Config); err != nil {
 		return err
 	}
 	return broker.CheckConfig(c.Config)
