@@ -36,7 +36,8 @@ func healthcheckCommand() *cobra.Command {
 		Use: "healthcheck", Short: "Check the health of a running server", Args: noArgs,
 		Long: `Check the health of a running server through its HTTP port, and report any unhealthy components.
 Intended for container health checks. Exit codes: 0 up or degraded, 1 down or unreachable.
-With a context of name servers, check those of its servers that run on this machine, or all if none does.`,
+With a context of name servers, check those of its servers that run on this machine, or all if none does.
+In WheelMQ's images, check every server of the container, whatever its HTTP port is.`,
 		Example: "  wheelmq healthcheck\n  wheelmq healthcheck --path /ready --http 127.0.0.1:9878",
 	}
 	cmd.Flags().SortFlags = false
@@ -60,7 +61,7 @@ With a context of name servers, check those of its servers that run on this mach
 
 func (f *healthcheckFlags) run(cmd *cobra.Command, _ []string) error {
 	if f.nameServers == nil {
-		return f.check(cmd)
+		return f.checkOwn(cmd)
 	}
 	ctx, cancel := context.WithTimeout(cmd.Context(), f.timeout)
 	defer cancel()
@@ -76,6 +77,21 @@ func (f *healthcheckFlags) run(cmd *cobra.Command, _ []string) error {
 		}
 	}
 	return errors.Join(failures...)
+}
+
+// checkOwn checks the servers of this container, unless the user has chosen an address or none has announced itself.
+func (f *healthcheckFlags) checkOwn(cmd *cobra.Command) error {
+	if cmd.Flags().Changed("http") || f.addr != cmd.Flag("http").DefValue {
+		return f.check(cmd)
+	}
+	addrs, err := announcedHTTPAddrs()
+	if err == nil && len(addrs) == 0 {
+		return f.check(cmd)
+	}
+	for _, f.addr = range addrs {
+		err = errors.Join(err, f.check(cmd))
+	}
+	return err
 }
 
 // useHTTPPortOf selects the server that a name server is part of.

@@ -133,8 +133,9 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	ctx = f.supervise.follow(ctx, cmd.InOrStdin())
 	instance, err := wheelmq.Start(ctx, c)
 	if err != nil {
-		return err
+		return explainUnwritable(err, c.Config)
 	}
+	defer leaveAddresses(log, fmt.Sprintf("%s-%d", cmd.Name(), c.ListenPort), noticeOf(instance))()
 	if c.StartedByScript && !c.WithoutBroker && c.NamesrvAddr != "" {
 		awaitRegistration(ctx, instance)
 	}
@@ -226,9 +227,13 @@ func (f *flags) prepare(cmd *cobra.Command, p parts) (c wheelmq.Config, err erro
 	return c, nil
 }
 
+func noticeOf(i *wheelmq.Instance) readyNotice {
+	return readyNotice{i.NameServerAddr(), i.BrokerAddr(), i.HTTPAddr(), os.Getpid(), version, i.GRPCAddr(), i.ControllerAddr()}
+}
+
 // ready announces readiness in the ready file, in the log and, with --quiet, on stdout.
 func (f *flags) ready(cmd *cobra.Command, log logrus.FieldLogger, i *wheelmq.Instance, cfg *config.Config, test *wheelmq.TestConfig) error {
-	notice := readyNotice{i.NameServerAddr(), i.BrokerAddr(), i.HTTPAddr(), os.Getpid(), version, i.GRPCAddr(), i.ControllerAddr()}
+	notice := noticeOf(i)
 	if err := f.supervise.announce(notice); err != nil {
 		return err
 	}

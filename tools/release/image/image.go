@@ -13,6 +13,9 @@ import (
 // user is the conventional "nonroot" ID. It is numeric so that Kubernetes can verify runAsNonRoot.
 const user = 65532
 
+// runDir lets healthcheck find the container's servers. Every engine makes this directory writable, even with a read-only root.
+const runDir = "WHEELMQ_RUN_DIR=/dev/shm"
+
 // platformOf returns the platform of a binary that can run in an empty root.
 func platformOf(binary string) (*v1.Platform, error) {
 	info, err := buildinfo.ReadFile(binary)
@@ -55,7 +58,7 @@ func (r release) plainConfig(command ...string) v1.Config {
 	return v1.Config{
 		Entrypoint: []string{"/bin/wheelmq"},
 		Cmd:        command,
-		Env:        []string{"PATH=/bin"},
+		Env:        []string{"PATH=/bin", runDir},
 		User:       fmt.Sprintf("%d:%d", user, user),
 		// The default store is relative, so it stays on the volume when a user replaces the command.
 		WorkingDir:   "/data",

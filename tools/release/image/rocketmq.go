@@ -68,7 +68,7 @@ func (r release) rocketmqVariant(binary string, platform *v1.Platform) (v varian
 		Cmd:        []string{"mqnamesrv"},
 		Env: []string{
 			"PATH=/usr/local/bin:/usr/sbin:/usr/bin:/" + rocketmqHome + "/bin",
-			"ROCKETMQ_HOME=/" + rocketmqHome, "ROCKETMQ_VERSION=" + version,
+			"ROCKETMQ_HOME=/" + rocketmqHome, "ROCKETMQ_VERSION=" + version, runDir,
 		},
 		User:         fmt.Sprintf("%d:%d", rocketmqUser, rocketmqUser),
 		WorkingDir:   "/" + rocketmqHome + "/bin",

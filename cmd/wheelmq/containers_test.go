@@ -1,0 +1,59 @@
+package main
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/require"
+)
+
+func TestCommands_WhereTheAdvertisedPortIsNotPublished(t *testing.T) {
+	published := "127.0.0.1:" + freePort(t)
+	s, _ := serveInParallel(t, "advertise="+published)
+	at := " -n " + s.ready.NameServer
+	expect(t, 0, "SEND_OK", "send orders first-order"+at)
+	expect(t, 0, "first-order", "tail orders"+at)
+	expect(t, 0, published, "mqadmin clusterList"+at)
+}
+
+func TestHealthcheck_FindsTheServersOfItsContainer(t *testing.T) {
+	dir := t.TempDir()
+	t.Setenv(runDirEnv, dir)
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "wheelmq-1-serve-0.json"), []byte(`{"http":"127.0.0.1:1"}`), 0o644)) // another container's
+	names := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--store", t.TempDir())
+	proxy := startServer(t, "proxy", "-n", names.ready.NameServer, "--grpc-port", "-1", "--bind", "127.0.0.1")
+	reports, said := exits(t, 0, "healthcheck")
+	assert.Equal(t, strings.Count(reports, "up\n"), 2, reports)
+	assert.Contains(t, said, "no broker runs at "+proxy.ready.HTTP)
+	refuses(t, 1, "127.0.0.1:1", "healthcheck", "--http", "127.0.0.1:1")
+
+	proxy.stop(t)
+	exits(t, 0, "healthcheck")
+	require.NoError(t, names.cmd.Process.Kill())
+	_ = names.cmd.Wait() // it was killed
+	refuses(t, 1, names.ready.HTTP, "healthcheck")
+}
+
+func TestExplainUnwritable(t *testing.T) {
+	t.Parallel()
+	c := &config.Config{StorePathRootDir: "data/store", StorePathCommitLog: "data/store/log"}
+	explain := func(path string, cause syscall.Errno) error {
+		return explainUnwritable(fmt.Errorf("store: %w", &fs.PathError{Op: "open", Path: path, Err: cause}), c)
+	}
+	store := require.Value(filepath.Abs(c.StorePathRootDir))(t)
+	err := explain("data/store/lock", syscall.EACCES)
+	assert.ContainsAll(t, err.Error(), "user "+userName()+" cannot write to "+store+" ", "chown -R", "storePathRootDir")
+	assert.ErrorIs(t, err, fs.ErrPermission)
+	assert.ErrorContains(t, explain("data/store/log/0", syscall.EROFS), "mount a writable volume there, or set storePathCommitLog")
+	assert.ErrorContains(t, explain("data/store", syscall.EACCES), "storePathRootDir")
+	assert.ErrorContains(t, explain("data", syscall.EACCES), "cannot write to "+store)
+	assert.EqualError(t, explain("server.key", syscall.EACCES), "store: open server.key: permission denied")
+	assert.EqualError(t, explain("data/store/lock", syscall.EIO), "store: open data/store/lock: input/output error")
+}
