@@ -20,12 +20,15 @@ import (
 const (
 	port       = "9876/tcp"
 	configFile = "/testcontainers.conf"
+	tokenEnv   = "WHEELMQ_TEST_TOKEN"
+	readyLine  = "boot success"
 )
 
 // Container is a running server with its store in memory and the test API on.
 type Container struct {
 	testcontainers.Container
 	addr, token string
+	boots       int // in the log before the current start
 }
 
 // WithVirtualClock stops the message clock; [Container.Advance] moves it.
@@ -46,17 +49,20 @@ func WithSetting(key, value string) testcontainers.CustomizeRequestOption {
 // Run starts a container from a WheelMQ image and waits until it is ready. The caller must terminate a non-nil
 // container even if Run returns an error.
 func Run(ctx context.Context, image string, options ...testcontainers.ContainerCustomizer) (*Container, error) {
-	c := &Container{token: rand.Text()}
+	c := new(Container)
 	defaults := []testcontainers.ContainerCustomizer{
 		testcontainers.WithCmd("serve", "--memory", "--test-api", "--config", configFile, "--await-config=2m"),
 		testcontainers.WithEnv(map[string]string{
-			"WHEELMQ_TEST_TOKEN": c.token, "WHEELMQ_COMPAT": os.Getenv("WHEELMQ_COMPAT"), "WHEELMQ_PROFILE": os.Getenv("WHEELMQ_PROFILE"),
+			tokenEnv: rand.Text(), "WHEELMQ_COMPAT": os.Getenv("WHEELMQ_COMPAT"), "WHEELMQ_PROFILE": os.Getenv("WHEELMQ_PROFILE"),
 		}),
 		testcontainers.WithExposedPorts(port),
 		testcontainers.WithAdditionalLifecycleHooks(testcontainers.ContainerLifecycleHooks{
-			PostStarts: []testcontainers.ContainerHook{c.advertise},
+			PreStarts:  []testcontainers.ContainerHook{c.forgetLastStart},
+			PostStarts: []testcontainers.ContainerHook{c.advertise, c.readToken},
 		}),
-		testcontainers.WithWaitStrategy(wait.ForLog("boot success")),
+		testcontainers.WithWaitStrategy(wait.ForNop(func(ctx context.Context, target wait.StrategyTarget) error {
+			return wait.ForLog(readyLine).WithOccurrence(c.boots+1).WaitUntilReady(ctx, target)
+		})),
 	}
 	started, err := testcontainers.Run(ctx, image, append(defaults, options...)...)
 	if err != nil {
@@ -69,7 +75,39 @@ func Run(ctx context.Context, image string, options ...testcontainers.ContainerC
 	return c, err
 }
 
-// advertise passes the mapped port to the waiting server, which puts it into routes.
+// forgetLastStart makes a stopped container wait for its new mapped port.
+func (c *Container) forgetLastStart(ctx context.Context, stopped testcontainers.Container) error {
+	if state, err := stopped.State(ctx); err != nil || state.Running || state.Status == "created" {
+		return err
+	}
+	logs, err := stopped.Logs(ctx)
+	if err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	defer logs.Close()
+	text, err := io.ReadAll(logs)
+	if err != nil {
+		return fmt.Errorf("read the log: %w", err)
+	}
+	c.boots = strings.Count(string(text), readyLine)
+	return stopped.CopyToContainer(ctx, nil, configFile, 0o644)
+}
+
+// readToken takes the token from the container, because a reused one has that of an earlier run.
+func (c *Container) readToken(ctx context.Context, started testcontainers.Container) error {
+	info, err := started.Inspect(ctx)
+	if err != nil {
+		return fmt.Errorf("read the token: %w", err)
+	}
+	for _, variable := range info.Config.Env {
+		if token, ok := strings.CutPrefix(variable, tokenEnv+"="); ok {
+			c.token = token
+		}
+	}
+	return nil
+}
+
+// advertise passes the mapped port to the waiting server, which puts it into routes. Images before 0.6.0 know only advertise.
 func (c *Container) advertise(ctx context.Context, started testcontainers.Container) error {
 	if err := wait.ForMappedPort(port).WaitUntilReady(ctx, started); err != nil {
 		return err
@@ -82,10 +120,11 @@ func (c *Container) advertise(ctx context.Context, started testcontainers.Contai
 		addr = "127.0.0.1:" + mapped // some versions of the Go client reject host names
 	}
 	c.addr = addr
-	return started.CopyToContainer(ctx, []byte("advertise="+addr+"\n"), configFile, 0o644)
+	return started.CopyToContainer(ctx, []byte("advertise="+addr+"\npublishedAddress="+addr+"\n"), configFile, 0o644)
 }
 
-// Addr returns the host:port that serves as name server address, gRPC endpoint and HTTP address.
+// Addr returns the host:port that serves as name server address, gRPC endpoint and HTTP address on the host. It changes when
+// a stopped container starts again. Other containers use a network alias with the port 9876.
 func (c *Container) Addr() string { return c.addr }
 
 // Token returns the bearer token of the HTTP API below /test/.

@@ -3,32 +3,88 @@ package wheelmqcontainer_test
 import (
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/testcontainers/testcontainers-go"
+	"github.com/testcontainers/testcontainers-go/network"
 
 	"github.com/wheelmq/wheelmq/wheelmqcontainer"
 )
 
-func TestDelayedMessage_ThroughTheMappedPort(t *testing.T) {
-	image := os.Getenv("WHEELMQ_IMAGE")
+// image and application are set by make test-docker, which also puts wheelmq on the PATH. The application sends and receives
+// through the name server in its first argument. A second one is the broker address that it must be given.
+var image, application = os.Getenv("WHEELMQ_IMAGE"), os.Getenv("WHEELMQ_TEST_CLIENT")
+
+func needDocker(t *testing.T) {
 	if image == "" {
-		t.Skip("needs Docker, $WHEELMQ_IMAGE and wheelmq on the PATH; make test-release provides them")
+		t.Skip("needs Docker: make test-docker")
 	}
-	mq, err := wheelmqcontainer.Run(t.Context(), image,
-		wheelmqcontainer.WithVirtualClock(), wheelmqcontainer.WithSetting("messageDelayLevel", "2h"))
-	testcontainers.CleanupContainer(t, mq)
+}
+
+func check(t *testing.T, err error) {
+	t.Helper()
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func start(t *testing.T, options ...testcontainers.ContainerCustomizer) *wheelmqcontainer.Container {
+	t.Helper()
+	needDocker(t)
+	mq, err := wheelmqcontainer.Run(t.Context(), image, options...)
+	testcontainers.CleanupContainer(t, mq)
+	check(t, err)
+	return mq
+}
+
+func run(t *testing.T, command ...string) string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		t.Fatalf("%v: %v\n%s", command, err, out)
+	}
+	return string(out)
+}
+
+func TestClients_OnTheHostAndInContainers(t *testing.T) {
+	needDocker(t)
+	shared, err := network.New(t.Context())
+	check(t, err)
+	testcontainers.CleanupNetwork(t, shared)
+	mq := start(t, network.WithNetwork([]string{"mq"}, shared))
+	run(t, application, mq.Addr(), mq.Addr())
+	for place, addr := range map[string]string{shared.Name: "mq:9876", "container:" + mq.GetContainerID(): "127.0.0.1:9876"} {
+		run(t, "docker", "run", "--rm", "--network", place, "-v", application+":/client", "--entrypoint", "/client", image, addr)
+	}
+}
+
+func TestStart_AfterAStop_AdvertisesTheNewPort(t *testing.T) {
+	mq := start(t, wheelmqcontainer.WithVirtualClock())
+	for range 3 {
+		check(t, mq.Stop(t.Context(), nil))
+		check(t, mq.Start(t.Context()))
+		check(t, mq.Advance(t.Context(), time.Hour))
+		run(t, application, mq.Addr(), mq.Addr())
+	}
+}
+
+func TestReuse_TakesTheTokenOfTheContainer(t *testing.T) {
+	options := []testcontainers.ContainerCustomizer{wheelmqcontainer.WithVirtualClock(), testcontainers.WithReuseByName("reused")}
+	first := start(t, options...)
+	check(t, start(t, options...).Advance(t.Context(), time.Hour))
+	check(t, first.Stop(t.Context(), nil))
+	restarted := start(t, options...)
+	check(t, restarted.Advance(t.Context(), time.Hour))
+	run(t, application, restarted.Addr(), restarted.Addr())
+}
+
+func TestDelayedMessage_ThroughTheMappedPort(t *testing.T) {
+	mq := start(t, wheelmqcontainer.WithVirtualClock(), wheelmqcontainer.WithSetting("messageDelayLevel", "2h"))
 	client := func(args ...string) string {
-		out, err := exec.CommandContext(t.Context(), "wheelmq", append(args, "-n", mq.Addr())...).CombinedOutput()
-		if err != nil {
-			t.Fatalf("%v: %v\n%s", args, err, out)
-		}
-		return string(out)
+		return run(t, slices.Concat([]string{"wheelmq"}, args, []string{"-n", mq.Addr()})...)
 	}
 	client("send", "orders", "unpaid", "--level=1")
 	for _, due := range []bool{false, true} {

@@ -20,6 +20,7 @@ import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.containers.wait.strategy.Wait;
 import org.testcontainers.images.builder.Transferable;
 import org.testcontainers.utility.DockerImageName;
+import org.testcontainers.utility.TestcontainersConfiguration;
 
 /** A WheelMQ server in a container, with its store in memory and the test API on. */
 public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
@@ -29,6 +30,8 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
     private static final String PROFILE = "WHEELMQ_PROFILE";
     private static final int TIMEOUT_MS = 600_000;
 
+    private final String ownToken = UUID.randomUUID().toString();
+
     /**
      * Creates a container.
      *
@@ -37,7 +40,7 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
     public WheelMQContainer(String image) {
         super(DockerImageName.parse(image));
         withCommand("serve", "--memory", "--test-api", "--config", CONFIG, "--await-config=2m");
-        withEnv(TOKEN, UUID.randomUUID().toString());
+        withEnv(TOKEN, ownToken);
         String compat = System.getProperty("wheelmq.compat", System.getenv("WHEELMQ_COMPAT"));
         if (compat != null) {
             withEnv("WHEELMQ_COMPAT", compat);
@@ -83,14 +86,23 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
         return withCommand(Stream.concat(Stream.of(getCommandParts()), Stream.of(argument)).toArray(String[]::new));
     }
 
-    /** Passes the mapped port to the waiting server, which puts it into routes. */
+    /** Testcontainers reuses a container only if its environment is the same. */
+    @Override
+    protected void configure() {
+        if (isShouldBeReused() && TestcontainersConfiguration.getInstance().environmentSupportsReuse() && ownToken.equals(getToken())) {
+            withEnv(TOKEN, SavedToken.get());
+        }
+    }
+
+    /** Passes the mapped port to the waiting server, which puts it into routes. Images before 0.6.0 know only advertise. */
     @Override
     protected void containerIsStarting(InspectContainerResponse info) {
-        copyFileToContainer(Transferable.of("advertise=" + getAddress() + "\n"), CONFIG);
+        copyFileToContainer(Transferable.of("advertise=" + getAddress() + "\npublishedAddress=" + getAddress() + "\n"), CONFIG);
     }
 
     /**
-     * Returns the name server address, which is also the gRPC endpoint and the HTTP address.
+     * Returns the name server address on the host, which is also the gRPC endpoint and the HTTP address. Other containers use
+     * a network alias with the port 9876.
      *
      * @return host:port
      */

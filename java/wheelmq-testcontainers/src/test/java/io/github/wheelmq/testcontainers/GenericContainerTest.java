@@ -12,7 +12,7 @@ import org.testcontainers.containers.GenericContainer;
 import org.testcontainers.images.builder.Transferable;
 
 /** The image with RocketMQ's layout, used as tests use apache/rocketmq. */
-@EnabledIfEnvironmentVariable(named = "WHEELMQ_IMAGE", matches = ".+", disabledReason = "needs Docker: make test-release")
+@EnabledIfEnvironmentVariable(named = "WHEELMQ_IMAGE", matches = ".+", disabledReason = "needs Docker: make test-docker")
 class GenericContainerTest {
     @Test
     @SuppressWarnings("deprecation") // the producer's view of routes
