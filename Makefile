@@ -247,8 +247,11 @@ test-arm64: ## the store's tests and test/cases for linux/arm64; needs qemu-user
 release: ## binaries, packages, images, Maven artifacts and wheels in dist/; publishes nothing (see docs/reference/packages.md)
 	tools/release/build.sh
 
-image: ## the image that replaces apache/rocketmq, built into dist/ and loaded into Docker; ROCKETMQ_VERSION=5.3.2 for one version's paths
+image: ## the standard and test images, and the one that replaces apache/rocketmq, built into dist/ and loaded into Docker; ROCKETMQ_VERSION=5.3.2 for one version's paths
 	tools/release/build.sh image
+
+test-docker: deps build ## the manual's docker commands, the Compose files and both Testcontainers modules on an engine of its own; needs root on Debian
+	cd test && WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 30m -v ./release -run TestDocker
 
 bench-image: deps build ## time and memory from the start scripts to a first message, beside RocketMQ
 	cd test && WHEELMQ_BENCH=1 WHEELMQ_BIN=$(BIN) go test -count=1 -timeout 30m -v ./release -run FirstMessage
@@ -324,4 +327,4 @@ clean: ## remove build output and the default store directory
 .PHONY: help run build deps lint reports test test-integration units smoke scenarios clients ci $(CI_PARTS) other-suites serial-suites counts explorer race race-binary skips
 .PHONY: lint-platforms staticcheck wine exported
 .PHONY: test-all $(NIGHTLY) test-short test-lifecycle test-peer test-grpc test-generated test-kubernetes test-monitoring test-arm64
-.PHONY: crash chaos abuse pace simulate bench budgets bench-rate bench-neighbors bench-cold bench-more soak-timer fuzz docs clean release image bench-image test-release
+.PHONY: crash chaos abuse pace simulate bench budgets bench-rate bench-neighbors bench-cold bench-more soak-timer fuzz docs clean release image bench-image test-release test-docker

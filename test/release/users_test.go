@@ -47,15 +47,3 @@ func TestMavenBundle_IsSigned(t *testing.T) {
 		for file in */*/*.{jar,pom}; do gpg --verify "$file.asc" "$file"; ls "$file".{md5,sha1}; done
 		! grep SNAPSHOT */*/*.pom`, t.TempDir(), r.dir, checkout)
 }
-
-func TestDocker_ComposeAndTestcontainers(t *testing.T) {
-	r := built(t)
-	useTools(t, "runc", "dockerd", "docker-compose")
-	t.Setenv("WHEELMQ_VERSION", r.version)
-	// The engine's namespace has no network, so the first two commands fetch the dependencies.
-	t.Log(host(t).script(`CGO_ENABLED=0 go test -C "$1/wheelmqcontainer" -vet=off -c -o "$2/container.test"
-		mvn -q -B -f "$1/java/pom.xml" -pl wheelmq-testcontainers test
-		tar -xzf "$3" -C "$2" wheelmq
-		PATH=$2:$PATH testdata/docker.sh "$2" "$4" "$5"`,
-		checkout, t.TempDir(), r.file("tar.gz"), r.file("image.tar"), release{r.dir, r.version + "-rocketmq"}.file("image.tar")))
-}

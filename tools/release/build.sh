@@ -4,10 +4,10 @@
 #   RELEASE  the version; default: internal/buildinfo/VERSION
 #   TARGETS  a subset of the platforms, such as linux_amd64,darwin_arm64
 #
-# With the argument "image" it builds only this machine's image with RocketMQ's layout, and loads it into Docker.
+# With the argument "image" it builds only this machine's images, and loads them into Docker.
 #
-#   BINARY            a Linux binary to put into that image, instead of compiling one
-#   ROCKETMQ_VERSION  the only version, such as 5.3.2, to have a directory in that image
+#   BINARY            a Linux binary to put into them, instead of compiling one
+#   ROCKETMQ_VERSION  the only version, such as 5.3.2, to have a directory in the image with RocketMQ's layout
 set -euo pipefail
 shopt -s nullglob
 cd "$(dirname "$0")/../.."
@@ -64,13 +64,16 @@ if [ "${1:-}" = image ]; then
   # A clone must still build after Debian has dropped a pinned version. A release insists on the pins.
   [[ $BINARY = /* ]] || BINARY=$PWD/$BINARY
   archive=$(DEBIAN_REPIN=${DEBIAN_REPIN-1} images -rocketmq -rocketmq-version "${ROCKETMQ_VERSION:-}" "$BINARY")
-  archive=${archive#"$PWD"/}
-  if docker version >/dev/null 2>&1; then
-    docker load --input "$archive"
-  else
-    echo "The image is built but not loaded, because no Docker engine responds. To load it, run: docker load --input $archive" >&2
-  fi
-  echo "$archive"
+  plain=$(images "$BINARY")
+  while read -r each; do
+    each=${each#"$PWD"/}
+    if docker version >/dev/null 2>&1; then
+      docker load --input "$each"
+    else
+      echo "The image is built but not loaded, because no Docker engine responds. To load it, run: docker load --input $each" >&2
+    fi
+  done <<<"$plain"$'\n'"$archive"
+  echo "${archive#"$PWD"/}" # scripts read this last line
   exit
 fi
 
