@@ -14,10 +14,12 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
+	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/lists"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/test/peer"
 	"github.com/wheelmq/wheelmq/test/suite"
+	"github.com/wheelmq/wheelmq/test/wire"
 )
 
 // framework describes an application in testdata/java.
@@ -98,6 +100,34 @@ func TestAgedBroker(t *testing.T) {
 				got := lists.Where(app.consumed(group), func(body string) bool { return !strings.HasPrefix(body, probe) })
 				assert.EqualMaps(t, lists.Tally(got, func(body string) string { return body }), once, "deliveries to %s", group)
 			}
+		})
+	}
+}
+
+// A connector asks the brokers in the route of its group's retry topic where to start. A new group gets that route before the
+// topic exists, so the route must leave out no broker group.
+func TestTwoBrokerGroups_AConnectorReadsBoth(t *testing.T) {
+	suite.Nightly(t)
+	peer.RequireJava(t)
+	peer.OnlyOurs(t, "RocketMQ gives no route before the retry topic exists")
+	for _, f := range lists.Where(frameworks, func(f framework) bool { return f.fromFirst }) {
+		t.Run(f.class, func(t *testing.T) {
+			classpath := f.build(t)
+			first := startAged(t)
+			second := wire.Dial(t, peer.StartTarget(t, map[string]string{"brokerName": "broker-b", "namesrvAddr": first.NameServerAddr}).BrokerAddr)
+			second.MustCreateTopic(t, topic, 1)
+			second.MustSend(t, wire.Send{Topic: topic, Body: []byte("second-group")})
+			names := wire.Dial(t, first.NameServerAddr)
+			for _, name := range []string{topic, "%RETRY%" + f.groups[0]} {
+				await.Until(t, "both broker groups in the route of "+name, func() bool {
+					_, response := names.Route(t, name)
+					return strings.Contains(string(response.Body), "broker-b")
+				})
+			}
+
+			app := f.start(t, classpath, first.NameServerAddr)
+			want := append(inEachQueue(retained), "second-group")
+			app.await("the messages of both groups", func() bool { return app.consumedByAll(want) })
 		})
 	}
 }

@@ -46,7 +46,7 @@ public final class Connector {
         try {
             DefaultLitePullConsumer consumer = new DefaultLitePullConsumer(GROUP);
             consumer.setNamesrvAddr(Harness.NAME_SERVER);
-            consumer.setInstanceName("reader-" + queue.getQueueId());
+            consumer.setInstanceName("reader-" + queue.getBrokerName() + queue.getQueueId());
             consumer.setAutoCommit(false);
             consumer.start();
             consumer.assign(List.of(queue));
