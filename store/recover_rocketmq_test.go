@@ -100,6 +100,18 @@ func TestOpen_ForeignDirectory_QueuesBehindTheLog(t *testing.T) {
 	verify(t, keepOpen(t, options(dir)), 1000)
 }
 
+// RocketMQ flushes its log far more often than its queues, so a power loss can take the units of several log files.
+func TestOpen_ForeignDirectory_QueuesFlushedLongBeforeTheLog(t *testing.T) {
+	t.Parallel()
+	s, dir := filledStore(t, 1000)
+	mustClose(t, s)
+	asForeign(t, dir, false, 1<<60, 1)
+	for first := 100; first < 500; first += 100 { // queue 0 happens to be complete
+		remove(t, dir, fmt.Sprintf("consumequeue/T/1/%020d", first*20))
+	}
+	verify(t, keepOpen(t, options(dir)), 1000)
+}
+
 // TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged breaks a record in the first
 // file: what is behind it must not be taken for garbage.
 func TestOpen_ForeignDirectory_DamageInside_CostsOnlyWhatIsDamaged(t *testing.T) {

@@ -2,17 +2,41 @@ package grpcauth
 
 import (
 	"context"
+	"crypto/hmac"
+	"crypto/sha1"
+	"fmt"
 	"testing"
 	"time"
 
 	v2 "github.com/apache/rocketmq-clients/golang/v5/protocol/v2"
+	"google.golang.org/grpc/metadata"
 
+	"github.com/wheelmq/wheelmq/auth"
 	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
+	"github.com/wheelmq/wheelmq/remoting/signature"
 )
 
-// The rules and signatures are tested through the port, in internal/app/node.
+// The rules of each request are tested through the port, in internal/app/node.
+func TestCheck_AcceptsOnlyACurrentSignatureWithThePassword(t *testing.T) {
+	r := rig.New(t)
+	guard := auth.NewGuard(auth.Options{WireClock: r.Clock, Log: r.Log, Differences: r.Differences})
+	guard.SetAccounts(&auth.Accounts{ByName: map[string]*auth.Account{"ann": {Key: signature.NewKey("right"), Super: true}}})
+	c := Checker{Guard: guard, Window: time.Minute, WireClock: clock.NewVirtual(1)}
+	check := func(password, date string) error {
+		sum := hmac.New(sha1.New, []byte(password))
+		sum.Write([]byte(date))
+		authorization := fmt.Sprintf("MQv2-HMAC-SHA1 Credential=ann, SignedHeaders=x-mq-date-time, Signature=%x", sum.Sum(nil))
+		ctx := metadata.NewIncomingContext(t.Context(), metadata.Pairs("authorization", authorization, "x-mq-date-time", date))
+		return c.Check(ctx, &v2.QueryRouteRequest{Topic: &v2.Resource{Name: "orders"}})
+	}
+	assert.NoError(t, check("right", "19700101T000000Z"))
+	assert.Error(t, check("wrong", "19700101T000000Z"))
+	assert.Error(t, check("right", "19700101T000500Z"), "outside the window")
+}
+
 func TestAStreamOutlivesTheWindow(t *testing.T) {
 	const date = "19700101T000000Z"
 	c := Checker{Window: time.Minute, WireClock: clock.NewVirtual(1)}

@@ -313,3 +313,16 @@ func TestContradictingCommit_IsCountedAndReportedForAnHour(t *testing.T) {
 	l.Advance(1)
 	assert.Len(t, l.s.Findings(), 0)
 }
+
+// The op records list offsets as text, in which 11 ends with 1 and 10 begins with it.
+func TestLateCommit_IsNotMistakenForAnOffsetWithItsDigits(t *testing.T) {
+	l := newLab(rig.New(t))
+	halves := lists.Of(12, func(offset int) *message.View { return l.prepare(strconv.Itoa(offset)) })
+	for _, committed := range halves[10:] {
+		require.NoError(t, l.commit(committed))
+	}
+	require.NoError(t, l.s.Save())
+	l.checkRollsBack(halves[1])
+	require.NoError(t, l.commit(halves[1]))
+	l.delivered("10", "11", "1")
+}
