@@ -42,7 +42,7 @@ func openHistoryLab(t *testing.T) *lab {
 	l := newHistoryLab(t)
 	l.config.StorePathRootDir = t.TempDir()
 	l.open(historyStartMs)
-	t.Cleanup(l.close)
+	rig.Cleanup(t, l.close)
 	return l
 }
 
@@ -124,7 +124,7 @@ func TestHistory_OutlivesARestartAndAKill(t *testing.T) {
 	l := newHistoryLab(t)
 	l.disk, l.config.StorePathRootDir = nil, t.TempDir()
 	l.open(historyStartMs)
-	t.Cleanup(l.close)
+	rig.Cleanup(t, l.close)
 	l.leaveUnread("a", "b")
 	l.passMinutes(1)
 	l.send("T", 0, "c", 0)

@@ -149,7 +149,7 @@ func (l *lab) close() {
 
 func (l *lab) openUntilTheEnd() {
 	l.open(startMs)
-	l.t.Cleanup(l.close)
+	rig.Cleanup(l.t, l.close)
 }
 
 // wantHealth checks the state of a part, and some words of its reason.

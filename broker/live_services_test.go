@@ -282,7 +282,7 @@ func TestLiveConfig_Acts(t *testing.T) {
 			l.config.DeleteWhen = hourAfter(12 * time.Hour)
 			l.config.MaxMessageSize = 32 << 10
 			l.config.MappedFileSizeCommitLog = 256 << 10
-			t.Cleanup(func() { l.close() })
+			rig.Cleanup(t, func() { l.close() })
 			show(l)
 		})
 	}

@@ -59,7 +59,7 @@ func (l *lab) joinBy(language remoting.Language, group, consumeType, model, expr
 	body := require.Value(json.Marshal(remoting.HeartbeatData{ClientID: m.clientID, ConsumerDataSet: []remoting.ConsumerData{data}}))(l.t)
 	reply := m.do(remoting.HeartBeat, &remoting.ExtWriter{}, body)
 	require.True(l.t, reply != nil && reply.Code == remoting.Success, "heartbeat: %+v", reply)
-	l.t.Cleanup(m.leave)
+	rig.Cleanup(l.t, m.leave)
 	return m
 }
 

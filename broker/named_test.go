@@ -9,6 +9,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -50,7 +51,7 @@ func TestNamed_WithoutADelay_CancelsOnlyIfItIsStored(t *testing.T) {
 func TestNamedSends_AreAnsweredLate_WhileTheTimersAreBehind(t *testing.T) {
 	l := parallelLab(t)
 	l.assemble(startMs) // without its start nothing is enqueued
-	t.Cleanup(func() { l.close() })
+	rig.Cleanup(t, func() { l.close() })
 	l.setQueues("T", 2, 2)
 	named := func(key string) []string {
 		return []string{message.PropertyTimerKey, key, message.PropertyTimerDelaySec, "5"}

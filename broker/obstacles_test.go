@@ -75,7 +75,7 @@ func TestBlocked_OnlyWhileAMemberHoldsTheNextMessage(t *testing.T) {
 			l := newHistoryLab(t)
 			l.config.HistoryMaxSeries = 0
 			l.open(historyStartMs)
-			t.Cleanup(l.close)
+			rig.Cleanup(t, l.close)
 			l.finishQuickJob("G")
 			l.sendTo("T", 0, "a", message.PropertyTags, "a")
 			l.sendTo("T", 0, "b", message.PropertyTags, "b")
@@ -396,7 +396,7 @@ func TestBlocked_OutlastsTheFirstCommit(t *testing.T) {
 	t.Parallel()
 	l := newHistoryLab(t)
 	l.open(historyStartMs)
-	t.Cleanup(l.close)
+	rig.Cleanup(t, l.close)
 	l.finishQuickJob("G")
 	l.sendTo("T", 0, "a")
 	l.join("G", client.ConsumePassively, client.Clustering, "*", "T").pull("T", 0, 0, 0)

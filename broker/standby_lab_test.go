@@ -60,7 +60,7 @@ func pairOf(t *testing.T, master, slave *lab) *pair {
 		l.config.TransactionCheckMax = 1000
 		l.config.MaxMessageSize, l.config.MappedFileSizeCommitLog, l.config.MappedFileSizeConsumeQueue = 32<<10, 256<<10, 2000
 		l.open(startMs)
-		t.Cleanup(func() { p.locked(l.close) })
+		rig.Cleanup(t, func() { p.locked(l.close) })
 	}
 	p.reopenFor(p.slave.broker.Store().Adopt(store.Origin{Epoch: p.master.broker.Store().Epoch()}))
 	p.addr = listen(t, p.serve)

@@ -16,6 +16,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/remoting"
 )
 
@@ -134,7 +135,7 @@ func TestTransfer_KeepsDueTimesAfterStepsOfTheWallClocks(t *testing.T) {
 	source.steppedMs, target.steppedMs = 20_000, 7_000
 	for _, l := range []*lab{source, target} {
 		l.open(startMs - l.steppedMs)
-		t.Cleanup(l.close)
+		rig.Cleanup(t, l.close)
 		l.setQueues("T", 1, 1)
 	}
 	source.sendTimer("T", "m", "TIMER_DELAY_SEC", "60")

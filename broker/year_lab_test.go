@@ -60,7 +60,7 @@ func newYear(t *testing.T) *year {
 		return routes[slices.IndexFunc(routes, func(r remoting.Route) bool { return r.Code == ex.Req.Code })].Handler(ex)
 	})
 	y.startBroker(midnight)
-	t.Cleanup(func() {
+	rig.Cleanup(t, func() {
 		y.stopBroker()
 		assert.NoError(t, y.names.Close())
 	})

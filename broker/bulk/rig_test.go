@@ -1,7 +1,6 @@
 package bulk_test
 
 import (
-	"runtime/debug"
 	"strconv"
 	"testing"
 	"time"
@@ -9,6 +8,7 @@ import (
 	"github.com/wheelmq/wheelmq/broker/bulk"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 	"github.com/wheelmq/wheelmq/wheelmqtest"
 )
@@ -23,7 +23,7 @@ type rig struct {
 var virtual = wheelmqtest.VirtualClock(time.Date(2030, 1, 1, 10, 20, 30, 0, time.UTC))
 
 func TestMain(m *testing.M) {
-	debug.SetGCPercent(400)
+	fixture.CollectRarely()
 	m.Run()
 }
 

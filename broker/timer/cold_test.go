@@ -14,6 +14,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/pagecache"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -33,7 +34,7 @@ func withCache(bytes int64) func(*lab) {
 
 func coldLab(t *testing.T, cacheBytes int64, more ...func(*lab)) *lab {
 	l := parallelLab(t, append(more, withCache(cacheBytes))...)
-	t.Cleanup(func() { l.cache.Stall("") })
+	rig.Cleanup(t, func() { l.cache.Stall("") })
 	return l
 }
 

@@ -197,7 +197,7 @@ func (l *lab) reopen() {
 
 func (l *lab) openUntilTheEnd() {
 	l.open()
-	l.t.Cleanup(l.close)
+	rig.Cleanup(l.t, l.close)
 }
 
 // labWith returns an open lab that closes with the test.

@@ -13,6 +13,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/internal/testing/rig"
 	"github.com/wheelmq/wheelmq/message"
 )
 
@@ -20,7 +21,7 @@ import (
 func newPair(t testing.TB, change ...func(master *lab)) (master, standby *lab) {
 	master = labWith(t, change...)
 	standby = master.replica()
-	t.Cleanup(standby.close)
+	rig.Cleanup(t, standby.close)
 	return master, standby
 }
 

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"runtime/debug"
 	"strconv"
 	"strings"
 	"sync"
@@ -45,7 +44,7 @@ func TestMain(m *testing.M) {
 	os.Setenv(contextsFileEnv, os.DevNull) // no test may reach the developer's cluster
 	fixture.RaiseDiskRatios()
 	fixture.ScaleTimeouts(20)
-	debug.SetGCPercent(400)
+	fixture.CollectRarely()
 	os.Exit(m.Run())
 }
 

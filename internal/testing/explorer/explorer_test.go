@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/internal/testing/await"
+	"github.com/wheelmq/wheelmq/internal/testing/fixture"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
 )
@@ -37,7 +37,7 @@ const (
 )
 
 func TestHistories_KeepTheManualsPromises(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(400))
+	fixture.CollectRarely()
 	starts := func(f feature) bool { return traits(strings.Fields(f.start)).has(*only) }
 	require.True(t, *only == "" || slices.ContainsFunc(slices.Concat(sendFeatures, eventFeatures), starts), "no start has the trait %q", *only)
 	first := *firstSeed

@@ -56,7 +56,7 @@ func Ask(t require.T, handle remoting.Handler, request remoting.Command) string 
 // Listen serves a loopback port until the test ends.
 func Listen(t *testing.T, handle remoting.Handler) (addr string) {
 	listener := require.Value(net.Listen("tcp", "127.0.0.1:0"))(t)
-	t.Cleanup(func() { require.NoError(t, listener.Close()) })
+	Cleanup(t, func() { require.NoError(t, listener.Close()) })
 	go func() {
 		for conn, err := listener.Accept(); err == nil; conn, err = listener.Accept() {
 			go serveAll(conn, handle)

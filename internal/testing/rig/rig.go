@@ -54,7 +54,7 @@ func New(t *testing.T) *Rig {
 		FS: region.NewFaulty(region.NewMappedMemory(), &r.Disk), Clock: r.Clock, Log: r.Log, StoreHost: Host,
 		TagsCode: func(string, []byte) int64 { return 0 }, CommitLogFileSize: 1 << 20, MaxMessageSize: 1 << 19,
 	}))(t)
-	t.Cleanup(func() { _ = r.Store.Close() }) // the test may have broken the store
+	Cleanup(t, func() { _ = r.Store.Close() }) // the test may have broken the store
 	r.Appender = appender.New(r.Store)
 	r.Config = persist.In(r.Store.FS(), "config")
 	r.Topics = require.Value(topic.New(topic.Options{Clock: r.Clock, Log: r.Log, Differences: r.Differences, CommitLog: r.Store, Cluster: "C", Broker: "a"}))(t)
@@ -144,4 +144,13 @@ type Reporter interface {
 	Error(args ...any)
 	Fatal(args ...any)
 	Fatalf(format string, args ...any)
+}
+
+// Cleanup is t.Cleanup for a function that refers to a whole server. Package testing keeps the functions of a parallel test
+// until its parent ends, which would keep every server of the package in memory.
+func Cleanup(t interface{ Cleanup(func()) }, f func()) {
+	t.Cleanup(func() {
+		defer func() { f = nil }()
+		f()
+	})
 }

@@ -33,4 +33,4 @@ func (r *Rig) Step(name string, step func(t *testing.T)) {
 }
 
 // Cleanup calls f when the Rig ends, so that what one step opens stays open for the next.
-func (r *Rig) Cleanup(f func()) { r.owner.Cleanup(f) }
+func (r *Rig) Cleanup(f func()) { Cleanup(r.owner, f) }
