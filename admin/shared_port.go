@@ -15,7 +15,7 @@ import (
 // fails, as that of a published port does inside the container.
 type sharedPort struct {
 	addr   string
-	needed atomic.Bool // the advertised address has failed
+	needed atomic.Bool // the advertised address has failed, or cannot be trusted
 }
 
 // noteSharedPort remembers the broker that a name server's response names. Another host's name server counts only for
@@ -24,7 +24,9 @@ func (c *Client) noteSharedPort(nameServer string, response *remoting.Command) {
 	broker := handover.SharedBrokerOf(response)
 	host, _, err := net.SplitHostPort(broker.Advertised)
 	if err == nil && (config.IsLoopback(host) || broker.SameHost) {
-		c.sharedPorts.LoadOrStore(broker.Advertised, &sharedPort{addr: nameServer})
+		port := &sharedPort{addr: nameServer}
+		port.needed.Store(!broker.SameHost) // a loopback address may be another server's on this host
+		c.sharedPorts.LoadOrStore(broker.Advertised, port)
 	}
 }
 

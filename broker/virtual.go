@@ -35,7 +35,7 @@ func (b *Broker) assembleInFlight() error {
 	}
 	b.time = virtualtime.New(virtualtime.Options{
 		Clock: b.virtual, WireClock: b.opts.WireClock, Settle: b.Settle, Delivered: b.delivered, Save: b.store.SaveClock,
-		Expire: func() { b.reserve.Expire() }, InFlight: b.inFlight, Log: b.opts.Log.WithField("part", "clock"),
+		Expire: func() { b.reserve.Expire() }, HeldBack: b.store.HeldBack, InFlight: b.inFlight, Log: b.opts.Log.WithField("part", "clock"),
 	})
 	b.add(service{name: "time", start: b.time.Start, close: b.time.Close, arrived: b.mayBeDue})
 	return nil

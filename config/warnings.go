@@ -94,7 +94,7 @@ func (c *Config) suspiciousValues() (lines []string) {
 	if root := c.StorePathRootDir; strings.HasPrefix(root, "~") || strings.Contains(root, "$") {
 		add("storePathRootDir=%q is used exactly as written: ~ and variables are not expanded", root)
 	}
-	if c.Advertise == "" && c.PublishedAddress == "" && !IsLoopback(c.BindAddress) && (IsLoopback(c.BrokerIP1) || c.BrokerIP1 == "0.0.0.0") {
+	if c.Advertise == "" && !IsLoopback(c.BindAddress) && (IsLoopback(c.BrokerIP1) || c.BrokerIP1 == "0.0.0.0") {
 		add("brokerIP1=%s: only clients on this machine can reach the broker", c.BrokerIP1)
 	}
 	return lines

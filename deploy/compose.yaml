@@ -4,6 +4,7 @@ services:
   wheelmq:
     image: ghcr.io/wheelmq/wheelmq:${WHEELMQ_VERSION:-0.5.0}
     command: [serve, "advertise=${WHEELMQ_ADVERTISE:-127.0.0.1:9876}", "publishedAddress=127.0.0.1:9876"]
+    environment: [WHEELMQ_COMPAT]
     ports: ["127.0.0.1:9876:9876"]
     volumes: ["data:/data"]
     read_only: true

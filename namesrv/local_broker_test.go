@@ -86,6 +86,16 @@ func TestRoute_OfAFutureRetryTopic_NeverLeavesOutABrokerGroup(t *testing.T) {
 	body, _ := f.dial("127.0.0.1").route("%RETRY%G")
 	assert.ContainsAll(t, body, `"broker-b"`, `"local"`, `"readQueueNums":1`)
 
+	other := Registration{BrokerIdentity: remoting.BrokerIdentity{BrokerName: "other", BrokerAddr: "198.51.100.9:10911", ClusterName: "Other"}}
+	other.Topics = testBroker{topics: []string{"U"}}.wrapper()
+	f.ns.RegisterLocal(other)
+	_, ok = f.dial("127.0.0.1").route("%RETRY%G")
+	assert.False(t, ok, "a route that includes another cluster")
+	other.ClusterName = local.ClusterName
+	f.ns.RegisterLocal(other)
+	_, ok = f.dial("127.0.0.1").route("%RETRY%G")
+	assert.True(t, ok, "no route with one cluster")
+
 	strict := Registration{BrokerIdentity: remoting.BrokerIdentity{BrokerName: "strict", BrokerAddr: "198.51.100.8:10911", ClusterName: "C"}}
 	strict.Topics = testBroker{topics: []string{"T"}}.wrapper()
 	delete(strict.Topics.TopicConfigTable, "TBW102")

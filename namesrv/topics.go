@@ -154,11 +154,19 @@ func (s *Server) futureRetryRoute(topic string, advertise Advertise) (route remo
 		return route, false
 	}
 	if s.table.groupCount() > 1 {
-		if route, ok = s.retryRouteToAll(advertise); ok || !compat.Keeps(compat.V040) {
-			return route, ok
+		// A consumer sends heartbeats to every broker of a route, and would create its group in another cluster.
+		if route, ok = s.retryRouteToAll(advertise); ok && inOneCluster(route.BrokerDatas) {
+			return route, true
+		}
+		if !compat.Keeps(compat.V040) {
+			return remoting.TopicRouteData{}, false
 		}
 	}
 	return s.table.routeTo(queues, advertise)
+}
+
+func inOneCluster(groups []remoting.BrokerData) bool {
+	return !slices.ContainsFunc(groups, func(g remoting.BrokerData) bool { return g.Cluster != groups[0].Cluster })
 }
 
 // retryRouteToAll returns a retry topic's future route, if every broker group shows by its TBW102 that it creates things on demand.

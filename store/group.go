@@ -188,6 +188,11 @@ func (s *Store) putGroup(g *Group, done Completion, result *PutResult) (stored i
 			s.appendMembers(g, g.members[stored:stored+1], buf, at)
 		}
 	}
+	if s.opts.MemoryUse != nil {
+		for _, m := range g.members[:stored] {
+			s.noteWaiting(g.queues[m.queue].topic, m.size, !g.clients)
+		}
+	}
 	if stored > 0 {
 		if stored == len(g.members) {
 			*result = g.Result(stored - 1)

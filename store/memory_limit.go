@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 	"runtime/debug"
+
+	"github.com/wheelmq/wheelmq/internal/model/topicname"
 )
 
 // The shares of the memory limit, in percent, that a store in memory watches. The rest is for requests in flight, and for the
@@ -17,22 +19,36 @@ const (
 const (
 	// MemoryFull begins the reason for which a store in memory rejects records.
 	MemoryFull = "the store in memory is full"
+	// MemoryRemedy is the advice for MemoryFull.
+	MemoryRemedy = "reset the server with the test API, or start it with more memory or a store on disk"
 
 	measuresPerLimit = 256 // the memory is measured each time that the log has grown by this fraction of the limit
 	// leastShare is the fraction of the limit that the log may always take. A test process can be large for other reasons.
 	leastShare = 8
 )
 
-// memoryUse returns the percentage of the limit that the process uses, or 0 if the store is too small to be the cause.
-func (s *Store) memoryUse() (percent int64, why string) {
+// noteWaiting estimates what the delivery of the waiting messages will add to a store in memory, so that it accepts no more of them
+// than it can deliver. A message that is never delivered stays in the estimate, and a restart forgets it. Caller holds mu.
+func (s *Store) noteWaiting(topic string, size int, internal bool) {
+	switch {
+	case topicname.Is(topic, topicname.Waiting):
+		s.waitingBytes.Store(min(s.waitingBytes.Load()+int64(size), s.commitLog.end.Load()+int64(size)-s.commitLog.min()))
+	case internal && !topicname.Is(topic, topicname.State):
+		s.waitingBytes.Store(max(s.waitingBytes.Load()-int64(size), 0))
+	}
+}
+
+// memoryUse returns the percentage of the limit that the process uses with some more bytes, or 0 if the store is too small to
+// be the cause.
+func (s *Store) memoryUse(waiting int64) (percent int64, why string) {
 	logBytes := s.LogEnd() - s.MinCommitLogOffset()
 	used, limit := s.opts.MemoryUse()
 	if limit <= 0 || logBytes < limit/leastShare {
 		return 0, ""
 	}
 	used = max(used, logBytes) // not every system reports the usage
-	return used * 100 / limit, fmt.Sprintf("%s: the process uses %d of %d MiB; reset the server, give it more memory, or keep its store on disk",
-		MemoryFull, used>>20, limit>>20)
+	return (used + waiting) * 100 / limit, fmt.Sprintf("%s: the process and its pending deliveries need %d of %d MiB; %s",
+		MemoryFull, (used+waiting)>>20, limit>>20, MemoryRemedy)
 }
 
 // measureMemory reports whether an internal record fits, and rejects clients' records in time. Caller holds mu.
@@ -41,13 +57,13 @@ func (s *Store) measureMemory() (fits bool) {
 		s.measureAt = math.MaxInt64
 		return true
 	}
-	percent, why := s.memoryUse()
+	percent, why := s.memoryUse(s.waitingBytes.Load())
 	if percent >= clientsPercent {
 		s.setFull(why, 0)
 	} else if percent >= collectPercent {
 		s.clean.Wake()
 	}
-	if percent >= allPercent {
+	if percent >= allPercent && s.HeldBack() != "" {
 		return false
 	}
 	_, limit := s.opts.MemoryUse()
@@ -55,15 +71,26 @@ func (s *Store) measureMemory() (fits bool) {
 	return true
 }
 
+// HeldBack returns why a store in memory rejects even due messages, or "".
+func (s *Store) HeldBack() string {
+	if s.opts.MemoryUse == nil || s.full.Load() == nil {
+		return ""
+	}
+	if percent, why := s.memoryUse(0); percent >= allPercent {
+		return why
+	}
+	return ""
+}
+
 // memoryShortage frees what it can, and returns why clients' records are rejected, or "".
 func (s *Store) memoryShortage() string {
 	if s.opts.MemoryUse == nil {
 		return ""
 	}
-	if percent, _ := s.memoryUse(); percent >= collectPercent {
+	if percent, _ := s.memoryUse(s.waitingBytes.Load()); percent >= collectPercent {
 		debug.FreeOSMemory()
 	}
-	if percent, why := s.memoryUse(); percent >= clientsPercent {
+	if percent, why := s.memoryUse(s.waitingBytes.Load()); percent >= clientsPercent {
 		return why
 	}
 	return ""

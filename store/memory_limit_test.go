@@ -7,6 +7,7 @@ import (
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
+	"github.com/wheelmq/wheelmq/message"
 )
 
 func TestMemoryUse_RejectsClientsFirst_AndRecovers(t *testing.T) {
@@ -40,4 +41,36 @@ func TestMemoryUse_RejectsClientsFirst_AndRecovers(t *testing.T) {
 	assert.Equal(t, last.Status, ServiceNotAvailable)
 	assert.Contains(t, last.Reason, MemoryFull)
 	assert.Equal(t, s.LogEnd()*100/limit, allPercent)
+	assert.Contains(t, s.HeldBack(), MemoryFull)
+}
+
+func TestMemoryUse_LeavesRoomToDeliverWhatWaits(t *testing.T) {
+	t.Parallel()
+	const limit = 1 << 20
+	opts, _ := onSmallDisk(0)
+	opts.MemoryUse = func() (int64, int64) { return 0, limit }
+	s := require.Value(Open(opts))(t)
+	s.Start()
+	defer func() { assert.NoError(t, s.Close()) }()
+	put := func(topic string, internal bool) bool {
+		res, _ := s.Put(&message.Record{Topic: topic, Body: make([]byte, 1000), Internal: internal}, nil)
+		return res.OK()
+	}
+	deliver := func(n int) {
+		for range n {
+			require.True(t, put("T", true), "a delivery is rejected")
+		}
+	}
+
+	for range 100 {
+		require.True(t, put(message.TopicTimer, false))
+	}
+	deliver(100)
+	accepted := 0
+	for put(message.TopicTimer, false) {
+		accepted++
+	}
+	deliver(accepted)
+	assert.Equal(t, s.HeldBack(), "")
+	assert.True(t, s.LogEnd()*100/limit >= clientsPercent-3, "delivered messages still count as waiting")
 }

@@ -192,6 +192,9 @@ func (s *Store) beginPut(queue *ConsumeQueue, size, n int, internal bool) (*Cons
 	queue, buf, at, status := s.makeRoom(queue, size, n, internal)
 	if status == PutOK {
 		s.takeStamp()
+		if s.opts.MemoryUse != nil {
+			s.noteWaiting(queue.topic, size, internal)
+		}
 	}
 	return queue, buf, at, status
 }

@@ -21,14 +21,20 @@ const fullRetryMs = 1000
 func (s *Store) setFull(why string, copyBelow int64) {
 	s.copyBelow.Store(copyBelow)
 	if s.full.Swap(&why) == nil && !s.closing() {
-		s.opts.Log.WithFields(logrus.Fields{"reason": why, "reserve": s.reserve.left()}).
-			Error("the disk is full: clients' messages are rejected, due messages are delivered while the reserve lasts")
+		if strings.HasPrefix(why, MemoryFull) {
+			s.opts.Log.Error(why)
+		} else {
+			s.opts.Log.WithFields(logrus.Fields{"reason": why, "reserve": s.reserve.left()}).
+				Error("the disk is full: clients' messages are rejected, due messages are delivered while the reserve lasts")
+		}
 		s.clean.Wake()
 	}
 }
 
 func (s *Store) clearFull() {
-	if s.full.Swap(nil) != nil {
+	if why := s.full.Swap(nil); why != nil && strings.HasPrefix(*why, MemoryFull) {
+		s.opts.Log.Info("memory is available again: accepting messages")
+	} else if why != nil {
 		s.opts.Log.Info("disk space is available again: accepting messages")
 	}
 }

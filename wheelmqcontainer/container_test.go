@@ -79,6 +79,15 @@ func TestReuse_TakesTheTokenOfTheContainer(t *testing.T) {
 	restarted := start(t, options...)
 	check(t, restarted.Advance(t.Context(), time.Hour))
 	run(t, application, restarted.Addr(), restarted.Addr())
+
+	run(t, "docker", "restart", restarted.GetContainerID())
+	_, err := wheelmqcontainer.Run(t.Context(), image, options...)
+	if err == nil || !strings.Contains(err.Error(), "run docker stop") {
+		t.Fatalf("after docker restart: %v", err)
+	}
+	run(t, "docker", "stop", restarted.GetContainerID())
+	again := start(t, options...)
+	run(t, application, again.Addr(), again.Addr())
 }
 
 func TestDelayedMessage_ThroughTheMappedPort(t *testing.T) {

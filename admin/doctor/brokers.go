@@ -169,7 +169,7 @@ func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) b
 		e.report.fail(TLSMismatch, err.Error())
 		return false
 	case connectionRefused:
-		if onlyLocal(b.Addr) && e.runsBeside(ctx, c, b) {
+		if e.InContainer && onlyLocal(b.Addr) && e.runsBeside(ctx, c, b) {
 			e.report.warn(fmt.Sprintf("%s responds on the name server's port, but not at %s, its advertised address; that is expected inside "+
 				"a container that publishes this port, where publishedAddress=%[2]s instead of advertise also serves clients in containers", b.Name, b.Addr))
 			return true
@@ -189,7 +189,7 @@ func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) b
 		says += "; that address works only on the broker's machine"
 	}
 	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to an address that clients can reach"+
-		"; for a container's published port, set publishedAddress instead")
+		"; for the published port of a container that runs wheelmq serve, set publishedAddress instead")
 	return false
 }
 

@@ -66,7 +66,7 @@ func TestExamine(t *testing.T) {
 	mq := start(t, func(c *wheelmq.Config) { c.SharePorts = false })
 	alone := start(t, func(c *wheelmq.Config) { c.WithoutBroker = true })
 	closed := freeport.Addr(t)
-	elsewhere := start(t, func(c *wheelmq.Config) { c.Advertise, c.SharePorts = closed, false })
+	elsewhere := start(t, func(c *wheelmq.Config) { c.Advertise = closed })
 	strict := start(t, func(c *wheelmq.Config) { c.AutoCreateTopicEnable = false })
 	page := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(page.Close)
@@ -117,11 +117,11 @@ func TestExamine(t *testing.T) {
 }
 
 // Nothing listens on a published port inside its container.
-func TestExamine_BesideABrokerWithAClosedLoopbackAddress_OnlyWarns(t *testing.T) {
+func TestExamine_AClosedLoopbackAddressInAContainer_OnlyWarns(t *testing.T) {
 	t.Parallel()
 	published := freeport.Addr(t)
 	mq := start(t, func(c *wheelmq.Config) { c.Advertise = published })
-	got := Examine(t.Context(), Options{NameServers: []string{mq.NameServerAddr()}, Topic: "SELF_TEST_TOPIC", Timeout: await.Request})
+	got := Examine(t.Context(), Options{NameServers: []string{mq.NameServerAddr()}, Topic: "SELF_TEST_TOPIC", Timeout: await.Request, InContainer: true})
 	assert.Equal(t, got.Fault, None, got)
 	assert.True(t, slices.ContainsFunc(got.Steps, func(s Step) bool { return s.Warning && strings.Contains(s.Says, "publishedAddress="+published) }), got)
 }

@@ -22,6 +22,7 @@ type Options struct {
 	Group       string   // checks a consumer's permissions instead of a producer's
 	Timeout     time.Duration
 	Dialer      client.Dialer
+	InContainer bool // a published port is then closed, although clients outside reach it
 
 	usualPort string      // overrides usualPort in tests
 	wireClock clock.Clock // nil: the machine's

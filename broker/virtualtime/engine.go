@@ -46,6 +46,8 @@ type Options struct {
 	Expire func()
 	// Delivered counts the messages that came due since the start.
 	Delivered func() int64
+	// HeldBack returns why due messages cannot be stored, or "". It may be nil.
+	HeldBack func() string
 	// Save persists the clock.
 	Save     func() error
 	InFlight *inflight.Tracker
@@ -270,6 +272,11 @@ func (e *Engine) track(m *Moved, err *error) func() {
 			m.Warning = "the clock stopped waiting for clients: " + strings.Join(silent, "; ")
 			if *err != nil {
 				*err = fmt.Errorf("%w; %s", *err, m.Warning)
+			}
+		}
+		if e.opts.HeldBack != nil && *err == nil {
+			if why := e.opts.HeldBack(); why != "" {
+				*err = fmt.Errorf("virtualtime: due messages are held back, because %s", why)
 			}
 		}
 		if m.Now == m.From {

@@ -57,3 +57,21 @@ func TestExplainUnwritable(t *testing.T) {
 	assert.EqualError(t, explain("server.key", syscall.EACCES), "store: open server.key: permission denied")
 	assert.EqualError(t, explain("data/store/lock", syscall.EIO), "store: open data/store/lock: input/output error")
 }
+
+func TestExplainUnwritable_AdvisesNoChownOfOtherFiles(t *testing.T) {
+	t.Parallel()
+	c := &config.Config{StorePathRootDir: t.TempDir()}
+	advisesChown := func(entry string) bool {
+		require.NoError(t, os.Mkdir(filepath.Join(c.StorePathRootDir, entry), 0o755))
+		return strings.Contains(explainUnwritable(&fs.PathError{Path: c.StorePathRootDir, Err: syscall.EACCES}, c).Error(), "chown")
+	}
+	assert.True(t, advisesChown("lost+found"), "a new volume")
+	assert.False(t, advisesChown("etc"))
+	assert.True(t, advisesChown("commitlog"), "a store")
+}
+
+func TestStartTime(t *testing.T) {
+	t.Parallel()
+	assert.Equal(t, startTime("1 (a) b) S 0 1 1 0 -1 4194560 900 0 0 0 3 4 0 0 20 0 7 0 4711 1000 200"), "4711")
+	assert.Equal(t, startTime(""), "")
+}

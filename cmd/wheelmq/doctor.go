@@ -44,7 +44,7 @@ func doctorCommand() *cobra.Command {
 		ctx, stop := signal.NotifyContext(cmd.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		report := doctor.Examine(ctx, doctor.Options{
-			NameServers: way.NameServers, Topic: topic, Group: group, Timeout: f.timeout, Dialer: way.Dialer,
+			NameServers: way.NameServers, Topic: topic, Group: group, Timeout: f.timeout, Dialer: way.Dialer, InContainer: inContainer(),
 		})
 		addContextToCures(cmd, report.Findings)
 		for i, s := range report.Steps {

@@ -60,7 +60,7 @@ func TestTopicsCreate_WarnsOfAShrinkAndNamesItsUndo(t *testing.T) {
 	l, _, _ := newOrdersLab(t)
 	l.expect(0, "", "topics create orders --queues 3")
 	l.await("send orders x --queue 2", "SEND_OK")
-	l.expect(0, "hides 1 message from consumers; to undo that, run wheelmq topics set orders --queues 3", "topics create orders --queues 1 --yes")
+	l.expect(0, "hides 1 message from consumers; to undo that, run wheelmq topics set orders --queues 3 --", "topics create orders --queues 1 --yes")
 	l.expect(0, "", "topics set orders --queues 3")
 	l.expect(0, "exported 1 stored", "export orders")
 }

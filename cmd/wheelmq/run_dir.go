@@ -17,20 +17,39 @@ import (
 // check cannot know a proxy's free port, or a port that the container's command has changed.
 const runDirEnv = "WHEELMQ_RUN_DIR"
 
+// inContainer reports whether this process runs in one of WheelMQ's images, or in a container of Docker or Podman.
+func inContainer() bool {
+	return os.Getenv(runDirEnv) != "" || slices.ContainsFunc([]string{"/.dockerenv", "/run/.containerenv"}, func(mark string) bool {
+		_, err := os.Stat(mark)
+		return err == nil
+	})
+}
+
 // runFilePrefix returns the start of the paths of this container's files, or "". The containers of a pod share /dev/shm, but not
-// their PID namespace.
+// their PID namespace. The kernel reuses a namespace's number, so the start time of its first process is added.
 func runFilePrefix() string {
 	dir := os.Getenv(runDirEnv)
 	if dir == "" {
 		return ""
 	}
 	namespace, _ := os.Readlink("/proc/self/ns/pid") // other systems have only one
-	return filepath.Join(dir, "wheelmq-"+strings.Trim(namespace, "pid:[]")+"-")
+	stat, _ := os.ReadFile("/proc/1/stat")
+	return filepath.Join(dir, "wheelmq-"+strings.Trim(namespace, "pid:[]")+"-"+startTime(string(stat))+"-")
 }
 
-// leaveAddresses writes a server's file, and returns a function that removes it. The name stands for the role, so that a
-// restarted server replaces the file of a killed one.
-func leaveAddresses(log logrus.FieldLogger, role string, n readyNotice) (remove func()) {
+// startTime returns that field of /proc/PID/stat, or "". The command's name before it may contain blanks and parentheses.
+func startTime(stat string) string {
+	const afterName = 19
+	if fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:]); len(fields) > afterName {
+		return fields[afterName]
+	}
+	return ""
+}
+
+// leaveAddresses writes a server's file, and returns a function to call after a clean stop. The name stands for the role, so that
+// a restarted server replaces the file of a failed one. A server on the default HTTP port keeps its file, because a container
+// whose broker was stopped is unhealthy even if its name server runs.
+func leaveAddresses(log logrus.FieldLogger, role string, n readyNotice) (stopped func()) {
 	prefix := runFilePrefix()
 	if prefix == "" {
 		return func() {}
@@ -40,6 +59,9 @@ func leaveAddresses(log logrus.FieldLogger, role string, n readyNotice) (remove 
 		log.WithError(err).Warn("cannot write to $" + runDirEnv + ": healthcheck will use the default HTTP port")
 	}
 	return func() {
+		if strings.HasSuffix(n.HTTP, ":"+defaultOf("httpPort")) {
+			return
+		}
 		if err := file.clear(); err != nil {
 			log.WithError(err).Warn("cannot clean up $" + runDirEnv)
 		}

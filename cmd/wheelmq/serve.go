@@ -135,7 +135,7 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	if err != nil {
 		return explainUnwritable(err, c.Config)
 	}
-	defer leaveAddresses(log, fmt.Sprintf("%s-%d", cmd.Name(), c.ListenPort), noticeOf(instance))()
+	stopped := leaveAddresses(log, fmt.Sprintf("%s-%d", cmd.Name(), c.ListenPort), noticeOf(instance))
 	if c.StartedByScript && !c.WithoutBroker && c.NamesrvAddr != "" {
 		awaitRegistration(ctx, instance)
 	}
@@ -164,6 +164,7 @@ func serve(cmd *cobra.Command, f *flags, p parts) error {
 	notifySystemd(log, "STOPPING=1")
 	err = errors.Join(closeUnlessStuck(instance), f.supervise.clear())
 	if err == nil {
+		stopped()
 		log.Info("stopped")
 	}
 	return err

@@ -225,8 +225,8 @@ func (f *askFlags) createTopic() *cobra.Command {
 		change.Created = func(broker string) { p.lacking = append(p.lacking, broker) }
 		hidden, err := c.ChangeTopic(ctx, args[0], change)
 		if hidden > 0 {
-			cmd.PrintErrf("wheelmq: warning: the reduced queue count hides %s from consumers; to undo that, run wheelmq topics set %s --queues %d\n",
-				plural.Count(hidden, "message"), plaintext.ShellWord(args[0]), before)
+			cmd.PrintErrf("wheelmq: warning: the reduced queue count hides %s from consumers; to undo that, run wheelmq topics set %s --queues %d%s\n",
+				plural.Count(hidden, "message"), plaintext.ShellWord(args[0]), before, sameServer(cmd))
 		}
 		if err != nil {
 			return nameKnown(err, topic.Attributes())

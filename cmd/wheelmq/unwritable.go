@@ -7,12 +7,14 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/oserror"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
+	"github.com/wheelmq/wheelmq/store"
 )
 
 // explainUnwritable adds the absolute path, the user and the remedy to a failed start that could not write to a data directory.
@@ -29,11 +31,22 @@ func explainUnwritable(err error, c *config.Config) error {
 	remedy := "give this user write access to it"
 	if readOnly {
 		remedy = "mount a writable volume there"
-	} else if os.Getuid() >= 0 { // Windows has no such IDs
+	} else if os.Getuid() >= 0 && holdsOnlyAStore(dir) { // Windows has no such IDs
 		remedy = fmt.Sprintf("as root, run mkdir -p %s && chown -R %d:%d %[1]s (for a container, use the host's path of the mounted directory)",
 			plaintext.ShellWord(dir), os.Getuid(), os.Getgid())
 	}
 	return fmt.Errorf("user %s cannot write to %s (%w): %s, or set %s to another directory", userName(), dir, err, remedy, key)
+}
+
+// holdsOnlyAStore reports whether dir is missing, empty or a store. A recursive chown of any other directory, such as / or
+// /var/lib, would damage the system.
+func holdsOnlyAStore(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
+	return len(entries) == 0 || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == store.CommitLogDir })
 }
 
 // dataDirOf returns the setting and absolute path of the directory that holds path, or else of one that path is a parent of.

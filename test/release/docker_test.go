@@ -1,6 +1,7 @@
 package release_test
 
 import (
+	"fmt"
 	"maps"
 	"os"
 	"regexp"
@@ -237,6 +238,9 @@ func (e *engine) fullMemory(t *testing.T) {
 		assert.Contains(t, post("kill"), "a copy of the store in memory needs")
 		post("reset")
 	}
+	out, err := s.try("wheelmq", "send", "later", "--file", body, "--count", "1300", "--in", "1h")
+	require.Error(t, err)
+	assert.Contains(t, post("clock/advance?duration=2h"), fmt.Sprintf(`"delivered":%d`, strings.Count(out, "SEND_OK")))
 	s.expect("docker inspect --format {{.State.Status}} mq", "running")
 }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/compat"
 	"github.com/wheelmq/wheelmq/internal/base/neighbors"
 )
 
@@ -35,12 +36,16 @@ func advertisedBy(c *config.Config) (a advertised, err error) {
 	if err := checkAdvertised(c.PublishedAddress); err != nil {
 		return a, fmt.Errorf("config: publishedAddress: %w", err)
 	}
-	// The Testcontainers modules set both keys to one address, because older images know only advertise. Any other value of
-	// advertise is the user's.
-	if c.Advertise == "" || c.Advertise == c.PublishedAddress {
+	if publishes(c) {
 		a.published = c.PublishedAddress
 	}
 	return a, nil
+}
+
+// publishes reports whether publishedAddress is in effect. The Testcontainers modules set both keys to one address, because older
+// images know only advertise. Any other value of advertise is the user's.
+func publishes(c *config.Config) bool {
+	return c.PublishedAddress != "" && (c.Advertise == "" || (c.Advertise == c.PublishedAddress && !compat.Keeps(compat.V050)))
 }
 
 // parseAdvertise reads host:port, network=host:port, or several of them separated by semicolons; the
@@ -115,10 +120,15 @@ func (a *advertised) to(reached, client netip.Addr) string {
 }
 
 // entersFromOutside reports whether a rule matches only because Docker forwards a published port from the bridge's gateway to the
-// container's address, which are both in the bridge's network. A rule with a loopback address, or without a general entry
-// to fall back on, was written for just those clients.
+// container's address, which are both in the bridge's network. Only a general entry with a loopback address shows that there is
+// such a port. Otherwise the gateway may be a router, whose clients need the rule.
 func (a *advertised) entersFromOutside(rule advertiseRule, reached, client netip.Addr) bool {
-	host, _, _ := net.SplitHostPort(rule.address)
-	isForNeighbors := a.general != "" && !config.IsLoopback(host) && rule.network.Contains(reached) && rule.network.Contains(client)
-	return isForNeighbors && a.routes().IsGateway(client)
+	isForHost := isLoopbackAddress(a.general) && !isLoopbackAddress(rule.address)
+	isForNeighbors := rule.network.Contains(reached) && rule.network.Contains(client)
+	return isForHost && isForNeighbors && !compat.Keeps(compat.V050) && a.routes().IsDefaultGateway(client)
+}
+
+func isLoopbackAddress(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && config.IsLoopback(host)
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/config"
+	"github.com/wheelmq/wheelmq/internal/base/compat"
 	"github.com/wheelmq/wheelmq/internal/base/neighbors"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -29,6 +30,22 @@ func TestAdvertise(t *testing.T) {
 	}
 }
 
+func bridgeRoutes() neighbors.Routes {
+	gateways := []netip.Addr{netip.MustParseAddr("172.17.0.1")}
+	return neighbors.Routes{Networks: []netip.Prefix{netip.MustParsePrefix("172.17.0.0/16")}, Gateways: gateways, Defaults: gateways}
+}
+
+func TestAdvertise_AsInTheLastRelease(t *testing.T) {
+	t.Setenv(compat.Env, string(compat.V050))
+	for _, c := range []struct{ advertise, published, client, want string }{
+		{"172.17.0.0/16=mq:1;localhost:2", "", "172.17.0.1", "mq:1"}, {"localhost:2", "localhost:2", "172.17.0.3", "localhost:2"},
+	} {
+		a := require.Value(advertisedBy(&config.Config{Advertise: c.advertise, PublishedAddress: c.published}))(t)
+		a.routes = bridgeRoutes
+		assert.Equal(t, a.to(netip.MustParseAddr("172.17.0.2"), netip.MustParseAddr(c.client)), c.want)
+	}
+}
+
 func TestAdvertise_InAContainer(t *testing.T) {
 	t.Parallel()
 	const out = "127.0.0.1:19876"
@@ -43,15 +60,14 @@ func TestAdvertise_InAContainer(t *testing.T) {
 		"advertise serves proxies and tunnels":       {out, "", told{out, out, out, out}},
 		"the gateway is not part of its network":     {"172.17.0.0/16=mq:1;" + out, "", told{out, "mq:1", "mq:1", out}},
 		"unless the rule has a loopback address":     {"172.17.0.0/16=" + out + ";mq:1", "", told{out, out, out, "mq:1"}},
+		"unless the other address is not local":      {"172.17.0.0/16=mq:1;public:1", "", told{"mq:1", "mq:1", "mq:1", "public:1"}},
 		"unless there is no other address":           {"172.17.0.0/16=mq:1", "", told{"mq:1", "mq:1", "mq:1", ""}},
 		"unless the rule names only the gateway":     {"172.17.0.1=host:1;mq:1", "", told{"host:1", "mq:1", "mq:1", "mq:1"}},
 		"unless the rule names the server's address": {"172.17.0.2=host:1;mq:1", "", told{"host:1", "host:1", "host:1", "mq:1"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a := require.Value(advertisedBy(&config.Config{Advertise: c.advertise, PublishedAddress: c.published}))(t)
-			a.routes = func() neighbors.Routes {
-				return neighbors.Routes{Networks: []netip.Prefix{netip.MustParsePrefix("172.17.0.0/16")}, Gateways: []netip.Addr{netip.MustParseAddr("172.17.0.1")}}
-			}
+			a.routes = bridgeRoutes
 			to := func(reached, client string) string {
 				return a.to(netip.MustParseAddr(reached), netip.MustParseAddr(client))
 			}

@@ -61,7 +61,7 @@ func findingOfPart(part string, result health.Result) finding.Finding {
 		return finding.Service.Found(evidence, "wait, because a restart makes recovery start over")
 	}
 	if part == "store" && strings.Contains(result.Reason, store.MemoryFull) {
-		return finding.DiskFull.Found(evidence, "reset the server, give it more memory, or keep its store on disk")
+		return finding.DiskFull.Found(evidence, store.MemoryRemedy)
 	}
 	if part == "store" && result.Readable {
 		return finding.DiskFull.Found(evidence, "free up or add disk space; wheelmq disk shows what is using it")

@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"runtime"
 	"runtime/debug"
 
 	"github.com/wheelmq/wheelmq/control"
@@ -47,19 +48,31 @@ func (i *Instance) currentMemory() *region.Memory {
 // the Go heap, so they never cause a collection themselves.
 func collectIfShort(more int64) {
 	if limit := memory.Resident().Bytes; limit > 0 && memory.Used()+more > limit/2 {
+		runtime.GC() // what a sync.Pool refers to survives one collection
 		debug.FreeOSMemory()
 	}
 }
 
-// roomToCopy rejects the copy of a store that would have the process killed.
-func roomToCopy(m *region.Memory) error {
+// snapshotBytes returns the size of the logs of all snapshots.
+func (i *Instance) snapshotBytes() (n int64) {
+	i.mu.RLock()
+	defer i.mu.RUnlock()
+	for _, m := range i.snapshots {
+		n += m.AppendedBytes()
+	}
+	return n
+}
+
+// roomToCopy rejects the copy of a store that would have the process killed. Small copies always pass, because a test process
+// can be large for other reasons.
+func (i *Instance) roomToCopy(m *region.Memory) error {
 	if m == nil {
 		return nil
 	}
 	size, limit := m.AppendedBytes(), memory.Resident().Bytes
 	collectIfShort(size)
-	if used := memory.Used(); limit > 0 && size > limit/16 && used+size > limit/10*9 {
-		return fmt.Errorf("%w: a copy of the store in memory needs %d MiB, and the process already uses %d of %d MiB; give it more memory",
+	if used := memory.Used(); limit > 0 && size+i.snapshotBytes() > limit/16 && used+size > limit/10*9 {
+		return fmt.Errorf("%w: a copy of the store in memory needs %d MiB, and the process already uses %d of %d MiB; start it with more memory",
 			control.ErrRefused, size>>20, used>>20, limit>>20)
 	}
 	return nil

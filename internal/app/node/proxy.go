@@ -173,7 +173,7 @@ func (c *Config) grpcAdvertise() (func(local, remote netip.Addr) (string, int32)
 		switch {
 		case withPort:
 			return host, int32(port)
-		case config.IsLoopback(host) || c.Advertise == c.PublishedAddress:
+		case (config.IsLoopback(host) && !remote.Unmap().IsLoopback()) || publishes(c.Config):
 			return "", 0
 		}
 		return host, 0

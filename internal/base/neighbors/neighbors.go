@@ -20,15 +20,16 @@ import (
 // Routes is what a routing table says about the directly connected networks.
 type Routes struct {
 	Networks []netip.Prefix
-	Gateways []netip.Addr
+	Gateways []netip.Addr // of all routes
+	Defaults []netip.Addr // the gateways of the default routes
 }
 
-// IsGateway reports whether a route leads through addr.
-func (r Routes) IsGateway(addr netip.Addr) bool { return slices.Contains(r.Gateways, addr) }
+// IsDefaultGateway reports whether a default route leads through addr.
+func (r Routes) IsDefaultGateway(addr netip.Addr) bool { return slices.Contains(r.Defaults, addr) }
 
 // IsNeighbor reports whether addr is in a directly connected network, and is not a gateway.
 func (r Routes) IsNeighbor(addr netip.Addr) bool {
-	return !r.IsGateway(addr) && slices.ContainsFunc(r.Networks, func(p netip.Prefix) bool { return p.Contains(addr) })
+	return !slices.Contains(r.Gateways, addr) && slices.ContainsFunc(r.Networks, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
 // freshMs is short, because a running container can join a network, and a client keeps a wrong route for 30 s.
@@ -83,6 +84,9 @@ func (r *Routes) add(to netip.Prefix, via netip.Addr) {
 	case !to.IsValid() || !via.IsValid():
 	case !via.IsUnspecified():
 		r.Gateways = append(r.Gateways, via)
+		if to.Bits() == 0 {
+			r.Defaults = append(r.Defaults, via)
+		}
 	case to.Bits() > 0:
 		r.Networks = append(r.Networks, to)
 	}

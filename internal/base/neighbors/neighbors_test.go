@@ -24,14 +24,15 @@ eth0	000011AC	00000000	0001	0	0	0	0000FFFF	0	0	0
 )
 
 func TestRoutes(t *testing.T) {
-	r := parse(routes4+secondNetwork, routes6)
+	const throughANeighbor = "eth0	0000000A	090011AC	0003	0	0	0	000000FF	0	0	0\n"
+	r := parse(routes4+secondNetwork+throughANeighbor, routes6)
 	for addr, want := range map[string]struct{ neighbor, gateway bool }{
 		"172.17.0.3": {neighbor: true}, "192.168.31.9": {neighbor: true}, "fd00:0:0:1::3": {neighbor: true},
 		"172.17.0.1": {gateway: true}, "fd00:0:0:1::1": {gateway: true},
-		"192.168.65.1": {}, "172.18.0.3": {}, "2001:db8::1": {},
+		"172.17.0.9": {}, "192.168.65.1": {}, "172.18.0.3": {}, "2001:db8::1": {},
 	} {
 		assert.Equal(t, r.IsNeighbor(netip.MustParseAddr(addr)), want.neighbor, addr)
-		assert.Equal(t, r.IsGateway(netip.MustParseAddr(addr)), want.gateway, addr)
+		assert.Equal(t, r.IsDefaultGateway(netip.MustParseAddr(addr)), want.gateway, addr)
 	}
 }
 

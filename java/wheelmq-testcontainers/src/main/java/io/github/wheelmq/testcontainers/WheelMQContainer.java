@@ -97,7 +97,21 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
     /** Passes the mapped port to the waiting server, which puts it into routes. Images before 0.6.0 know only advertise. */
     @Override
     protected void containerIsStarting(InspectContainerResponse info) {
-        copyFileToContainer(Transferable.of("advertise=" + getAddress() + "\npublishedAddress=" + getAddress() + "\n"), CONFIG);
+        copyFileToContainer(Transferable.of(settings() + "\n"), CONFIG);
+    }
+
+    /** Testcontainers removes a container whose start fails. */
+    @Override
+    protected void containerIsStarting(InspectContainerResponse info, boolean reused) {
+        if (!reused) {
+            containerIsStarting(info);
+        } else if (!settings().equals(copyFileFromContainer(CONFIG, WheelMQContainer::text))) {
+            throw new IllegalStateException("the reused container was restarted and advertises its former port; run the test again");
+        }
+    }
+
+    private String settings() {
+        return "advertise=" + getAddress() + "\npublishedAddress=" + getAddress();
     }
 
     /**

@@ -12,6 +12,7 @@ import org.apache.rocketmq.common.message.MessageQueue;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfEnvironmentVariable;
 import org.junit.jupiter.api.io.TempDir;
+import org.testcontainers.containers.ContainerLaunchException;
 import org.testcontainers.containers.Network;
 
 @EnabledIfEnvironmentVariable(named = "WHEELMQ_IMAGE", matches = ".+", disabledReason = "needs Docker: make test-docker")
@@ -55,13 +56,20 @@ class WheelMQContainerTest {
 
     @Test
     @EnabledIfEnvironmentVariable(named = "TESTCONTAINERS_REUSE_ENABLE", matches = "true")
-    void withReuse_findsTheContainerAndItsToken(@TempDir Path home) {
+    void withReuse_findsTheContainerAndItsToken(@TempDir Path home) throws Exception {
         String realHome = System.setProperty("user.home", home.toString());
         try (WheelMQContainer first = reusable(); WheelMQContainer second = reusable()) {
             first.start();
             second.start();
             assertEquals(first.getContainerId(), second.getContainerId());
             second.advance(Duration.ofHours(1));
+
+            run("docker", "restart", first.getContainerId());
+            assertThrows(ContainerLaunchException.class, reusable()::start);
+            try (WheelMQContainer fresh = reusable()) {
+                fresh.start();
+                fresh.advance(Duration.ofHours(1));
+            }
         } finally {
             System.setProperty("user.home", realHome);
         }
