@@ -15,7 +15,8 @@ import (
 // fails, as that of a published port does inside the container.
 type sharedPort struct {
 	addr   string
-	needed atomic.Bool // the advertised address has failed, or cannot be trusted
+	always bool        // the advertised address is a loopback address, which may be another server's on this host
+	needed atomic.Bool // the advertised address has failed
 }
 
 // noteSharedPort remembers the broker that a name server's response names. Another host's name server counts only for
@@ -24,9 +25,7 @@ func (c *Client) noteSharedPort(nameServer string, response *remoting.Command) {
 	broker := handover.SharedBrokerOf(response)
 	host, _, err := net.SplitHostPort(broker.Advertised)
 	if err == nil && (config.IsLoopback(host) || broker.SameHost) {
-		port := &sharedPort{addr: nameServer}
-		port.needed.Store(!broker.SameHost) // a loopback address may be another server's on this host
-		c.sharedPorts.LoadOrStore(broker.Advertised, port)
+		c.sharedPorts.LoadOrStore(broker.Advertised, &sharedPort{addr: nameServer, always: config.IsLoopback(host)})
 	}
 }
 
@@ -42,7 +41,7 @@ func (c *Client) connect(ctx context.Context, addr string) (conn *conns.Conn, er
 		return get(addr)
 	}
 	shared := known.(*sharedPort)
-	if !shared.needed.Load() {
+	if !shared.always && !shared.needed.Load() {
 		if conn, err = get(addr); err == nil || shared.addr == addr {
 			return conn, err
 		}

@@ -296,7 +296,8 @@ func (b *Broker) openStore() (err error) {
 	keep.Keep = b.keepsFiles()
 	b.crashed = b.lastRunCrashed()
 	b.store, err = store.Open(b.withFaults(store.Options{
-		Dir: c.StorePathRootDir, Memory: b.opts.Memory, MemoryUse: b.memoryUse(), CommitLogFileSize: int(c.MappedFileSizeCommitLog),
+		Dir: c.StorePathRootDir, Memory: b.opts.Memory, CommitLogFileSize: int(c.MappedFileSizeCommitLog),
+		MemoryUse: b.memoryUse(), FarBytes: b.farBytes,
 		ConsumeQueueFileSize: int(c.MappedFileSizeConsumeQueue), MaxMessageSize: int(c.MaxMessageSize),
 		SyncFlush: c.SyncFlush(), FlushIntervalMs: c.FlushIntervalCommitLog, StoreHost: b.opts.StoreHost,
 		MessageIndexDisabled: !c.MessageIndexEnable, MaxHashSlotNum: int(c.MaxHashSlotNum), MaxIndexNum: int(c.MaxIndexNum),

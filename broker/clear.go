@@ -41,6 +41,7 @@ func (b *Broker) Clear(ctx context.Context) error {
 			return err
 		}
 	}
+	b.store.ForgetWaiting()
 	b.inFlight.Clear()
 	b.delayMistakes.Clear()
 	b.refusedSends.Clear()

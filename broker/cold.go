@@ -54,6 +54,17 @@ func (b *Broker) memoryUse() func() (used, limit int64) {
 	return func() (int64, int64) { return memory.Used(), limit }
 }
 
+// farBytes implements store.Options.FarBytes. It lists the files, because the timer service appends while it holds its lock.
+func (b *Broker) farBytes() (n int64) {
+	for _, dir := range []string{"timer/delay/far", "timer/absolute/far"} {
+		files, _ := b.opts.Memory.List(dir) // it cannot fail
+		for _, f := range files {
+			n += f.Size
+		}
+	}
+	return n
+}
+
 // recentRatio is RocketMQ's accessMessageInMemoryMaxRatio.
 const recentRatio = 40
 

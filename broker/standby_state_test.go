@@ -347,10 +347,14 @@ func TestState_IsWholeWhenAnOlderReleaseMayReadIt(t *testing.T) {
 		wholes := func() int64 {
 			return l.broker.Store().Queue([]byte(message.TopicCluster), int32(logstate.Expiring)).Max()
 		}
-		for n := range 60 {
+		// A renewal in the background shifts the changes that are written whole, and the last one must be a patch.
+		var before int64
+		for n := 0; n < 60 || (wholes() > before && n < 70); n++ {
+			if n > 0 { // the first change creates the queue
+				before = wholes()
+			}
 			l.sendTimer(fmt.Sprintf("T%0120d", n), "m", "WMQ_TTL", "1h")
 		}
-		before := wholes()
 		require.AtMost(t, before, 40)
 		event(l)
 		require.Equal(t, wholes(), before+1, name)

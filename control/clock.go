@@ -67,6 +67,9 @@ func (c *Control) turn(step func(*virtualtime.Engine) (virtualtime.Moved, error)
 	if errors.Is(err, virtualtime.ErrNegative) {
 		err = fmt.Errorf("%w: %w", ErrInvalid, err)
 	}
+	if errors.Is(err, virtualtime.ErrHeldBack) {
+		err = fmt.Errorf("%w: %w", ErrRefused, err)
+	}
 	if errors.Is(err, virtualtime.ErrClosed) {
 		err = fmt.Errorf("%w: it was stopped or restarted while its clock was being advanced", ErrDown)
 	}

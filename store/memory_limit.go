@@ -25,10 +25,13 @@ const (
 	measuresPerLimit = 256 // the memory is measured each time that the log has grown by this fraction of the limit
 	// leastShare is the fraction of the limit that the log may always take. A test process can be large for other reasons.
 	leastShare = 8
+	// farCopies is how many more copies of a far timer can exist at its delivery. It moves to a new file twice and is then
+	// read, and each file has a second copy for simulated power cuts.
+	farCopies = 6
 )
 
 // noteWaiting estimates what the delivery of the waiting messages will add to a store in memory, so that it accepts no more of them
-// than it can deliver. A message that is never delivered stays in the estimate, and a restart forgets it. Caller holds mu.
+// than it can deliver. A canceled message stays in the estimate, and a restart forgets all. Caller holds mu.
 func (s *Store) noteWaiting(topic string, size int, internal bool) {
 	switch {
 	case topicname.Is(topic, topicname.Waiting):
@@ -43,7 +46,7 @@ func (s *Store) noteWaiting(topic string, size int, internal bool) {
 func (s *Store) memoryUse(waiting int64) (percent int64, why string) {
 	logBytes := s.LogEnd() - s.MinCommitLogOffset()
 	used, limit := s.opts.MemoryUse()
-	if limit <= 0 || logBytes < limit/leastShare {
+	if limit <= 0 || logBytes+waiting < limit/leastShare {
 		return 0, ""
 	}
 	used = max(used, logBytes) // not every system reports the usage
@@ -51,33 +54,49 @@ func (s *Store) memoryUse(waiting int64) (percent int64, why string) {
 		MemoryFull, (used+waiting)>>20, limit>>20, MemoryRemedy)
 }
 
+// ForgetWaiting tells a store in memory that all waiting messages were canceled.
+func (s *Store) ForgetWaiting() {
+	s.waitingBytes.Store(0)
+	s.clean.Wake()
+}
+
+// deliveryBytes returns what the delivery of the waiting messages will add.
+func (s *Store) deliveryBytes() int64 {
+	waiting := min(s.waitingBytes.Load(), s.LogEnd()-s.MinCommitLogOffset())
+	if waiting == 0 || s.opts.FarBytes == nil {
+		return waiting
+	}
+	return waiting + farCopies*min(s.opts.FarBytes(), waiting)
+}
+
 // measureMemory reports whether an internal record fits, and rejects clients' records in time. Caller holds mu.
-func (s *Store) measureMemory() (fits bool) {
+func (s *Store) measureMemory(internal bool) (fits bool) {
 	if s.opts.MemoryUse == nil {
 		s.measureAt = math.MaxInt64
 		return true
 	}
-	percent, why := s.memoryUse(s.waitingBytes.Load())
+	percent, why := s.memoryUse(s.deliveryBytes())
 	if percent >= clientsPercent {
 		s.setFull(why, 0)
 	} else if percent >= collectPercent {
 		s.clean.Wake()
 	}
-	if percent >= allPercent && s.HeldBack() != "" {
+	if used, _ := s.memoryUse(0); used >= allPercent {
+		if internal {
+			s.heldBack.Store(&why)
+		}
 		return false
 	}
+	s.heldBack.Store(nil)
 	_, limit := s.opts.MemoryUse()
 	s.measureAt = s.commitLog.end.Load() + limit/measuresPerLimit
 	return true
 }
 
-// HeldBack returns why a store in memory rejects even due messages, or "".
+// HeldBack returns why a store in memory has rejected the latest due message, or "".
 func (s *Store) HeldBack() string {
-	if s.opts.MemoryUse == nil || s.full.Load() == nil {
-		return ""
-	}
-	if percent, why := s.memoryUse(0); percent >= allPercent {
-		return why
+	if why := s.heldBack.Load(); why != nil {
+		return *why
 	}
 	return ""
 }
@@ -87,10 +106,10 @@ func (s *Store) memoryShortage() string {
 	if s.opts.MemoryUse == nil {
 		return ""
 	}
-	if percent, _ := s.memoryUse(s.waitingBytes.Load()); percent >= collectPercent {
+	if percent, _ := s.memoryUse(s.deliveryBytes()); percent >= collectPercent {
 		debug.FreeOSMemory()
 	}
-	if percent, why := s.memoryUse(s.waitingBytes.Load()); percent >= clientsPercent {
+	if percent, why := s.memoryUse(s.deliveryBytes()); percent >= clientsPercent {
 		return why
 	}
 	return ""

@@ -37,6 +37,7 @@ func TestMemoryUse_RejectsClientsFirst_AndRecovers(t *testing.T) {
 	s.CheckSpace()
 	assert.Contains(t, s.Stats().DiskFull, MemoryFull, "after a check of the disk")
 
+	assert.Equal(t, s.HeldBack(), "")
 	last := fill(true)
 	assert.Equal(t, last.Status, ServiceNotAvailable)
 	assert.Contains(t, last.Reason, MemoryFull)
@@ -73,4 +74,24 @@ func TestMemoryUse_LeavesRoomToDeliverWhatWaits(t *testing.T) {
 	deliver(accepted)
 	assert.Equal(t, s.HeldBack(), "")
 	assert.True(t, s.LogEnd()*100/limit >= clientsPercent-3, "delivered messages still count as waiting")
+}
+
+func TestMemoryUse_CountsFarTimersMore_AndClearedOnesNot(t *testing.T) {
+	t.Parallel()
+	const limit = 1 << 20
+	opts, _ := onSmallDisk(0)
+	opts.MemoryUse = func() (int64, int64) { return 0, limit }
+	opts.FarBytes = func() int64 { return limit }
+	s := require.Value(Open(opts))(t)
+	s.Start()
+	defer func() { assert.NoError(t, s.Close()) }()
+	put := func() bool {
+		res, _ := s.Put(&message.Record{Topic: message.TopicTimer, Body: make([]byte, 1000)}, nil)
+		return res.OK()
+	}
+	for put() {
+	}
+	assert.Equal(t, s.LogEnd()*100/limit, clientsPercent/(2+farCopies))
+	s.ForgetWaiting()
+	await.Until(t, "sends to be accepted", put)
 }

@@ -30,6 +30,8 @@ type Options struct {
 	Memory *region.Memory
 	// MemoryUse, if set, returns the bytes that the process uses and may use. The store then rejects records before the limit.
 	MemoryUse func() (used, limit int64)
+	// FarBytes, if set, returns at least the size of the far timers, for MemoryUse. It is called with the append lock held.
+	FarBytes func() int64
 	// FS overrides Dir and Memory. The store does not lock it.
 	FS region.FS
 	// Wrap, if set, wraps the file system to inject faults. It does not affect locking.

@@ -202,7 +202,7 @@ func (s *Store) beginPut(queue *ConsumeQueue, size, n int, internal bool) (*Cons
 // admit returns PutOK if the store currently accepts such records. Caller holds mu.
 func (s *Store) admit(internal bool) (status Status) {
 	status, s.refusal = s.roleRefusal(internal)
-	if s.commitLog.end.Load() >= s.measureAt && !s.measureMemory() {
+	if s.commitLog.end.Load() >= s.measureAt && !s.measureMemory(internal) {
 		return ServiceNotAvailable
 	}
 	if s.closed || s.broken.Load() != nil || (!internal && s.full.Load() != nil) {

@@ -54,7 +54,8 @@ type Store struct {
 	measureAt  int64 // the log offset at which a store in memory next calls measureMemory
 	closed     bool
 
-	waitingBytes atomic.Int64 // see noteWaiting
+	waitingBytes atomic.Int64           // see noteWaiting
+	heldBack     atomic.Pointer[string] // see HeldBack
 
 	older    olderStamps               // meta.OlderStamps, readable without a lock
 	setbacks atomic.Pointer[[]setback] // in the order of the log; replaced under mu

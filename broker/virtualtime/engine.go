@@ -26,6 +26,8 @@ var (
 	ErrLimit = errors.New("virtualtime: the condition was not met within the limit")
 	// ErrBusy is wrapped when deliveries or consumers do not finish within the real-time limit.
 	ErrBusy = errors.New("virtualtime: timed out")
+	// ErrHeldBack is wrapped when the store has no room for due messages.
+	ErrHeldBack = errors.New("virtualtime: due messages are held back")
 	// ErrClosed is returned after Close.
 	ErrClosed = errors.New("virtualtime: closed")
 )
@@ -276,7 +278,7 @@ func (e *Engine) track(m *Moved, err *error) func() {
 		}
 		if e.opts.HeldBack != nil && *err == nil {
 			if why := e.opts.HeldBack(); why != "" {
-				*err = fmt.Errorf("virtualtime: due messages are held back, because %s", why)
+				*err = fmt.Errorf("%w, because %s", ErrHeldBack, why)
 			}
 		}
 		if m.Now == m.From {

@@ -23,6 +23,14 @@ func TestCommands_WhereTheAdvertisedPortIsNotPublished(t *testing.T) {
 	expect(t, 0, published, "mqadmin clusterList"+at)
 }
 
+func TestCommands_WhereTheAdvertisedPortIsAnotherServers(t *testing.T) {
+	local, _ := serveInParallel(t)
+	tunneled := startServer(t, "serve", "--free-ports", "--bind", "127.0.0.1", "--memory", "advertise="+local.ready.Broker)
+	expect(t, 0, "", "topics create remote-orders -n "+tunneled.ready.NameServer)
+	assert.False(t, strings.Contains(output(t, "topics -n "+local.ready.NameServer), "remote-orders"))
+	expect(t, 0, "remote-orders", "topics -n "+tunneled.ready.NameServer)
+}
+
 func TestHealthcheck_FindsTheServersOfItsContainer(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv(runDirEnv, dir)
@@ -66,8 +74,9 @@ func TestExplainUnwritable_AdvisesNoChownOfOtherFiles(t *testing.T) {
 		return strings.Contains(explainUnwritable(&fs.PathError{Path: c.StorePathRootDir, Err: syscall.EACCES}, c).Error(), "chown")
 	}
 	assert.True(t, advisesChown("lost+found"), "a new volume")
-	assert.False(t, advisesChown("etc"))
+	assert.False(t, advisesChown("config"), "perhaps an application's")
 	assert.True(t, advisesChown("commitlog"), "a store")
+	assert.False(t, advisesChown("etc"), "a store among other files")
 }
 
 func TestStartTime(t *testing.T) {

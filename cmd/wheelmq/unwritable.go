@@ -38,7 +38,13 @@ func explainUnwritable(err error, c *config.Config) error {
 	return fmt.Errorf("user %s cannot write to %s (%w): %s, or set %s to another directory", userName(), dir, err, remedy, key)
 }
 
-// holdsOnlyAStore reports whether dir is missing, empty or a store. A recursive chown of any other directory, such as / or
+// storeDirs are the directories that a store can contain.
+var storeDirs = []string{
+	store.CommitLogDir, store.ConsumeQueueDir, store.IndexDir, store.LightDir, "carried", "config", "controller", "dedup", "history",
+	"namesrv", "pop", "reserve", "seed", "timer", "timerlog", "timerstage",
+}
+
+// holdsOnlyAStore reports whether dir is missing, empty or only a store. A recursive chown of any other directory, such as / or
 // /var/lib, would damage the system.
 func holdsOnlyAStore(dir string) bool {
 	entries, err := os.ReadDir(dir)
@@ -46,7 +52,9 @@ func holdsOnlyAStore(dir string) bool {
 		return errors.Is(err, fs.ErrNotExist)
 	}
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
-	return len(entries) == 0 || slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == store.CommitLogDir })
+	isStore := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == store.CommitLogDir })
+	isShared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && !slices.Contains(storeDirs, e.Name()) })
+	return len(entries) == 0 || (isStore && !isShared)
 }
 
 // dataDirOf returns the setting and absolute path of the directory that holds path, or else of one that path is a parent of.

@@ -63,15 +63,18 @@ func (i *Instance) snapshotBytes() (n int64) {
 	return n
 }
 
+// The percentages of the memory limit that a copy may fill. A snapshot stays, and must leave room for sends and for its restore.
+const snapshotPercent, restartPercent = 70, 90
+
 // roomToCopy rejects the copy of a store that would have the process killed. Small copies always pass, because a test process
 // can be large for other reasons.
-func (i *Instance) roomToCopy(m *region.Memory) error {
+func (i *Instance) roomToCopy(m *region.Memory, percent int64) error {
 	if m == nil {
 		return nil
 	}
 	size, limit := m.AppendedBytes(), memory.Resident().Bytes
 	collectIfShort(size)
-	if used := memory.Used(); limit > 0 && size+i.snapshotBytes() > limit/16 && used+size > limit/10*9 {
+	if used := memory.Used(); limit > 0 && size+i.snapshotBytes() > limit/16 && used+size > limit/100*percent {
 		return fmt.Errorf("%w: a copy of the store in memory needs %d MiB, and the process already uses %d of %d MiB; start it with more memory",
 			control.ErrRefused, size>>20, used>>20, limit>>20)
 	}

@@ -112,7 +112,7 @@ func (i *Instance) Restart(ctx context.Context) error {
 
 // Kill simulates a crash and starts the server again on the same ports.
 func (i *Instance) Kill(ctx context.Context) error {
-	if err := i.roomToCopy(i.currentMemory()); err != nil {
+	if err := i.roomToCopy(i.currentMemory(), restartPercent); err != nil {
 		return fmt.Errorf("kill: %w", err)
 	}
 	return i.replace(ctx, killed, func(n *node) error {
@@ -209,7 +209,7 @@ func (i *Instance) Snapshot(_ context.Context, name string) error {
 			return fmt.Errorf("snapshot: %w", err)
 		}
 	}
-	if err := i.roomToCopy(i.currentMemory()); err != nil {
+	if err := i.roomToCopy(i.currentMemory(), snapshotPercent); err != nil {
 		return fmt.Errorf("snapshot: %w", err)
 	}
 	i.mu.Lock()
@@ -233,7 +233,7 @@ func (i *Instance) Restore(ctx context.Context, name string) error {
 	if kept == nil {
 		return fmt.Errorf("snapshot %q: %w", name, control.ErrNotFound)
 	}
-	if err := i.roomToCopy(kept); err != nil {
+	if err := i.roomToCopy(kept, restartPercent); err != nil {
 		return fmt.Errorf("restore: %w", err)
 	}
 	return i.replace(ctx, "restoring", func(n *node) error {

@@ -1,6 +1,7 @@
 package io.github.wheelmq.testcontainers;
 
 import com.github.dockerjava.api.command.InspectContainerResponse;
+import com.github.dockerjava.api.exception.NotFoundException;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
@@ -103,10 +104,19 @@ public final class WheelMQContainer extends GenericContainer<WheelMQContainer> {
     /** Testcontainers removes a container whose start fails. */
     @Override
     protected void containerIsStarting(InspectContainerResponse info, boolean reused) {
-        if (!reused) {
+        String earlier = reused ? readConfig() : "";
+        if (earlier.isEmpty()) {
             containerIsStarting(info);
-        } else if (!settings().equals(copyFileFromContainer(CONFIG, WheelMQContainer::text))) {
+        } else if (!earlier.equals(settings())) {
             throw new IllegalStateException("the reused container was restarted and advertises its former port; run the test again");
+        }
+    }
+
+    private String readConfig() {
+        try {
+            return copyFileFromContainer(CONFIG, WheelMQContainer::text);
+        } catch (NotFoundException e) {
+            return ""; // another JVM has only just started the container
         }
     }
 
