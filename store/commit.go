@@ -63,8 +63,19 @@ func (s *Store) commitLoop() {
 	}
 }
 
-// commit publishes and completes the pending puts that the disk and the replicas have confirmed. It never retries a sync: a
-// second one may succeed without writing anything.
+// commit publishes and completes the pending puts that the disk and the replicas have confirmed.
+//
+// No put reports success before it is as safe as the settings promise. Records are published in log order, and a record's unit
+// is written before its response, so a producer's next step can already read the message.
+//
+//  1. Note the log's end. Later puts belong to the next round, so a slow disk gets larger groups instead of more syncs.
+//  2. Under SYNC_FLUSH, sync up to there.
+//  3. Ask how much the replicas hold, and take the records below that. Without a controller, a replica that lags does not
+//     hold up consumers: the rest is published too, and only its responses wait.
+//  4. Write each unit, respond, and wake the queue's consumers.
+//
+// A failed sync fails every pending put, and is never retried: Linux marks the pages as clean, so a second sync would succeed
+// without writing anything.
 func (s *Store) commit() {
 	defer s.wakeAwaiting()
 	s.mu.Lock()

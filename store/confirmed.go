@@ -4,6 +4,13 @@ import "sort"
 
 // Unconfirmed reports whether recovery has published records that no master has confirmed since. A new master may
 // lack them, and a consumer that read them would skip the messages that take their queue offsets.
+//
+// For example, a master appends the record with queue offset 7 and is killed before a slave has it. The slave is elected and
+// gives offset 7 to another message. The first broker restarts and recovers its own 7. A consumer that read it would commit 8.
+//
+// So consumers are served only up to Confirmed, until a master has confirmed the rest or the log is truncated. Each checkpoint
+// saves that offset, because a second restart would otherwise take the whole checkpointed log for confirmed. Recovery cannot
+// just drop the doubtful tail: it may hold acknowledged records, and this broker may be the one that is elected.
 func (s *Store) Unconfirmed() bool { return s.unconfirmed.Load() }
 
 // Confirmed is Published without the records that make the store Unconfirmed.

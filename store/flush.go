@@ -96,8 +96,18 @@ func (s *Store) flush() error {
 	return s.flushReadable()
 }
 
-// flushReadable syncs the log, then the queues, then writes the checkpoint. Recovery relies on this order. Caller
-// holds flushMu.
+// flushReadable writes a checkpoint. Caller holds flushMu.
+//
+// A checkpoint at X promises that every record below X is durable, and that its unit is too. Recovery trusts that promise, and
+// dispatches nothing below X again. Hence the order:
+//
+//  1. Choose X first. Puts continue meanwhile, and the syncs are only known to cover what preceded them.
+//  2. Sync the log, so that no unit below X outlives its record.
+//  3. Sync the queues.
+//  4. Write the checkpoint. If that fails, the previous one is still true.
+//
+// Syncing each unit with its record would need no checkpoint, but costs a sync for every queue. RocketMQ flushes the log and the
+// queues independently and records their timestamps, from which recovery can only estimate the file to start at.
 func (s *Store) flushReadable() (err error) {
 	// A flush that waited for a failed one must not repeat its syncs: they would succeed without writing.
 	if err := s.Writable(); err != nil {

@@ -74,7 +74,8 @@ func (s *Store) recover() error {
 		s.opts.Log.WithFields(logrus.Fields{"from": start, "end": end, "records": r.records, "clean": clean}).
 			Info("recovered the CommitLog")
 	}
-	if !clean || end != r.durable || !r.vouched {
+	endsAtCleanStop := clean && r.vouched && end == r.durable // so nothing was written after end
+	if !endsAtCleanStop {
 		if err := s.commitLog.cut(end, s.commitLog.limit()); err != nil {
 			return err
 		}
@@ -88,7 +89,8 @@ func (s *Store) recover() error {
 		}
 	}
 	// Units may stay in memory only if the last checkpoint still describes the files.
-	if r.rebuild || !r.vouched || end < r.listed || s.meta.CutTo != nil {
+	checkpointHolds := r.vouched && !r.rebuild && end >= r.listed && s.meta.CutTo == nil
+	if !checkpointHolds {
 		if err := s.writeTails(nil); err != nil {
 			return err
 		}
@@ -314,14 +316,26 @@ func (r *recovery) scanFile(f *file, at int64, progress *scanProgress) (next int
 	return f.start + f.size, true, nil
 }
 
-// accept reads the record at the start of b and reports whether it belongs to the log. A record with a damaged body
-// keeps its place, unless a power cut can explain the damage.
+// accept reads the record at the start of b and reports whether it belongs to the log.
+//
+// A bad record has one of two causes, and they need opposite treatment. A crash leaves a torn tail, which was never durable
+// and must go. Corruption hits a record that may have been acknowledged, and so may those after it. Recovery therefore keeps
+// two invariants: it drops no intact record below durable, and it keeps no record of which a sector was never written.
+//
+//  1. Below durable, the log was synced, so any defect is corruption. The record keeps its place and is withheld.
+//  2. Above it, a disk writes sectors whole but in any order. A record is torn if one of its sectors can be unwritten. The CRC
+//     covers only the body, so the properties are searched for zeros too.
+//  3. Any other defect above it is corruption again, but only if this store's own meta file names durable.
+//
+// If accept says no, resume decides whether the log ends here or continues after a gap. RocketMQ ends the log at the first bad
+// record. That is simpler, but one flipped bit then costs every later message, and their offsets are used again.
 func (r *recovery) accept(v *message.View, b []byte, at, inFile int64) bool {
 	if v.Parse(b) != nil || v.CommitLogOffset != at {
 		return false
 	}
 	synced := at < r.durable
-	if !synced && r.ends == nil && torn(v, inFile) {
+	ownLog := r.ends == nil
+	if !synced && ownLog && torn(v, inFile) {
 		return false
 	}
 	err := v.Verify()

@@ -234,9 +234,23 @@ func (s *Store) checkpointDeletion() {
 }
 
 // deleteOldest deletes the first log file unless it must be kept, and reports whether it did.
+//
+// force overrides only the file's age. Whatever the disk's usage, a file stays while something that was accepted, and is not yet
+// in its topic, exists only there, or while recovery would need the file. The steps are ordered so that a crash after any of
+// them leaves a store that opens whole:
+//
+//  1. The file is complete and durable, and it is not the last one, which defines the log's end.
+//  2. No pending message pins it, and the parked ones have moved (needed).
+//  3. The checkpoint is past it, so no queue has units of its records only in memory.
+//  4. The records of topics with a longer retention time are carried, and the new start of the log is saved (leaveFile).
+//  5. The queues' minimum offsets advance, and only then is the file removed (deleteHead).
+//
+// RocketMQ deletes a file whatever it holds, and keeps long timers alive by appending them again every two days. A full disk or a
+// long outage then loses them without an error. Here it rejects sends instead, and notePin names the cause.
 func (s *Store) deleteOldest(force bool, used float64) bool {
 	files := *s.commitLog.files.Load()
-	if len(files) < 2 || files[1].start > s.lastFlush.Load() || files[1].start > s.commitLog.flushed.Load() {
+	completeAndDurable := len(files) > 1 && files[1].start <= min(s.lastFlush.Load(), s.commitLog.flushed.Load())
+	if !completeAndDurable {
 		return false
 	}
 	if !force && !s.expired(files[1]) {

@@ -3,6 +3,10 @@ package timer
 import "sync/atomic"
 
 // pin keeps retention from deleting commit log records that the current state or the last checkpoint needs.
+//
+// A state needs the records of its near entries, those that the enqueuer has not read yet, and the copies that a recovery would
+// search for. The current state alone is not enough. A far message, for example, needs no log once it is in its segment, but a
+// crash truncates that segment to the last checkpoint and replays the log. So the pin advances only when both have moved on.
 type pin struct {
 	*env
 	enqueuer *enqueuer

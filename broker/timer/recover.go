@@ -181,6 +181,17 @@ func (s *Service) eachFar(count func(second int64, item *wheel.Item) error) {
 }
 
 // findDelivered searches the commit log for the copies made after the checkpoint, and then completes the recovery.
+//
+// This is what delivers a timer exactly once across a crash. The copy in the real topic is itself the record of the delivery,
+// because it names its source. One append thus delivers the message and marks it as delivered, and a crash keeps both or neither.
+//
+//  1. The checkpoint lists as pending every message of a second that was not finished, and has the log offset from which
+//     their copies can be.
+//  2. The search collects the sources of all copies from there on. RocketMQ's copies name none, and are matched by a fingerprint.
+//  3. A message in that set is skipped when its second is loaded again.
+//  4. Until both timelines have passed those seconds, new checkpoints keep the old offset, so a second crash finds the same copies.
+//
+// RocketMQ saves a read position apart from the deliveries, so a crash between the two repeats them.
 func (s *Service) findDelivered(from, reached int64, rebuilt bool) error {
 	delivered := &s.state.delivered
 	delivered.from, delivered.until = from, reached

@@ -25,8 +25,20 @@ const (
 
 var errNotFlushed = errors.New("timer: the log is not durable up to the checkpoint")
 
-// saver writes checkpoints. It makes the commit log durable first, then the timer files, then the checkpoint. Its
-// methods are called without the lock.
+// saver writes checkpoints. Its methods are called without the lock.
+//
+// The checkpoint on disk must always be enough to resume from. It refers only to durable data, and nothing that it refers to is
+// deleted while it is the latest one. A save therefore has these steps:
+//
+//  1. Take a snapshot of the state under the lock, with the log's end at that moment.
+//  2. Wait until the log is durable up to there. The snapshot omits delivered messages, so their copies must not be lost.
+//  3. For a periodic save, wait until the replicas have that log too, because a failover may truncate it.
+//  4. Sync the timer files and the table of names.
+//  5. Replace the checkpoint atomically.
+//  6. Only now delete the obsolete timer files, and release the part of the log that the previous checkpoint pinned.
+//
+// Saving after every delivery would make recovery trivial, but would put several syncs between two due times. Instead, recovery
+// finds the deliveries since the checkpoint in the log (see findDelivered).
 type saver struct {
 	*env
 	enqueuer  *enqueuer

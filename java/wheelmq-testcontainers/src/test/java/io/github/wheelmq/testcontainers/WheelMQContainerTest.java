@@ -49,7 +49,8 @@ class WheelMQContainerTest {
         try (Network network = Network.newNetwork(); WheelMQContainer mq = new WheelMQContainer(image)) {
             mq.withNetwork(network).withNetworkAliases("mq").start();
             run(client, mq.getAddress(), mq.getAddress());
-            run("docker", "run", "--rm", "--network", network.getId(), "-v", client + ":/client", "--entrypoint", "/client", image, "mq:9876");
+            run("docker", "run", "--rm", "--network", network.getId(), "-v", client + ":/client", "--entrypoint", "/client",
+                image, "mq:9876");
             assertEquals(0, mq.execInContainer("wheelmq", "topics").getExitCode());
         }
     }
