@@ -9,10 +9,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"syscall"
 
 	"github.com/wheelmq/wheelmq/config"
 	"github.com/wheelmq/wheelmq/internal/base/oserror"
+	"github.com/wheelmq/wheelmq/internal/disk/declared"
 	"github.com/wheelmq/wheelmq/internal/text/plaintext"
 	"github.com/wheelmq/wheelmq/store"
 )
@@ -38,12 +40,6 @@ func explainUnwritable(err error, c *config.Config) error {
 	return fmt.Errorf("user %s cannot write to %s (%w): %s, or set %s to another directory", userName(), dir, err, remedy, key)
 }
 
-// storeDirs are the directories that a store can contain.
-var storeDirs = []string{
-	store.CommitLogDir, store.ConsumeQueueDir, store.IndexDir, store.LightDir, "carried", "config", "controller", "dedup", "history",
-	"namesrv", "pop", "reserve", "seed", "timer", "timerlog", "timerstage",
-}
-
 // holdsOnlyAStore reports whether dir is missing, empty or only a store. A recursive chown of any other directory, such as / or
 // /var/lib, would damage the system.
 func holdsOnlyAStore(dir string) bool {
@@ -53,8 +49,12 @@ func holdsOnlyAStore(dir string) bool {
 	}
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name() == "lost+found" })
 	isStore := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.Name() == store.CommitLogDir })
-	isShared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && !slices.Contains(storeDirs, e.Name()) })
+	isShared := slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() && !isStoreEntry(e.Name()) })
 	return len(entries) == 0 || (isStore && !isShared)
+}
+
+func isStoreEntry(name string) bool {
+	return slices.ContainsFunc(declared.Files, func(f declared.File) bool { return f.Name == name || strings.HasPrefix(f.Name, name+"/") })
 }
 
 // dataDirOf returns the setting and absolute path of the directory that holds path, or else of one that path is a parent of.
