@@ -17,13 +17,9 @@ import (
 // check cannot know a proxy's free port, or a port that the container's command has changed.
 const runDirEnv = "WHEELMQ_RUN_DIR"
 
-// inContainer reports whether this process runs in one of WheelMQ's images, or in a container of Docker or Podman.
-func inContainer() bool {
-	return os.Getenv(runDirEnv) != "" || slices.ContainsFunc([]string{"/.dockerenv", "/run/.containerenv"}, func(mark string) bool {
-		_, err := os.Stat(mark)
-		return err == nil
-	})
-}
+// inContainer reports whether this process runs in one of WheelMQ's images. Another container, such as that of a CI job, may
+// also run the clients, which need the advertised port there.
+func inContainer() bool { return os.Getenv(runDirEnv) != "" }
 
 // runFilePrefix returns the start of the paths of this container's files, or "". The containers of a pod share /dev/shm, but not
 // their PID namespace. The kernel reuses a namespace's number, so the start time of its first process is added.
