@@ -182,6 +182,7 @@ type pullPoll struct {
 	passingUntil int64                // when the pull stops passing records, on the wire clock; see goesOn
 	litePull     bool                 // the request is LITE_PULL_MESSAGE
 	byHeartbeat  bool                 // the request carries no subscription
+	goClient     bool                 // the request is from the Go client
 
 	dataLossClient // set only after a data loss
 
@@ -249,7 +250,7 @@ func (p *Pull) newPoll(ex *remoting.Exchange, req *remoting.PullMessageRequest) 
 	r.progress.Bind(p.opts.Offsets, r.groupName, r.topicName, r.queueID)
 	r.litePull, r.byHeartbeat = ex.Req.Code == remoting.LitePullMessage, req.SysFlag&remoting.PullFlagSubscription == 0
 	r.maxNums = max(req.MaxMsgNums, 1)
-	r.subVersion = req.SubVersion
+	r.subVersion, r.goClient = req.SubVersion, ex.Req.Language == remoting.LanguageGo
 	if req.SysFlag&remoting.PullFlagSuspend != 0 {
 		r.holdMs = req.SuspendTimeoutMillis
 	}

@@ -104,6 +104,9 @@ func (r *pullPoll) missed() bool {
 func (*pullPoll) passOn() {}
 
 func (r *pullPoll) answer(why ending) {
+	if r.p.afterTestReset() {
+		r.keepCommitAfterTestReset()
+	}
 	r.reply.Code, r.reply.Remark = r.got.code, r.got.status
 	switch {
 	case why == stopping:

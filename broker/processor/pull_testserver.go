@@ -72,6 +72,22 @@ func (r *pullPoll) checkAfterTestReset() {
 	}
 }
 
+// keepCommitAfterTestReset turns "no new message" into a success without messages for a Go client that has just rejoined.
+//
+// The loop of a queue that the client has released may pull once more, at an offset that the new store has reached again. That
+// loop holds no message, so "no new message" makes it commit the offset, while the loop that replaced it is still consuming the
+// messages before. The two pulls look alike. The other response commits nothing, which costs the current loop nothing if it
+// consumes the last message before the offset, because it then commits the same offset itself.
+func (r *pullPoll) keepCommitAfterTestReset() {
+	opts := &r.p.opts
+	if !r.goClient || r.got.code != remoting.PullNotFound || r.queue == nil || !opts.Rewound.JustRejoined(r.connID, r.group.GroupName) {
+		return
+	}
+	if last, ok := r.queue.Unit(r.got.next - 1); ok && r.filter.MatchStored(opts.Store, last) {
+		r.got.code = remoting.Success
+	}
+}
+
 func (r *pullPoll) trackRequestOnTestServer() {
 	if r.p.opts.InFlight != nil {
 		r.p.opts.InFlight.Asked(r.place(), r.connID, r.offset)

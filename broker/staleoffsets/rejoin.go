@@ -111,6 +111,12 @@ func (t *Table) admitCurrent(m *member, at key, offset, reached int64) Verdict {
 	return Serve
 }
 
+// JustRejoined reports whether the loops of the queues that a consumer has released may still pull.
+func (t *Table) JustRejoined(conn uint64, group string) (recent bool) {
+	t.withMember(conn, group, func(_ *formerGroup, m *member) { recent = m.conn != nil && t.clock.NowMillis() < m.deadline })
+	return recent
+}
+
 func (t *Table) beginRejoin(g *formerGroup, m *member, conn remoting.Conn) {
 	*m = member{current: make(map[key]int64), conn: conn}
 	g.slow = g.slow || t.byQueue || len(t.kept.ids[g.Name]) > 1

@@ -60,6 +60,9 @@ func TestRejoin_IgnoresAConsumerUntilItHasReadItsOffsetAgain(t *testing.T) {
 	assert.Equal(t, l.verdict(7), staleoffsets.Reject, "a late pull at the former offset")
 	assert.Equal(t, l.verdict(0), staleoffsets.Serve, "a pull at the new offset")
 	assert.True(t, l.table.Stop(), "the server may stop afterwards")
+	assert.True(t, l.table.JustRejoined(l.conn.ID(), "G"))
+	l.Advance(staleoffsets.RejoinMs)
+	assert.False(t, l.table.JustRejoined(l.conn.ID(), "G"), "after the released loops have ended")
 }
 
 func TestRejoin_ServesAConsumerThatNeverRebalances(t *testing.T) {

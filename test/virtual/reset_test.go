@@ -40,6 +40,31 @@ func TestReset_WithSeveralMembers(t *testing.T) {
 	}
 }
 
+// The Go client pauses a queue for 3 s after an error, and then pulls once more although it has released the queue meanwhile.
+// That pull has the former offset, which the same number of messages reaches again.
+func TestReset_WaitsForAListenerBeyondTheLastPullOfAReleasedQueue(t *testing.T) {
+	t.Parallel()
+	l := newLab(t)
+	var finished atomic.Int32
+	l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
+		if m.GetProperty("slow") != "" {
+			time.Sleep(time.Second)
+		}
+		finished.Add(1)
+		return consumer.ConsumeSuccess
+	})
+	for range 2 { // in the second round, the loops that the first reset has paused begin the rejoin
+		l.produce(4)
+		l.WaitConsumed(group, 4, limit)
+		time.Sleep(300 * time.Millisecond)
+		l.Reset()
+	}
+	l.produceWith("slow", "true")
+	l.produce(3)
+	assert.Equal(t, l.Advance(0).Warning, "")
+	assert.Equal(t, finished.Load(), 12, "finished messages")
+}
+
 func TestReset_OfOneOfTwoBrokerGroups(t *testing.T) {
 	t.Parallel()
 	a := newLab(t, wheelmqtest.Set("brokerName=a"))
