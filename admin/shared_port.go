@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"net"
 	"sync/atomic"
 
 	"github.com/wheelmq/wheelmq/config"
@@ -23,9 +22,8 @@ type sharedPort struct {
 // a loopback address: it may be one of several behind a load balancer, where a new connection can reach another broker.
 func (c *Client) noteSharedPort(nameServer string, response *remoting.Command) {
 	broker := handover.SharedBrokerOf(response)
-	host, _, err := net.SplitHostPort(broker.Advertised)
-	if err == nil && (config.IsLoopback(host) || broker.SameHost) {
-		c.sharedPorts.LoadOrStore(broker.Advertised, &sharedPort{addr: nameServer, always: config.IsLoopback(host)})
+	if loopback := config.IsLoopbackAddress(broker.Advertised); loopback || broker.SameHost {
+		c.sharedPorts.LoadOrStore(broker.Advertised, &sharedPort{addr: nameServer, always: loopback})
 	}
 }
 

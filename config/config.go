@@ -17,7 +17,7 @@ type Config struct {
 	SlaveReadEnable    bool   `key:"slaveReadEnable" live:"true" default:"false" doc:"allow pulls from slaves; the master redirects lagging consumers to a slave"`
 	BrokerIP1          string `key:"brokerIP1" default:"" doc:"advertised IP address or host name; if unset, the address at which each client reached the server"`
 	Advertise          string `key:"advertise" default:"" doc:"advertised address when ports are mapped: host:port, or network=host:port for clients in that network; separate entries with semicolons"`
-	PublishedAddress   string `key:"publishedAddress" default:"" doc:"host:port at which a container's port is published, which the built-in name server gives only to clients outside the container and its networks; an advertise with another value overrides it"`
+	PublishedAddress   string `key:"publishedAddress" default:"" doc:"host:port at which the port of the broker's container is published, which name servers give only to clients outside their container and its networks; an advertise with another value overrides it"`
 	BindAddress        string `key:"bindAddress" local:"true" default:"0.0.0.0" doc:"address the ports are bound to"`
 	ListenPort         int    `key:"listenPort" default:"10911" max:"65535" doc:"broker port; 0 picks a free port; the VIP channel uses this port minus 2"`
 	NamesrvListenPort  int    `key:"namesrvListenPort" default:"9876" max:"65535" doc:"port of the name server; 0 means none for wheelmq serve and a free port elsewhere"`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net"
 	"net/netip"
 	"path/filepath"
 	"slices"
@@ -108,6 +109,12 @@ func strayInName(r rune) bool {
 func IsLoopback(host string) bool {
 	addr, err := netip.ParseAddr(host)
 	return (err == nil && addr.IsLoopback()) || strings.EqualFold(host, "localhost")
+}
+
+// IsLoopbackAddress is IsLoopback for the host of a host:port.
+func IsLoopbackAddress(address string) bool {
+	host, _, err := net.SplitHostPort(address)
+	return err == nil && IsLoopback(host)
 }
 
 // isStandardPath reports whether an unsupported key names the place that this server uses anyway.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/difference"
 	"github.com/wheelmq/wheelmq/internal/base/handover"
+	"github.com/wheelmq/wheelmq/internal/base/neighbors"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/remoting"
 )
@@ -67,6 +68,20 @@ func (s *Server) overLoopback(addr, registered string) func(reached, client neti
 			return ""
 		}
 		return addr
+	}
+}
+
+// publishedAt returns the AdvertisedTo of a broker in another container, which gives addr to the clients that came through this
+// container's published port. inside, which may be nil, decides for the others.
+func publishedAt(addr string, routes func() neighbors.Routes, inside func(reached, client netip.Addr) string) func(_, _ netip.Addr) string {
+	return func(reached, client netip.Addr) string {
+		switch {
+		case routes().IsOutside(reached, client):
+			return addr
+		case inside != nil:
+			return inside(reached, client)
+		}
+		return ""
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/wheelmq/wheelmq/internal/base/compat"
+	"github.com/wheelmq/wheelmq/internal/base/neighbors"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/freeport"
 	"github.com/wheelmq/wheelmq/internal/testing/require"
@@ -159,4 +160,24 @@ func TestBrokerOnThisMachine_IsListedByItsStoreHostOnlyForATrack(t *testing.T) {
 	}
 	remote := f.ns.overLoopback("127.0.0.1:10911", b.addr)(netip.MustParseAddr("198.51.100.7"), netip.MustParseAddr("198.51.100.8"))
 	assert.Equal(t, remote, "", "a remote client gets the registered address")
+}
+
+func TestRoute_OfABrokerInAnotherContainer(t *testing.T) {
+	const published, own = "127.0.0.1:20911", "172.17.0.2"
+	bridge := func() neighbors.Routes {
+		return neighbors.Routes{Networks: []netip.Prefix{netip.MustParsePrefix("172.17.0.0/16")}, Gateways: []netip.Addr{netip.MustParseAddr("172.17.0.1")}}
+	}
+	to := publishedAt(published, bridge, func(_, _ netip.Addr) string { return "inside" })
+	for client, want := range map[string]string{"172.17.0.1": published, "192.0.2.7": published, "172.17.0.3": "inside", "127.0.0.1": "inside"} {
+		assert.Equal(t, to(netip.MustParseAddr(own), netip.MustParseAddr(client)), want, client)
+	}
+
+	f := start(t, "", nil)
+	b := testBroker{name: "broker-a", addr: "172.17.0.3:10911", version: 1, topics: []string{"T"}}
+	body := require.Value(fastjson.Marshal(remoting.RegisterBrokerBody{TopicConfigSerializeWrapper: b.wrapper()}))(t)
+	reply := f.dial("127.0.0.1").must(remoting.RegisterBroker, append(b.identity(), "haServerAddr", "h", "wheelmqPublishedAddr", published), body)
+	taken, _ := reply.Ext.Get("wheelmqPublishedAddr")
+	assert.Equal(t, string(taken), published, "the response says that the address is in effect")
+	route, _ := f.dial("127.0.0.1").route("T")
+	assert.Contains(t, route, b.addr, "a client in the name server's container")
 }

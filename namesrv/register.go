@@ -7,6 +7,7 @@ import (
 
 	"github.com/wheelmq/wheelmq/internal/base/handover"
 	"github.com/wheelmq/wheelmq/internal/base/memory"
+	"github.com/wheelmq/wheelmq/internal/base/neighbors"
 	"github.com/wheelmq/wheelmq/internal/model/bounded"
 	"github.com/wheelmq/wheelmq/remoting"
 	"github.com/wheelmq/wheelmq/remoting/fastjson"
@@ -20,7 +21,10 @@ func (s *Server) register(ex *remoting.Exchange) error {
 	}
 	remoteMaster, _ := ex.Req.Ext.Get(handover.RemoteMasterField)
 	loopback, _ := ex.Req.Ext.Get(handover.LoopbackField)
-	names := []string{req.BrokerName, req.BrokerAddr, req.ClusterName, req.HAServerAddr, req.ZoneName, string(remoteMaster), string(loopback)}
+	published, _ := ex.Req.Ext.Get(handover.PublishedField)
+	names := []string{
+		req.BrokerName, req.BrokerAddr, req.ClusterName, req.HAServerAddr, req.ZoneName, string(remoteMaster), string(loopback), string(published),
+	}
 	if err := bounded.Name.CheckEach("a name or an address of the broker", names...); err != nil {
 		return err
 	}
@@ -44,6 +48,10 @@ func (s *Server) register(ex *remoting.Exchange) error {
 	}
 	if len(loopback) > 0 && ex.Conn.RemoteAddr().Addr().Unmap().IsLoopback() {
 		r.AdvertisedTo = s.overLoopback(string(loopback), req.BrokerAddr)
+	}
+	if len(published) > 0 {
+		r.AdvertisedTo = publishedAt(string(published), neighbors.Current, r.AdvertisedTo)
+		ex.Reply.Ext.String(handover.PublishedField, string(published))
 	}
 	_, r.KnowsActingMaster = ex.Req.Ext.Get("enableActingMaster")
 

@@ -121,21 +121,25 @@ func (c *Container) advertise(ctx context.Context, started testcontainers.Contai
 	}
 	c.addr = addr
 	settings := "advertise=" + addr + "\npublishedAddress=" + addr + "\n"
-	if earlier := readConfig(ctx, started); earlier != "" && earlier != settings {
+	earlier, err := readConfig(ctx, started)
+	if err != nil {
+		return fmt.Errorf("read the container's settings: %w", err)
+	}
+	if earlier != "" && earlier != settings {
 		return fmt.Errorf("the reused container was restarted and advertises its former port; run docker stop %.12s", started.GetContainerID())
 	}
 	return started.CopyToContainer(ctx, []byte(settings), configFile, 0o644)
 }
 
 // readConfig returns the settings that the server has started with, or "" if it still waits for them.
-func readConfig(ctx context.Context, c testcontainers.Container) string {
+func readConfig(ctx context.Context, c testcontainers.Container) (string, error) {
 	file, err := c.CopyFileFromContainer(ctx, configFile)
 	if err != nil {
-		return "" // a new container has no file, and any other failure also fails the copy to it
+		return "", nil // a new container has no file, and any other failure also fails the copy to it
 	}
 	defer file.Close()
-	text, _ := io.ReadAll(file)
-	return string(text)
+	text, err := io.ReadAll(file)
+	return string(text), err
 }
 
 // Addr returns the host:port that serves as name server address, gRPC endpoint and HTTP address on the host. It changes when

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"slices"
 	"strings"
 
@@ -169,7 +168,7 @@ func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) b
 		e.report.fail(TLSMismatch, err.Error())
 		return false
 	case connectionRefused:
-		if e.InContainer && onlyLocal(b.Addr) && e.runsBeside(ctx, c, b) {
+		if e.InContainer && config.IsLoopbackAddress(b.Addr) && e.runsBeside(ctx, c, b) {
 			e.report.warn(fmt.Sprintf("%s responds on the name server's port, but not at %s, its advertised address; that is expected inside "+
 				"a container that publishes this port, where publishedAddress=%[2]s instead of advertise also serves clients in containers", b.Name, b.Addr))
 			return true
@@ -185,11 +184,11 @@ func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) b
 		why = fmt.Sprintf("the connection failed: %v", err)
 	}
 	says := fmt.Sprintf("clients are told that %s is at %s, but %s", b.Name, b.Addr, why)
-	if onlyLocal(b.Addr) {
+	if config.IsLoopbackAddress(b.Addr) {
 		says += "; that address works only on the broker's machine"
 	}
 	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to an address that clients can reach"+
-		"; for the published port of a container that runs wheelmq serve, set publishedAddress instead")
+		"; for the published port of a container, set the broker's publishedAddress instead")
 	return false
 }
 
@@ -199,10 +198,4 @@ func (e *examiner) runsBeside(ctx context.Context, c *admin.Client, b admin.Brok
 		response, err := c.Request(ctx, addr, remoting.GetBrokerClusterInfo, &remoting.ClusterInfoRequest{Absent: true}, nil)
 		return err == nil && handover.SharedBrokerOf(response) == handover.SharedBroker{Advertised: b.Addr, SameHost: true}
 	})
-}
-
-// onlyLocal reports whether an address works only on the broker's machine.
-func onlyLocal(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	return err == nil && config.IsLoopback(host)
 }

@@ -68,6 +68,14 @@ func (l *link) loopbackAddress() string {
 	return override{host: local.String()}.apply(l.s.opts.Identity.BrokerAddr)
 }
 
+// publishedAddress returns Options.Published, unless an address that was set at run time has replaced it.
+func (l *link) publishedAddress() string {
+	if l.override != (override{}) {
+		return ""
+	}
+	return l.s.opts.Published
+}
+
 func (o override) apply(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if err != nil {

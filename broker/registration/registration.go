@@ -57,6 +57,8 @@ type Options struct {
 	// FixedAddress registers Identity's address as it is, instead of the local address of each connection.
 	// A connection over loopback always registers Identity's, and its local address only for clients on that machine.
 	FixedAddress bool
+	// Published, if set, is the address for clients that reach a name server from outside its container networks.
+	Published string
 	// Only is set if there is no built-in name server, so that clients depend on these.
 	Only             bool
 	Topics           Topics
@@ -99,6 +101,7 @@ type link struct {
 	version *remoting.DataVersion
 	// restores says that the name server takes a missing route from a renewal, which RocketMQ 4 does not. It is used only by run.
 	restores bool
+	warned   bool // that the name server ignores Options.Published; used only by run
 
 	mu         sync.Mutex // guards the fields below
 	registered bool       // by the last registration
@@ -421,9 +424,17 @@ func (l *link) send(body []byte) error {
 	if addr := l.loopbackAddress(); addr != "" {
 		ext.String(handover.LoopbackField, addr)
 	}
+	published := l.publishedAddress()
+	if published != "" {
+		ext.String(handover.PublishedField, published)
+	}
 	reply, err := l.conn.Call(ctx, remoting.RegisterBroker, ext, body)
 	if err != nil {
 		return err
+	}
+	if _, taken := reply.Ext.Get(handover.PublishedField); published != "" && !taken && !l.warned {
+		l.warned = true
+		l.s.opts.Log.WithField("nameServer", l.addr).Warn("this name server ignores publishedAddress; upgrade it, or set advertise instead")
 	}
 	l.restores = reply.Version >= clientversion.Java5
 	if master, told := reply.Ext.Get("masterAddr"); told && l.s.opts.OnMaster != nil {

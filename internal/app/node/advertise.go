@@ -103,14 +103,13 @@ func (a *advertised) isSet() bool { return len(a.rules) > 0 || a.general != "" |
 
 // to returns the address for a client that connected to reached, or "" if none is configured for it.
 func (a *advertised) to(reached, client netip.Addr) string {
-	reached, client = reached.Unmap().WithZone(""), client.Unmap().WithZone("")
 	if a.published != "" {
-		// Rootless Podman forwards a published port from the container's own address.
-		if client.IsLoopback() || (client != reached && a.routes().IsNeighbor(client)) {
-			return ""
+		if a.routes().IsOutside(reached, client) {
+			return a.published
 		}
-		return a.published
+		return ""
 	}
+	reached, client = reached.Unmap().WithZone(""), client.Unmap().WithZone("")
 	for _, rule := range a.rules {
 		if (rule.network.Contains(reached) || rule.network.Contains(client)) && !a.entersFromOutside(rule, reached, client) {
 			return rule.address
@@ -123,12 +122,7 @@ func (a *advertised) to(reached, client netip.Addr) string {
 // container's address, which are both in the bridge's network. Only a general entry with a loopback address shows that there is
 // such a port. Otherwise the gateway may be a router, whose clients need the rule.
 func (a *advertised) entersFromOutside(rule advertiseRule, reached, client netip.Addr) bool {
-	isForHost := isLoopbackAddress(a.general) && !isLoopbackAddress(rule.address)
+	isForHost := config.IsLoopbackAddress(a.general) && !config.IsLoopbackAddress(rule.address)
 	isForNeighbors := rule.network.Contains(reached) && rule.network.Contains(client)
 	return isForHost && isForNeighbors && !compat.Keeps(compat.V050) && a.routes().IsDefaultGateway(client)
-}
-
-func isLoopbackAddress(address string) bool {
-	host, _, err := net.SplitHostPort(address)
-	return err == nil && config.IsLoopback(host)
 }

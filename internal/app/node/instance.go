@@ -111,8 +111,8 @@ func Start(ctx context.Context, cfg Config) (*Instance, error) {
 	if cfg.MemoryLimit > 0 && limit.Bytes != cfg.MemoryLimit {
 		cfg.Log.Warnf("memoryLimit has no effect, because the %s limit of %d MiB is lower", limit.Source, limit.Bytes>>20)
 	}
-	if cfg.PublishedAddress != "" && (cfg.WithoutBroker || cfg.WithoutNameServer) {
-		cfg.Log.Warn("publishedAddress has no effect without a broker and a name server in one process; set the broker's brokerIP1 and listenPort")
+	if cfg.PublishedAddress != "" && cfg.WithoutBroker {
+		cfg.Log.Warn("publishedAddress has no effect without a broker; set it on the broker")
 	}
 	i := &Instance{cfg: cfg, log: cfg.Log, differences: differences, budget: memory.New(limit, cfg.Log)}
 	if i.transport, err = transport.NewPolicy(cfg.Config, cfg.Log); err != nil {

@@ -163,7 +163,7 @@ func (n *node) newExternalRegistration(run *brokerRun) *registration.Service {
 		BrokerPermission: b.Permission,
 		FixedAddress:     fixed, Only: n.namesrv == nil, WireClock: clock.Real{},
 		Log: n.log.WithField("part", "registration"), Health: run.health, Dialer: n.dialer(), CutOff: n.cutOff.holds,
-		OnMaster: n.member.NoteHAAddress,
+		OnMaster: n.member.NoteHAAddress, Published: n.advertised.published,
 	})
 }
 

@@ -24,6 +24,10 @@ const RemoteMasterField = "wheelmqRemoteMaster"
 // LoopbackField is the field of a registration that holds the broker's address for clients on the name server's machine.
 const LoopbackField = "wheelmqLoopbackAddr"
 
+// PublishedField is the field of a registration that holds the broker's address for clients outside the name server's container
+// networks. A name server that supports it repeats it in the response.
+const PublishedField = "wheelmqPublishedAddr"
+
 // OnlyBrokerField limits the deletion of a topic in a name server to the broker group that it names.
 const OnlyBrokerField = "wheelmqBrokerName"
 

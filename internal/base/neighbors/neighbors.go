@@ -32,6 +32,13 @@ func (r Routes) IsNeighbor(addr netip.Addr) bool {
 	return !slices.Contains(r.Gateways, addr) && slices.ContainsFunc(r.Networks, func(p netip.Prefix) bool { return p.Contains(addr) })
 }
 
+// IsOutside reports whether a client that connected to reached has come through a published port.
+func (r Routes) IsOutside(reached, client netip.Addr) bool {
+	reached, client = reached.Unmap().WithZone(""), client.Unmap().WithZone("")
+	// Rootless Podman forwards a published port from the container's own address.
+	return !client.IsLoopback() && (client == reached || !r.IsNeighbor(client))
+}
+
 // freshMs is short, because a running container can join a network, and a client keeps a wrong route for 30 s.
 const freshMs = 20
 
