@@ -65,8 +65,8 @@ func (s *Store) commitLoop() {
 
 // commit publishes and completes the pending puts that the disk and the replicas have confirmed.
 //
-// No put reports success before it is as safe as the settings promise. Records are published in log order, and a record's unit
-// is written before its response, so a producer's next step can already read the message.
+// No put reports success before it is as safe as the settings promise, unless it has WAIT=false. Records are published in log order,
+// and a record's unit is written before its response, so a producer's next step can already read the message.
 //
 //  1. Note the log's end. Later puts belong to the next round, so a slow disk gets larger groups instead of more syncs.
 //  2. Under SYNC_FLUSH, sync up to there.

@@ -188,7 +188,7 @@ func (e *examiner) reach(ctx context.Context, c *admin.Client, b admin.Broker) b
 		says += "; that address works only on the broker's machine"
 	}
 	e.report.fail(Unreachable, says+": "+condition+"set brokerIP1 and listenPort of the broker, or advertise, to an address that clients can reach"+
-		"; for the published port of a container, set the broker's publishedAddress instead")
+		"; for the published port of a container, set publishedAddress instead, if the name server is in that container or on its network")
 	return false
 }
 

@@ -1,6 +1,7 @@
 package inflight
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -52,7 +53,7 @@ func (t *Tracker) progress(group string) map[Place]given {
 		if at.Group != group {
 			continue
 		}
-		g := given{next: p.next, messages: p.given, broadcast: p.left}
+		g := given{next: cmp.Or(p.end, p.next), messages: p.given, broadcast: p.left}
 		for _, c := range p.chans {
 			g.broadcast += max(0, c.given-max(0, c.next-c.done))
 		}

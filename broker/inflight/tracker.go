@@ -65,6 +65,7 @@ type Tracker struct {
 // place is a group's progress in a queue.
 type place struct {
 	next  int64 // end of the delivered offsets
+	end   int64 // the offset after the last delivered message, or 0 if unknown
 	given int64 // distinct delivered messages
 	left  int64 // messages delivered to closed connections
 	asks  int64 // pulls so far
@@ -119,6 +120,26 @@ func (t *Tracker) Given(at Place, conn uint64, from, next, messages int64) {
 	p.given += fresh(from, next, p.next, messages)
 	c.given += fresh(from, next, c.next, messages)
 	p.next, c.next = max(p.next, next), max(c.next, next)
+}
+
+// GivenLast follows Given with the offset of the reply's last message. The group has left out the messages after it.
+func (t *Tracker) GivenLast(at Place, offset int64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if p := t.places[at]; p != nil {
+		p.end = max(p.end, offset+1)
+	}
+}
+
+// Unfinished reports whether a group has not yet committed a message that it has pulled from a queue. It accepts a nil Tracker.
+func (t *Tracker) Unfinished(at Place) bool {
+	if t == nil {
+		return false
+	}
+	done := t.committed(at)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.places[at] != nil && t.places[at].end > done
 }
 
 // fresh estimates how many of the messages in [from, next) lie at or after known.

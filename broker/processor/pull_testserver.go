@@ -72,19 +72,17 @@ func (r *pullPoll) checkAfterTestReset() {
 	}
 }
 
-// keepCommitAfterTestReset turns "no new message" into a success without messages for a Go client that has just rejoined.
+// keepCommitAfterTestReset turns an empty response into a success without messages, while a Go client that has just rejoined
+// has unfinished messages in the queue.
 //
 // The loop of a queue that the client has released may pull once more, at an offset that the new store has reached again. That
-// loop holds no message, so "no new message" makes it commit the offset, while the loop that replaced it is still consuming the
-// messages before. The two pulls look alike. The other response commits nothing, which costs the current loop nothing if it
-// consumes the last message before the offset, because it then commits the same offset itself.
+// loop holds no message, so an empty response makes it commit the offset, while the loop that replaced it is still consuming the
+// messages before. The two pulls look alike. A success commits nothing, and neither would the current loop at this point.
 func (r *pullPoll) keepCommitAfterTestReset() {
-	opts := &r.p.opts
-	if !r.goClient || r.got.code != remoting.PullNotFound || r.queue == nil || !opts.Rewound.JustRejoined(r.connID, r.group.GroupName) {
-		return
-	}
-	if last, ok := r.queue.Unit(r.got.next - 1); ok && r.filter.MatchStored(opts.Store, last) {
-		r.got.code = remoting.Success
+	opts, got := &r.p.opts, &r.got
+	empty := got.code == remoting.PullNotFound || (got.code == remoting.PullRetryImmediately && got.next > r.offset)
+	if empty && r.goClient && opts.Rewound.JustRejoined(r.connID, r.group.GroupName) && opts.InFlight.Unfinished(r.place()) {
+		got.code = remoting.Success
 	}
 }
 
@@ -97,6 +95,7 @@ func (r *pullPoll) trackRequestOnTestServer() {
 func (r *pullPoll) trackDeliveryOnTestServer() {
 	if r.p.opts.InFlight != nil {
 		r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
+		r.p.opts.InFlight.GivenLast(r.place(), r.got.last)
 	}
 }
 

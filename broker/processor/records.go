@@ -88,6 +88,7 @@ type pulled struct {
 	code           int32
 	status         string // RocketMQ's GetMessageStatus, the remark
 	next, min, max int64
+	last           int64 // the offset of the last message, if there is one
 	msgs           int32
 	filtered       int32 // records of the last queue that the filter rejected
 	bytes          int64
@@ -266,6 +267,7 @@ func (p *poll) takeRun(w *want, units []store.Unit, probe *store.Probe) int {
 	p.reply.Parts, n, held = p.store.AppendRecords(p.reply.Parts, units[:n])
 	b.slices = append(b.slices, held)
 	got.next += int64(n)
+	got.last = got.next - 1
 	got.msgs += int32(n)
 	for _, u := range units[:n] {
 		got.bytes += int64(u.Size)
@@ -319,6 +321,7 @@ func (p *poll) takeRecord(w *want, record store.Slice, tagsCode int64) {
 	b.slices, b.offsets = append(b.slices, record), append(b.offsets, got.next)
 	p.reply.Parts = append(p.reply.Parts, record.Bytes)
 	got.msgs++
+	got.last = got.next
 	got.bytes += int64(len(record.Bytes))
 }
 

@@ -44,25 +44,38 @@ func TestReset_WithSeveralMembers(t *testing.T) {
 // That pull has the former offset, which the same number of messages reaches again.
 func TestReset_WaitsForAListenerBeyondTheLastPullOfAReleasedQueue(t *testing.T) {
 	t.Parallel()
-	l := newLab(t)
-	var finished atomic.Int32
-	l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
-		if m.GetProperty("slow") != "" {
-			time.Sleep(time.Second)
-		}
-		finished.Add(1)
-		return consumer.ConsumeSuccess
-	})
-	for range 2 { // in the second round, the loops that the first reset has paused begin the rejoin
-		l.produce(4)
-		l.WaitConsumed(group, 4, limit)
-		time.Sleep(300 * time.Millisecond)
-		l.Reset()
+	for name, lanes := range map[string][]string{"all are consumed": {"none"}, "the last are left out": {"none", "gray"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			l := newLab(t)
+			var finished atomic.Int32
+			l.push(func(m *primitive.MessageExt) consumer.ConsumeResult {
+				if m.GetProperty("slow") == "true" {
+					time.Sleep(time.Second)
+				}
+				finished.Add(1)
+				return consumer.ConsumeSuccess
+			})
+			await.Until(t, "the consumer", func() bool { return len(l.inFlight().PushGroups()) == 1 })
+			produce := func(slow string) {
+				l.OpenLane(group, "gray")
+				for _, lane := range lanes {
+					for range 4 {
+						l.Produce(wheelmqtest.ToProduce{Topic: topic, Body: []byte("order"), Properties: map[string]string{"slow": slow, "WMQ_LANE": lane}})
+					}
+				}
+			}
+			for range 2 { // in the second round, the loops that the first reset has paused begin the rejoin
+				produce("false")
+				l.WaitConsumed(group, 4, limit)
+				time.Sleep(300 * time.Millisecond)
+				l.Reset()
+			}
+			produce("true")
+			assert.Equal(t, l.Advance(0).Warning, "")
+			assert.Equal(t, finished.Load(), 12, "finished messages")
+		})
 	}
-	l.produceWith("slow", "true")
-	l.produce(3)
-	assert.Equal(t, l.Advance(0).Warning, "")
-	assert.Equal(t, finished.Load(), 12, "finished messages")
 }
 
 func TestReset_OfOneOfTwoBrokerGroups(t *testing.T) {

@@ -37,7 +37,7 @@ func advertisedBy(c *config.Config) (a advertised, err error) {
 		return a, fmt.Errorf("config: publishedAddress: %w", err)
 	}
 	if publishes(c) {
-		a.published = c.PublishedAddress
+		a.published, a.general = c.PublishedAddress, ""
 	}
 	return a, nil
 }

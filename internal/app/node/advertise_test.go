@@ -78,6 +78,8 @@ func TestAdvertise_InAContainer(t *testing.T) {
 			assert.Equal(t, to("172.17.0.2", "172.17.0.2") != "", true, "rootless Podman's forwarder gets a configured address")
 		})
 	}
+	both := require.Value(advertisedBy(&config.Config{Advertise: out, PublishedAddress: out}))(t)
+	assert.Equal(t, both.general, "", "the address for the neighbors of an external name server, and for other brokers")
 	assert.ErrorContains(t, rig.Err(advertisedBy(&config.Config{PublishedAddress: "19876"})), `publishedAddress: "19876": expected host:port`)
 }
 
