@@ -105,9 +105,9 @@ func Change(m *admin.Message) string {
 }
 
 // noteTimer adds the message's timer key, its place in its series and its changes.
-func (e *Explanation) noteTimer(records []admin.Message) {
-	for i := range records {
-		m := &records[i]
+func (e *Explanation) noteTimer(events []event) {
+	for _, event := range events {
+		m := event.Message
 		if says := Change(m); says != "" && says != e.Sentence {
 			e.Changes = append(e.Changes, says)
 		}
@@ -136,15 +136,15 @@ func asCancel(first *admin.Message) string {
 
 // findRival looks for the send that has taken the key of a message before that reached the key's home. The home drops such a
 // message without a record.
-func (x *explainer) findRival(ctx context.Context) error {
-	w := x.h.waiting
+func (x *explainer) findRival(ctx context.Context, away *wait) error {
+	w := away.waiting
 	if timerKey(w) == "" {
 		return nil
 	}
 	records, _, err := x.c.RecordsWithKey(ctx, admin.KeySearch{Key: timerKey(w), Topic: target(w), OnlyTimers: true})
 	for i := range records {
 		if m := &records[i]; m.Broker != w.Broker && m.StoreMs > w.StoreMs && isSend(m) && timerKey(m) != "" && !roleOf(m).Cancels {
-			x.h.verdict, x.h.ending = ended, m
+			away.verdict, away.ending = ended, m
 			break
 		}
 	}

@@ -20,7 +20,7 @@ func (x *explainer) unstored(ctx context.Context, id, topic string, notFound err
 		return x.expired(ctx, id, topic, notFound)
 	}
 	return Explanation{
-		MsgID: own.ID, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates,
+		MsgID: own.ID, Topic: own.Topic, State: Duplicate, Groups: []Group{}, Records: []Record{}, Duplicates: duplicates, lacksSubject: true,
 		Sentence: fmt.Sprintf("was dropped at %s: it is a duplicate of message %s of %s", instant(own.AtMs), firstOf(own), own.Topic),
 	}, nil
 }

@@ -29,8 +29,8 @@ func (x *explainer) expired(ctx context.Context, id, topic string, notFound erro
 		}
 		oldest, _ := strconv.ParseInt(table["earliestMessageTimeStamp"], 10, 64)
 		kept := fmt.Sprintf("the oldest record on %s is at commit log offset %d, stored at %s", b.Name, first, instant(oldest))
-		x.e.Sentence = x.deleted(id, first, oldest, kept)
-		if x.e.Sentence != "" {
+		if says := x.deleted(id, first, oldest, kept); says != "" {
+			x.e.is(Expired, says)
 			return x.e, nil
 		}
 		notFound = fmt.Errorf("%w; retention may have deleted it: %s", notFound, kept)
@@ -44,10 +44,10 @@ func (x *explainer) hidden(ctx context.Context, only string, sinceMs int64) (fou
 	if topic == "" || storeMs < sinceMs {
 		return false, err
 	}
-	x.e.State, x.e.Topic = Expired, topic
+	x.e.Topic = topic
 	cause, err := x.lossSince(ctx, topic, storeMs)
-	x.e.Sentence = fmt.Sprintf("was stored in %s at %s, and has since been deleted: the topic was purged, or its reserve.time has expired; %s",
-		topic, instant(storeMs), cause)
+	x.e.is(Expired, fmt.Sprintf("was stored in %s at %s, and has since been deleted: the topic was purged, or its reserve.time has expired; %s",
+		topic, instant(storeMs), cause))
 	return true, err
 }
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/park"
@@ -91,19 +90,24 @@ func newExplainer(ctx context.Context, c *admin.Client, nowMs int64) (*explainer
 	return x, err
 }
 
-func (x *explainer) records(ctx context.Context, records []admin.Message) (Explanation, error) {
+func (x *explainer) records(ctx context.Context, records []admin.Message) (_ Explanation, err error) {
 	var others []string
 	if topics := admin.Origins(records); len(topics) > 1 {
 		records, others = admin.OfTopic(records, topics[0]), topics[1:]
 	}
-	records, err := x.classify(ctx, records)
+	x.h = historyOf(records)
+	if x.h.waiting != nil {
+		err = x.catchUp(ctx, &x.h.wait, x.h.take)
+	} else if source := cmp.Or(x.h.parked, x.h.half); source != nil && x.h.visible == nil {
+		err = x.findCopies(ctx, source, x.h.take)
+	}
 	if err != nil {
 		return x.e, err
 	}
-	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(records)}
+	x.e = Explanation{MsgID: records[0].MsgID, Topic: x.h.topic, Groups: []Group{}, Records: recordsOf(x.h.events)}
 	x.e.LiteTopic, x.e.OtherTopics = records[0].LiteTopic, others
 	err = x.explain(ctx)
-	x.e.noteTimer(records)
+	x.e.noteTimer(x.h.events)
 	if err == nil {
 		x.e.Duplicates, err = x.c.Duplicates(ctx, x.e.MsgID)
 		x.e.Duplicates = x.e.Duplicates.In(records[0].Origin())
@@ -111,42 +115,38 @@ func (x *explainer) records(ctx context.Context, records []admin.Message) (Expla
 	return x.e, err
 }
 
-// classify sets x.h, with the broker's verdict. If the message waits no more, classify adds the delivered copy that the first
-// search has missed: the copy is newer than that search, or its topic is deleted.
-func (x *explainer) classify(ctx context.Context, records []admin.Message) ([]admin.Message, error) {
-	x.h = historyOf(records)
-	w := x.h.waiting
-	if w != nil && x.h.left {
-		return records, x.findRival(ctx)
+// catchUp gets the broker's verdict on a waiting record. If that waits no more, take receives its copies.
+func (x *explainer) catchUp(ctx context.Context, w *wait, take func(event)) error {
+	if w.left {
+		return x.findRival(ctx, w)
 	}
-	var ending *admin.Message
-	if w != nil {
-		pending, known, err := x.c.Waits(ctx, x.brokers[w.Broker], w.Origin(), w)
-		if pending || err != nil {
-			x.h.verdict = waits
-			return records, err
-		}
-		if ending, err = x.c.Ending(ctx, x.brokers[w.Broker], w); err != nil || (!known && ending == nil) {
-			return records, err
-		}
-	} else if w = cmp.Or(x.h.parked, x.h.half); w == nil || x.h.visible != nil {
-		return records, nil
+	m := w.waiting
+	pending, known, err := x.c.Waits(ctx, x.brokers[m.Broker], m.Origin(), m)
+	if pending || err != nil {
+		w.verdict = waits
+		return err
 	}
-	copies, err := x.c.FindAmong(ctx, w.MsgID, "", only(w.Target()), noProgress)
+	if w.ending, err = x.c.Ending(ctx, x.brokers[m.Broker], m); err != nil || (!known && w.ending == nil) {
+		return err
+	}
+	w.verdict = ended
+	return x.findCopies(ctx, m, take)
+}
+
+// findCopies passes on the copies of a record that the first search has missed: they are newer than that search, or their topic
+// is deleted.
+func (x *explainer) findCopies(ctx context.Context, source *admin.Message, take func(event)) error {
+	copies, err := x.c.FindAmong(ctx, source.MsgID, "", only(source.Target()), noProgress)
 	if err != nil && !errors.Is(err, admin.ErrNotFound) {
-		return nil, err
+		return err
 	}
 	for _, m := range copies {
-		seen := slices.ContainsFunc(records, func(r admin.Message) bool { return r.OffsetMsgID == m.OffsetMsgID })
-		if !seen && m.BornMs == w.BornMs && m.Target() == w.Target() {
-			records = append(slices.Clip(records), m)
+		seen := slices.ContainsFunc(x.h.events, func(e event) bool { return e.OffsetMsgID == m.OffsetMsgID })
+		if !seen && m.BornMs == source.BornMs && m.Target() == source.Target() {
+			take(x.h.eventOf(&m))
 		}
 	}
-	x.h = historyOf(records)
-	if now := x.h.waiting; now != nil && now.OffsetMsgID == w.OffsetMsgID && !x.h.left {
-		x.h.verdict, x.h.ending = ended, ending
-	}
-	return records, nil
+	return nil
 }
 
 // only limits a search to one topic, which may be deleted, and to the records that wait.
@@ -169,27 +169,26 @@ func (x *explainer) explain(ctx context.Context) error {
 			return err
 		}
 	}
-	switch cancels := asCancel(cmp.Or(h.waiting, &h.records[0])); {
+	switch cancels := asCancel(cmp.Or(h.waiting, h.events[0].Message)); {
 	case cancels != "":
-		x.e.State, x.e.Sentence = Cancelled, cancels
+		x.e.is(Cancelled, cancels)
 		x.e.onlyCancels = true
 	case h.visible != nil && x.brief:
-		x.e.State, x.e.Sentence = Stored, fmt.Sprintf("reached its topic at %s; look up its message ID for the status in "+
-			"each consumer group", instant(h.visible.StoreMs))
+		x.e.is(Stored, fmt.Sprintf("reached its topic at %s; look up its message ID for the status in "+
+			"each consumer group", instant(h.visible.StoreMs)))
 	case h.visible != nil:
 		return x.inTopic(ctx)
 	case h.parked != nil:
-		x.e.State = Parked
-		x.e.Sentence = fmt.Sprintf("was parked at %s because its topic rejected it: %s; 'wheelmq parked' lists it unless it was dropped",
-			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason])
+		x.e.is(Parked, fmt.Sprintf("was parked at %s because its topic rejected it: %s; 'wheelmq parked' lists it unless it was dropped",
+			instant(h.parked.StoreMs), h.parked.Properties[park.PropertyReason]))
 	case h.remover() != nil:
-		x.e.State, x.e.Sentence = Cancelled, endedBy(h.remover())
+		x.e.is(Cancelled, endedBy(h.remover()))
 	case h.verdict == ended && h.waiting.MsgID == h.waiting.OffsetMsgID:
-		x.e.State, x.e.Sentence = Unknown, "is no longer pending; whether it was delivered, "+
-			"rescheduled or cancelled is unknown, because it has no UNIQ_KEY"
+		x.e.is(Unknown, "is no longer pending; whether it was delivered, "+
+			"rescheduled or cancelled is unknown, because it has no UNIQ_KEY")
 	case h.verdict == ended:
-		x.e.State, x.e.Sentence = Cancelled, "is no longer pending and has no delivery record; it was cancelled or replaced, "+
-			"but the time and cause are unknown"
+		x.e.is(Cancelled, "is no longer pending and has no delivery record; it was cancelled or replaced, "+
+			"but the time and cause are unknown")
 	case h.waiting != nil:
 		return x.pending(ctx)
 	case h.half != nil:
@@ -209,21 +208,24 @@ func (x *explainer) pending(ctx context.Context) error {
 	if w.Topic == message.TopicSchedule {
 		x.e.State = Delayed
 	}
-	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now)
-	if says, overdue := strings.CutSuffix(x.e.Sentence, serviceBehind); x.h.left {
-		x.e.Sentence = says + "; it is in transit to another broker group"
-	} else if x.h.verdict == unknown && (overdue || timerKey(w) != "") {
-		x.e.Sentence = says + "; whether it is still pending is unknown, because the broker does not report it"
-	} else if overdue && d.slowDisk(w) {
-		x.e.Sentence = says + diskBehind
+	ifOverdue, always := serviceBehind, ""
+	switch {
+	case x.h.left:
+		ifOverdue, always = "", "; it is in transit to another broker group"
+	case x.h.verdict == unknown && timerKey(w) != "":
+		ifOverdue, always = "", mayBeGone
+	case x.h.verdict == unknown:
+		ifOverdue = mayBeGone
+	case d.slowDisk(w):
+		ifOverdue = diskBehind
 	}
-	x.e.Sentence, err = x.withParking(ctx, x.e.Sentence)
+	x.e.Sentence, x.e.DueMs = waitsUntil(w, d, x.now, ifOverdue)
+	x.e.Sentence, err = x.withParking(ctx, w, x.e.Sentence+always)
 	return err
 }
 
 // withParking adds to the description of the waiting record that it will be parked, if so.
-func (x *explainer) withParking(ctx context.Context, says string) (string, error) {
-	w := x.h.waiting
+func (x *explainer) withParking(ctx context.Context, w *admin.Message, says string) (string, error) {
 	reason, err := x.c.WhyOrphaned(ctx, x.brokers[w.Broker], x.h.topic, w)
 	if reason == "" {
 		return says, err

@@ -53,7 +53,15 @@ type Explanation struct {
 	Story     []Explanation `json:"story,omitempty"`
 	EarlierMs int64         `json:"earlierMs,omitempty"`
 
-	onlyCancels bool
+	onlyCancels  bool
+	lacksSubject bool  // Sentence is about the message, and begins with its verb
+	lead         Group // otherwise the group that Sentence is about, if any
+}
+
+// is sets the state, and a sentence whose subject is the message.
+func (e *Explanation) is(state State, says string) {
+	e.State = state
+	e.Sentence, e.lacksSubject = says, true
 }
 
 // Record is where one record of the message is.
@@ -66,7 +74,7 @@ type Record struct {
 	StoreMs     int64  `json:"storeMs"` // ms since the epoch
 }
 
-func recordsOf(list []admin.Message) []Record {
+func recordsOf(list []event) []Record {
 	records := make([]Record, len(list))
 	for i, m := range list {
 		records[i] = Record{
@@ -85,6 +93,11 @@ type Group struct {
 	AtMs  int64  `json:"atMs,omitempty"`  // when it was consumed (from a trace) or dead-lettered
 	DueMs int64  `json:"dueMs,omitempty"` // when it is redelivered
 	Steps []Step `json:"steps,omitempty"` // where the time went after the delivery
+
+	inferred      bool  // only its committed offset says that it has consumed the message
+	unknownFilter bool  // the broker does not know its filter, which may have excluded the message
+	retries       int32 // that it needed to consume the message
+	handed        bool  // it reads a closed lane's copy
 
 	receivedMs int64 // when a consumer took it; 0 if unknown
 	untracked  bool  // its consumers keep their own offsets

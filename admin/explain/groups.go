@@ -43,21 +43,31 @@ func (x *explainer) inTopic(ctx context.Context) error {
 
 // addGroups explains the message for the readers, and for the groups that have copies of it.
 func (x *explainer) addGroups(ctx context.Context, readers []string) error {
-	for _, group := range x.groups(readers) {
-		own, err := x.following(ctx, group)
-		if err != nil {
-			return err
+	failed := x.h.failedGroups()
+	groups := slices.Compact(slices.Sorted(slices.Values(append(readers, failed...))))
+	if x.choose != nil {
+		groups = x.choose(append(failed, slices.DeleteFunc(groups, func(group string) bool { return slices.Contains(failed, group) })...))
+	}
+	for _, group := range groups {
+		v := x.h.replay(group)
+		if v.waiting == x.h.waiting {
+			v.verdict, v.ending = x.h.verdict, x.h.ending // the broker was asked already
+		} else if v.waiting != nil {
+			if err := x.catchUp(ctx, &v.wait, v.take); err != nil {
+				return err
+			}
 		}
-		if !own.h.reaches(group) {
+		if !x.h.reaches(v) {
 			continue // its retry was parked, or only copies for other groups are left
 		}
-		g, err := own.group(ctx, group)
+		g, err := x.group(ctx, v)
 		if err != nil {
 			return err
 		}
 		if x.e.Timing != nil {
-			g.Steps = own.groupSteps(&g)
+			g.Steps = x.groupSteps(&g, v.retry)
 		}
+		g.Says = g.sentence(true)
 		x.e.Groups = append(x.e.Groups, g)
 	}
 	x.conclude()
@@ -75,36 +85,9 @@ func (x *explainer) checkUnread(ctx context.Context) error {
 		return nil // the user may not look into the queue
 	}
 	if f.Replaced {
-		x.e.State, x.e.Sentence = Expired, "can no longer be read: its topic was deleted; the time and cause are unknown"
+		x.e.is(Expired, "can no longer be read: its topic was deleted; the time and cause are unknown")
 	}
 	return err
-}
-
-// groups returns the readers and the groups that have retries or dead letters.
-func (x *explainer) groups(readers []string) []string {
-	for group := range x.h.retries {
-		readers = append(readers, group)
-	}
-	for group := range x.h.dead {
-		readers = append(readers, group)
-	}
-	for group := range x.h.failed {
-		readers = append(readers, group)
-	}
-	slices.Sort(readers)
-	readers = slices.Compact(readers)
-	if x.choose == nil {
-		return readers
-	}
-	var failed, others []string
-	for _, group := range readers {
-		if x.h.retries[group] != nil || x.h.dead[group] != nil || x.h.failed[group] {
-			failed = append(failed, group)
-		} else {
-			others = append(others, group)
-		}
-	}
-	return x.choose(append(failed, others...))
 }
 
 // conclude derives the message's state from those of its groups.
@@ -112,21 +95,21 @@ func (x *explainer) conclude() {
 	v := x.h.visible
 	where := ""
 	if v != nil {
-		x.e.State = Stored
 		where = fmt.Sprintf("is in queue %d of %s at offset %d", v.QueueID, v.Broker, v.QueueOffset)
 		if m := inLite(v); m != nil {
 			where = fmt.Sprintf("is in the lite topic %s of %s at offset %d", m.LiteTopic, m.Broker, m.QueueOffset)
 		}
-		x.e.Sentence = where + ", and no consumer group reads its topic"
+		x.e.is(Stored, where+", and no consumer group reads its topic")
 	}
 	best := 0
 	for _, g := range x.e.Groups {
 		if g.urgency() > best {
 			best = g.urgency()
+			x.e.lead = g
 			x.e.State, x.e.DueMs = g.State, g.DueMs
-			x.e.Sentence = "consumer group " + g.Group + " " + g.Says
+			x.e.Sentence, x.e.lacksSubject = g.withSubject(g.Says), false
 			if g.State == Stored || g.State == Unsubscribed {
-				x.e.Sentence = where + ": " + x.e.Sentence
+				x.e.Sentence, x.e.lacksSubject = where+": "+x.e.Sentence, v != nil
 			}
 		}
 	}
@@ -142,26 +125,16 @@ func (x *explainer) gaveUp(group string, m *admin.Message) Group {
 			instant(m.StoreMs), why, m.Topic, m.QueueID, m.QueueOffset)}
 }
 
-// following returns an explainer whose history follows the waiting retry of a group. A history has room for only one.
-func (x *explainer) following(ctx context.Context, group string) (*explainer, error) {
-	if !x.h.failed[group] || len(x.h.failed) == 1 {
-		return x, nil
-	}
-	own := *x
-	_, err := own.classify(ctx, x.h.recordsOf(group))
-	own.h.lanes = x.h.lanes
-	return &own, err
-}
-
 // group returns the state of the message in one group.
-func (x *explainer) group(ctx context.Context, name string) (Group, error) {
-	if m := x.h.dead[name]; m != nil {
-		return x.gaveUp(name, m), nil
+func (x *explainer) group(ctx context.Context, v *view) (Group, error) {
+	name := v.group
+	if v.dead != nil {
+		return x.gaveUp(name, v.dead), nil
 	}
-	if x.h.failedGroup() == name {
-		return x.pendingRetry(ctx, name)
+	if v.waiting != nil {
+		return x.pendingRetry(ctx, v)
 	}
-	if m := x.h.parkedByLane(name); m != nil { // the lane's offset has passed the retry, as if it were consumed
+	if m := v.parking.Message; m != nil { // the lane's offset has passed the retry, as if it were consumed
 		says := fmt.Sprintf("was closed before consuming it, and parked it at %s", instant(m.StoreMs))
 		return Group{Group: name, State: Parked, AtMs: m.StoreMs, Says: says}, nil
 	}
@@ -172,22 +145,19 @@ func (x *explainer) group(ctx context.Context, name string) (Group, error) {
 	if details.Lite != nil && details.Lite.Parent == x.h.topic && x.h.visible != nil {
 		return x.liteState(ctx, &details)
 	}
-	if g, ok := x.inLane(&details); ok {
+	if g, ok := x.inLane(v, &details); ok {
 		return g, nil
 	}
-	if m := x.h.retries[name]; m != nil {
-		return x.groupState(ctx, name, &details, m)
-	}
-	if m := x.h.handed[name]; m != nil {
-		g, err := x.groupState(ctx, name, &details, m)
-		g.Says = "received it from a closed lane and " + g.Says
+	if m := cmp.Or(v.retry, v.handed); m != nil {
+		g, err := x.groupState(ctx, v, &details, m)
+		g.handed = m == v.handed
 		return g, err
 	}
-	m, err := x.asReadBy(ctx, name, &details)
+	m, err := x.asReadBy(ctx, v, &details)
 	if err != nil {
 		return Group{}, err
 	}
-	return x.groupState(ctx, name, &details, m)
+	return x.groupState(ctx, v, &details, m)
 }
 
 // detailsOf returns nothing for a group that has only offsets left.
@@ -200,22 +170,22 @@ func (x *explainer) detailsOf(name string) (admin.Group, error) {
 }
 
 // pendingRetry explains a retry that is not due yet.
-func (x *explainer) pendingRetry(ctx context.Context, name string) (Group, error) {
-	w := x.h.waiting
-	if x.h.verdict == ended && x.h.remover() != nil {
+func (x *explainer) pendingRetry(ctx context.Context, v *view) (Group, error) {
+	name, w := v.group, v.waiting
+	if v.verdict == ended && v.remover() != nil {
 		says := fmt.Sprintf("%s and will not retry: the retry was cancelled at %s %s",
-			whyAgain(w.ReconsumeTimes), instant(x.h.remover().StoreMs), byWhom(x.h.remover()))
+			whyAgain(w.ReconsumeTimes), instant(v.remover().StoreMs), byWhom(v.remover()))
 		return Group{Group: name, State: Cancelled, Says: says}, nil
 	}
 	d, err := x.delaysOf(ctx, w.Broker)
 	if err != nil {
 		return Group{}, err
 	}
-	says, due := waitsUntil(w, d, x.now)
-	if says, err = x.withParking(ctx, says); err != nil {
+	says, due := waitsUntil(w, d, x.now, serviceBehind)
+	if says, err = x.withParking(ctx, w, says); err != nil {
 		return Group{}, err
 	}
-	endMs, err := x.endOfRetry(ctx, name)
+	endMs, err := x.endOfRetry(ctx, v)
 	if err != nil {
 		return Group{}, err
 	}
@@ -246,8 +216,8 @@ func times(n int32) string {
 }
 
 // groupState returns a group's state for m, the message itself or its last retry.
-func (x *explainer) groupState(ctx context.Context, name string, details *admin.Group, m *admin.Message) (Group, error) {
-	g := Group{Group: name}
+func (x *explainer) groupState(ctx context.Context, v *view, details *admin.Group, m *admin.Message) (Group, error) {
+	name, g := v.group, Group{Group: v.group}
 	f, inFlight, known, err := x.c.Flight(ctx, x.brokers[m.Broker], name, m)
 	if err != nil {
 		return g, err
@@ -296,8 +266,8 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 		return g, nil
 	case passed:
 		g, err = x.consumed(ctx, g, m)
-		if g.AtMs == 0 && m != x.h.retries[name] && subscriptionTo(details, m.Topic) == nil {
-			g.Says = passedOrFiltered
+		if g.AtMs == 0 && m != v.retry && subscriptionTo(details, m.Topic) == nil {
+			g.unknownFilter, g.retries = true, 0
 		}
 		return x.withExpiry(g, f.Expiry), err
 	}
@@ -310,7 +280,7 @@ func (x *explainer) groupState(ctx context.Context, name string, details *admin.
 	if hidden {
 		g.Says = "cannot read it until the topic's previous number of queues is restored"
 	}
-	if m == x.h.retries[name] {
+	if m == v.retry {
 		g.State = Retried
 		g.Says = fmt.Sprintf("%s; the next attempt is in its retry topic and %s", whyAgain(m.ReconsumeTimes), g.Says)
 	}
@@ -390,7 +360,8 @@ func rowOf(lag *admin.GroupLag, m *admin.Message) *admin.QueueLag {
 
 // consumed adds the time of consumption, if a trace has it.
 func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Group, error) {
-	g.State, g.Says = Consumed, passedByOffset
+	g.State, g.inferred = Consumed, true
+	g.retries = m.ReconsumeTimes
 	if _, fetched := x.traces[m.MsgID]; !fetched {
 		traces, err := x.c.Consumptions(ctx, m.MsgID)
 		if err != nil {
@@ -401,11 +372,8 @@ func (x *explainer) consumed(ctx context.Context, g Group, m *admin.Message) (Gr
 	for _, c := range x.traces[m.MsgID] {
 		if c.Group == g.Group && c.AtMs > g.AtMs {
 			g.AtMs, g.receivedMs = c.AtMs, c.AtMs-c.CostMs
-			g.Says = "consumed it at " + instant(g.AtMs)
+			g.inferred, g.Says = false, "consumed it at "+instant(g.AtMs)
 		}
-	}
-	if m.ReconsumeTimes > 0 {
-		g.Says += fmt.Sprintf(", after %s", plural.Count(m.ReconsumeTimes, "retry|retries"))
 	}
 	return g, nil
 }

@@ -2,38 +2,181 @@ package explain
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/wheelmq/wheelmq/admin"
-	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
 	"github.com/wheelmq/wheelmq/internal/model/topicname"
 	"github.com/wheelmq/wheelmq/message"
 )
 
-// history classifies the records of one message. The latest of each kind counts.
+// A kind is what a record has done to its message.
+type kind uint8
+
+const (
+	ignored kind = iota
+	stored       // in its topic
+	resent       // to its topic, by a job
+	handed       // to its base, by a closed lane
+	retried      // in a retry topic
+	deadLettered
+	parked
+	delayed // until its first delivery or a retry
+	recalled
+	moved     // to another broker group, while it was delayed
+	prepared  // as a half message
+	discarded // with its transaction, which got no answer
+)
+
+// An event is a classified record.
+type event struct {
+	*admin.Message
+	kind  kind
+	group string // the consumer group that it is addressed to; "" means all
+	lane  string // the group of the closed lane that has handed it over or parked it
+}
+
+func kindOf(m *admin.Message) kind {
+	job := m.Properties[message.PropertyJob]
+	switch topic := m.Topic; {
+	case strings.HasPrefix(job, message.JobLeft):
+		return moved // although it looks like a cancel
+	case topic == message.TopicSchedule, topic == message.TopicTimer:
+		sup, supersedes := message.ParseSupersedes([]byte(m.Properties[message.PropertySupersedes]))
+		if m.Properties[message.PropertyTimerDelUniqKey] != "" || (supersedes && sup.Generation == 0) {
+			return recalled
+		}
+		return delayed
+	case topic == message.TopicTransHalf:
+		return prepared
+	case topic == message.TopicTransCheckMax:
+		return discarded
+	case topic == message.TopicParked:
+		return parked
+	case topicname.IsRetry(topic):
+		return retried
+	case topicname.IsDeadLetter(topic):
+		return deadLettered
+	case topicname.Is(topic, topicname.Internal):
+		return ignored
+	case m.Properties[message.PropertyFor] != "":
+		return handed
+	case strings.Contains(job, ":"):
+		return resent
+	}
+	return stored
+}
+
+// eventOf classifies the next record of the message.
+func (h *history) eventOf(m *admin.Message) event {
+	e := event{Message: m, kind: kindOf(m)}
+	if e.kind != moved {
+		h.topic = cmp.Or(h.topic, m.Origin())
+	}
+	switch topic := m.Target(); {
+	case e.kind == deadLettered:
+		e.group, _ = topicname.CutDeadLetter(topic)
+	case topicname.IsRetry(topic):
+		e.group = topicname.RetryGroup(topic, h.topic)
+		// A message, or a retry that a client has written, may carry a producer's ORIGIN_GROUP.
+		if group := m.Properties[message.PropertyOriginGroup]; e.kind == retried && group != "" && topicname.MayBeRetryOf(topic, group) {
+			e.group = group
+		}
+	case e.kind == handed:
+		e.group, h.topic = m.Properties[message.PropertyFor], topic
+	case e.kind != ignored && e.kind != moved && e.kind != discarded:
+		h.topic = cmp.Or(topic, h.topic)
+	}
+	if source, ok := lane.ParseSource([]byte(m.Properties[lane.PropertyLeft])); ok && (e.kind == handed || e.kind == parked) {
+		e.lane = string(source.Group)
+	}
+	return e
+}
+
+// target returns the real topic of a waiting record.
+func target(m *admin.Message) string { return m.Properties[message.PropertyRealTopic] }
+
+// history has the events of one message, and what they mean for all groups alike. The latest of each kind counts.
 type history struct {
-	records []admin.Message
-	failed  map[string]bool  // the groups of which a retry waits or has waited
+	wait    // for its first delivery, or the latest retry of any group
+	events  []event
 	topic   string           // the message's own
 	path    []*admin.Message // the records up to the first one in its topic
 	visible *admin.Message   // in its topic
 	lite    *admin.Message   // in its lite topic, which the resent copy of a lane's hand-over does not enter
-	waiting *admin.Message   // delayed and not yet delivered
-	recall  *admin.Message   // cancels the waiting record
-	ending  *admin.Message   // has removed the waiting record, as the broker says
 	half    *admin.Message
 	givenUp *admin.Message // a transaction without an answer
 	parked  *admin.Message
-	retries map[string]*admin.Message // by group: in its retry topic
-	earlier map[string]*admin.Message // by group: its last retry before the message was resent to its topic
-	dead    map[string]*admin.Message // by group: in its dead letters
-	handed  map[string]*admin.Message // by base: the copy that a closed lane has handed over
 	lanes   laneFacts
-	left    bool // the waiting record is on its way to another broker group
+}
+
+// historyOf classifies records, which must be in store order.
+func historyOf(records []admin.Message) *history {
+	h := new(history)
+	for i := range records {
+		h.take(h.eventOf(&records[i]))
+	}
+	return h
+}
+
+func (h *history) take(e event) {
+	h.events = append(h.events, e)
+	h.wait.take(e)
+	if h.visible == nil && e.kind != recalled && e.kind != moved {
+		h.path = append(h.path, e.Message)
+	}
+	switch m := e.Message; e.kind {
+	case prepared:
+		h.half = m
+		if h.givenUp != nil && h.givenUp.CommitLogOffset < m.CommitLogOffset {
+			h.givenUp = nil // its checks were restarted
+		}
+	case discarded:
+		h.givenUp = m
+	case parked:
+		h.parked = m
+	case handed:
+		h.visible = cmp.Or(h.visible, m) // the original may have expired
+	case stored, resent:
+		h.visible, h.parked = m, nil
+		h.lite = cmp.Or(inLite(m), h.lite)
+	}
+}
+
+// hasOnlyAHandOver reports whether all that is left of the message is a closed lane's copy of its first record in the topic.
+func (h *history) hasOnlyAHandOver() bool {
+	if h.visible == nil || h.visible.Properties[message.PropertyFor] == "" || len(h.failedGroups()) > 0 {
+		return false
+	}
+	source, ok := lane.ParseSource([]byte(h.visible.Properties[lane.PropertyLeft]))
+	return ok && string(source.Topic) == h.visible.Topic
+}
+
+// failedGroups returns the sorted names of the groups that have a retry or a dead letter, or for which a retry has waited.
+func (h *history) failedGroups() (groups []string) {
+	for _, e := range h.events {
+		groups = append(groups, e.group)
+	}
+	slices.Sort(groups)
+	return slices.DeleteFunc(slices.Compact(groups), func(group string) bool {
+		v := h.replay(group)
+		return group == "" || (!v.failed && v.retry == nil && v.dead == nil)
+	})
+}
+
+// reaches reports whether a record of the message is left for a group. A closed lane's copy is only for the lane's base.
+func (h *history) reaches(v *view) bool {
+	return cmp.Or(v.dead, v.waiting, v.retry, v.handed) != nil || (h.visible != nil && h.visible.Properties[message.PropertyFor] == "")
+}
+
+// A wait follows a delayed record until it is delivered, parked or removed.
+type wait struct {
+	waiting *admin.Message // delayed and not yet delivered
+	recall  *admin.Message // cancels the waiting record
+	ending  *admin.Message // has removed the waiting record, as the broker says
+	left    bool           // the waiting record is on its way to another broker group
 	verdict verdict
 }
 
@@ -47,162 +190,96 @@ const (
 	ended
 )
 
+// take applies an event. A verdict concerns one record on one broker, so it lapses when the message goes on from there.
+func (w *wait) take(e event) {
+	switch {
+	case e.kind == recalled:
+		w.recall = e.Message
+	case e.kind == moved: // the clocks of two brokers may put the arrival first
+		*w = wait{waiting: w.waiting, recall: w.recall, left: w.waiting != nil && w.waiting.Broker == e.Broker}
+	case e.kind == delayed && e.Properties[message.PropertyJob] != "": // a job undid the cancel
+		*w = wait{waiting: e.Message}
+	case e.kind == delayed:
+		*w = wait{waiting: e.Message, recall: w.recall}
+	case w.endsWith(e):
+		*w = wait{recall: w.recall}
+	}
+}
+
+// endsWith reports whether e is the delivered or parked copy of the waiting record.
+func (w *wait) endsWith(e event) bool {
+	return w.waiting != nil && e.ReconsumeTimes == w.waiting.ReconsumeTimes && (e.kind == parked || e.Topic == target(w.waiting))
+}
+
 // remover returns the record that has cancelled or replaced the waiting record, or nil.
-func (h *history) remover() *admin.Message {
-	if h.ending == nil && h.recall != nil && h.verdict != waits && (h.waiting == nil || h.recall.StoreMs >= h.waiting.StoreMs) {
-		return h.recall
+func (w *wait) remover() *admin.Message {
+	if w.ending == nil && w.recall != nil && w.verdict != waits && (w.waiting == nil || w.recall.StoreMs >= w.waiting.StoreMs) {
+		return w.recall
 	}
-	return h.ending
+	return w.ending
 }
 
-// hasOnlyAHandOver reports whether all that is left of the message is a closed lane's copy of its first record in the topic.
-func (h *history) hasOnlyAHandOver() bool {
-	if h.visible == nil || len(h.retries)+len(h.dead)+len(h.failed) > 0 {
-		return false
-	}
-	source, ok := lane.ParseSource([]byte(h.visible.Properties[lane.PropertyLeft]))
-	return h.visible.Properties[message.PropertyFor] != "" && ok && string(source.Topic) == h.visible.Topic
+// A view is the history as one consumer group has it. The group is at the first that it has of dead, waiting, retry and handed,
+// and otherwise at the record in the topic.
+type view struct {
+	wait    // for its next retry
+	group   string
+	failed  bool           // a retry waits or has waited
+	dead    *admin.Message // in its dead letters
+	retry   *admin.Message // in its retry topic
+	handed  *admin.Message // the copy that a closed lane has handed to it
+	earlier *admin.Message // its last retry before the message was resent to its topic
+
+	// What the group did with the message when it was a closing lane.
+	handedOver *admin.Message
+	parking    event // in place of its retry, until that is redriven to the base
 }
 
-// reaches reports whether a record of the message is left for a group. A closed lane's copy is only for the lane's base.
-func (h *history) reaches(group string) bool {
-	if h.visible != nil && h.visible.Properties[message.PropertyFor] == "" {
-		return true
+// replay folds the events into the view of one group.
+func (h *history) replay(group string) *view {
+	v := &view{group: group}
+	for _, e := range h.events {
+		v.take(e)
 	}
-	return cmp.Or(h.handed[group], h.dead[group], h.retries[group]) != nil || h.failedGroup() == group
+	return v
 }
 
-// historyOf classifies records, which must be in store order.
-func historyOf(records []admin.Message) *history {
-	h := &history{
-		records: records, failed: make(map[string]bool),
-		retries: make(map[string]*admin.Message), dead: make(map[string]*admin.Message), handed: make(map[string]*admin.Message),
-		earlier: make(map[string]*admin.Message),
+func (v *view) take(e event) {
+	own, asLane := e.group == v.group, e.lane == v.group
+	if own && e.kind == parked && v.endsWith(e) {
+		v.retry = nil // the group's offset has passed its previous retry, as if that were consumed
 	}
-	for i := range records {
-		m := &records[i]
-		if strings.HasPrefix(m.Properties[message.PropertyJob], message.JobLeft) {
-			h.left = h.waiting != nil && h.waiting.Broker == m.Broker
-			continue
+	// Groups fail independently and count their retries alike, so what happens to one group's retry must not end another's
+	// wait. Any retry may, because it is matched by its topic.
+	if own || asLane || e.kind == retried || (e.group == "" && e.kind != delayed) {
+		v.wait.take(e)
+	}
+	switch m := e.Message; {
+	case e.kind == resent: // every group starts again with this copy, but only one has got its dead letter back
+		*v = view{wait: v.wait, group: v.group, failed: v.failed, dead: v.dead, earlier: cmp.Or(v.retry, v.earlier)}
+		_, source, _ := strings.Cut(m.Properties[message.PropertyJob], ":")
+		if v.dead != nil && strconv.FormatInt(v.dead.CommitLogOffset, 10) == source {
+			v.dead = nil
 		}
-		h.topic = cmp.Or(h.topic, m.Origin())
-		delivered := h.visible != nil
-		h.arrived(m)
-		h.take(m)
-		if !delivered && m != h.recall {
-			h.path = append(h.path, m)
+	case e.kind == stored:
+		v.parking = event{}
+		if m.LiteTopic != "" {
+			v.dead = nil // a lite group gets its dead letters back this way, and only a job's copy names its source
 		}
+	case own && e.kind == delayed:
+		v.failed = true
+	case own && e.kind == retried:
+		v.retry = m
+		v.dead, v.handedOver = nil, nil // a dead letter may be resent, even to a lane that has reopened
+	case own && e.kind == deadLettered:
+		v.dead = m
+	case own && e.kind == handed:
+		v.handed = m
+	case asLane && e.kind == handed:
+		v.handedOver = m
+	case asLane && e.kind == parked && v.retry != nil:
+		v.parking = e
+	case e.kind == retried && e.group == v.parking.group:
+		v.parking = event{}
 	}
-	return h
-}
-
-// arrived clears waiting if m is its delivered or parked copy.
-func (h *history) arrived(m *admin.Message) {
-	if w := h.waiting; w != nil && m.ReconsumeTimes == w.ReconsumeTimes &&
-		(m.Topic == target(w) || m.Topic == message.TopicParked) {
-		if m.Topic == message.TopicParked && m.Properties[park.PropertyTopic] == target(w) {
-			delete(h.retries, h.failedGroup()) // the group's offset has passed its previous retry, as if that were consumed
-		}
-		h.waiting = nil
-	}
-}
-
-// target returns the real topic of a waiting record.
-func target(m *admin.Message) string { return m.Properties[message.PropertyRealTopic] }
-
-func (h *history) take(m *admin.Message) {
-	switch topic := m.Topic; {
-	case topic == message.TopicSchedule, topic == message.TopicTimer:
-		h.takeWaiting(m)
-	case topic == message.TopicTransHalf:
-		h.half = m
-		if h.givenUp != nil && h.givenUp.CommitLogOffset < m.CommitLogOffset {
-			h.givenUp = nil // its checks were restarted
-		}
-		h.setTopic(target(m))
-	case topic == message.TopicTransCheckMax:
-		h.givenUp = m
-	case topic == message.TopicParked:
-		h.parked = m
-		h.setTopic(m.Properties[park.PropertyTopic])
-	case topicname.IsRetry(topic):
-		h.retries[h.groupOf(m)] = m
-		delete(h.dead, h.groupOf(m)) // it was sent back
-	case topicname.IsDeadLetter(topic):
-		h.dead[h.groupOf(m)] = m
-	case topicname.Is(topic, topicname.Internal):
-	case m.Properties[message.PropertyFor] != "":
-		h.handed[m.Properties[message.PropertyFor]] = m
-		h.visible = cmp.Or(h.visible, m) // the original may have expired
-		h.setTopic(topic)
-	default:
-		h.visible, h.parked = m, nil
-		h.lite = cmp.Or(inLite(m), h.lite)
-		if _, source, resent := strings.Cut(m.Properties[message.PropertyJob], ":"); resent {
-			maps.Copy(h.earlier, h.retries)
-			clear(h.retries) // every group starts anew with this copy
-			clear(h.handed)
-			maps.DeleteFunc(h.dead, func(_ string, letter *admin.Message) bool {
-				return strconv.FormatInt(letter.CommitLogOffset, 10) == source
-			})
-		} else if m.LiteTopic != "" {
-			clear(h.dead) // a lite group gets its dead letters back this way, and only a job's copy names its source
-		}
-		h.setTopic(topic)
-	}
-}
-
-func (h *history) takeWaiting(m *admin.Message) {
-	if m.Properties[message.PropertyTimerDelUniqKey] != "" {
-		h.recall = m
-		h.setTopic(target(m))
-		return
-	}
-	if sup, ok := message.ParseSupersedes([]byte(m.Properties[message.PropertySupersedes])); ok && sup.Generation == 0 {
-		h.recall = m
-		return
-	}
-	if m.Properties[message.PropertyJob] != "" {
-		h.recall = nil // a job undid the cancel
-	}
-	h.waiting, h.left = m, false
-	if group := h.failedGroup(); group != "" {
-		h.failed[group] = true
-	}
-	h.setTopic(target(m))
-}
-
-// setTopic records the message's real topic.
-func (h *history) setTopic(topic string) {
-	if topic != "" && !topicname.IsRetry(topic) {
-		h.topic = topic
-	}
-}
-
-// groupOf returns the group of a retry or dead letter.
-func (h *history) groupOf(m *admin.Message) string {
-	if group, dead := topicname.CutDeadLetter(m.Topic); dead {
-		return group
-	}
-	// A message, or a retry that a client has written, may carry a producer's ORIGIN_GROUP.
-	if group := m.Properties[message.PropertyOriginGroup]; group != "" && topicname.MayBeRetryOf(m.Topic, group) {
-		return group
-	}
-	return topicname.RetryGroup(m.Topic, h.topic)
-}
-
-// recordsOf returns the records without the waiting retries of other groups.
-func (h *history) recordsOf(group string) []admin.Message {
-	return slices.DeleteFunc(slices.Clone(h.records), func(m admin.Message) bool {
-		owner := topicname.RetryGroup(target(&m), h.topic)
-		return (m.Topic == message.TopicSchedule || m.Topic == message.TopicTimer) && owner != "" && owner != group
-	})
-}
-
-// failedGroup returns the group of a waiting retry, or "".
-func (h *history) failedGroup() string {
-	if h.waiting == nil {
-		return ""
-	}
-	return topicname.RetryGroup(target(h.waiting), h.topic)
 }

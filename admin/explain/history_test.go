@@ -38,13 +38,13 @@ func TestHistory_Retries(t *testing.T) {
 		return record(message.TopicSchedule, n, message.PropertyRealTopic, message.PrefixRetry+"g")
 	}
 	h := historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixRetry+"g", 1), retry(2)})
-	assert.True(t, h.failedGroup() == "g" && h.retries["g"] != nil && h.waiting.ReconsumeTimes == 2 && h.topic == "orders", "got %+v", h)
+	assert.True(t, h.replay("g").waiting == h.waiting && h.replay("g").retry != nil && h.waiting.ReconsumeTimes == 2 && h.topic == "orders", "got %+v", h)
 	h = historyOf([]admin.Message{record("orders", 0), retry(1), record(message.PrefixDLQ+"g", 16)})
-	assert.True(t, h.dead["g"] != nil, "got %+v", h)
+	assert.True(t, h.replay("g").dead != nil, "got %+v", h)
 	other := record(message.TopicSchedule, 1, message.PropertyRealTopic, message.PrefixRetry+"other")
 	h = historyOf([]admin.Message{record("orders", 0), retry(1), other})
-	assert.DeepEqual(t, h.failed, map[string]bool{"g": true, "other": true})
-	assert.Equal(t, historyOf(h.recordsOf("g")).failedGroup(), "g")
+	assert.DeepEqual(t, h.failedGroups(), []string{"g", "other"})
+	assert.Equal(t, target(h.replay("g").waiting), message.PrefixRetry+"g")
 }
 
 // A pop's retry topic has the topic behind the group, with one of two signs between.
@@ -52,10 +52,10 @@ func TestHistory_RetriesOfPops(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"my_group_orders", "my_group+orders", "my_group_%LMQ%news"} {
 		h := historyOf([]admin.Message{record("orders", 0), record(message.PrefixRetry+name, 1)})
-		assert.True(t, h.retries["my_group"] != nil, "%s: got %+v", name, h.retries)
+		assert.True(t, h.replay("my_group").retry != nil, "%s: got %+v", name, h.events)
 	}
 	h := historyOf([]admin.Message{record(message.PrefixRetry+"g+t+u", 1, message.PropertyOriginGroup, "g+t")})
-	assert.True(t, h.retries["g+t"] != nil, "got %+v", h.retries)
+	assert.True(t, h.replay("g+t").retry != nil, "got %+v", h.events)
 }
 
 func TestHistory_CancelsAndParkedMessages(t *testing.T) {
@@ -94,10 +94,10 @@ func TestWaitsUntil(t *testing.T) {
 		"due 2027-01-15T08:00:05.000Z, in 5s":                     timer,
 		"overdue: due 2027-01-15T07:59:00.000Z, 1m0s ago: the broker's delay service is behind, or the topic is temporarily rejecting it": late,
 	} {
-		says, _ := waitsUntil(&m, &delays{levels: levels}, now)
+		says, _ := waitsUntil(&m, &delays{levels: levels}, now, serviceBehind)
 		assert.False(t, says != want && says+" " != want, "got %q, want %q", says, want)
 	}
-	says, due := waitsUntil(&admin.Message{Topic: message.TopicTimer}, &delays{levels: levels}, now)
+	says, due := waitsUntil(&admin.Message{Topic: message.TopicTimer}, &delays{levels: levels}, now, serviceBehind)
 	assert.True(t, due == 0 && says != "", "got %q, %d", says, due)
 }
 
@@ -125,7 +125,7 @@ func TestWaitsUntil_WhereNothingIsDelivered(t *testing.T) {
 		"level 1, queue 0, due 2027-01-15T08:00:41.000Z, in 41s; delivery is disabled: scheduleMessageEnable is false on broker-a": level,
 		"overdue: due 2027-01-15T07:59:00.000Z, 1m0s ago; delivery is disabled: timerWheelEnable is false on broker-a":             late,
 	} {
-		says, _ := waitsUntil(&m, off, now)
+		says, _ := waitsUntil(&m, off, now, serviceBehind)
 		assert.Equal(t, says, want)
 	}
 }
@@ -138,7 +138,7 @@ func TestHistory_FollowsUndoAndResend(t *testing.T) {
 		record("orders", 0), record("%DLQ%g", 1), record("%RETRY%g", 0),
 	})
 	assert.Equal(t, h.recall, nil, h)
-	assert.Equal(t, h.dead["g"], nil, h)
+	assert.Equal(t, h.replay("g").dead, nil, h)
 }
 
 func TestHistory_KeepsOtherGroupsDeadLettersWhenALiteMessageIsResent(t *testing.T) {
@@ -148,8 +148,8 @@ func TestHistory_KeepsOtherGroupsDeadLettersWhenALiteMessageIsResent(t *testing.
 		records[i].LiteTopic, records[i].CommitLogOffset = "u1", int64(i)
 	}
 	h := historyOf(records)
-	assert.Equal(t, h.dead["resent"], nil)
-	assert.Equal(t, h.dead["other"], &records[2])
+	assert.Equal(t, h.replay("resent").dead, nil)
+	assert.Equal(t, h.replay("other").dead, &records[2])
 }
 
 func TestHistory_KeepsTheLiteRecordWhenAResentCopyEntersNoLiteTopic(t *testing.T) {
@@ -171,8 +171,8 @@ func TestHistory_ForgetsTheRetryBeforeAParkedOne(t *testing.T) {
 		record(message.TopicSchedule, 2, message.PropertyRealTopic, "%RETRY%g"), record(message.TopicParked, 2, park.PropertyTopic, "%RETRY%g"),
 	}
 	h := historyOf(records)
-	assert.Equal(t, h.retries["g"], nil)
-	assert.Equal(t, h.retries["other"], &records[2])
+	assert.Equal(t, h.replay("g").retry, nil)
+	assert.Equal(t, h.replay("other").retry, &records[2])
 }
 
 func TestHistory_FindsTheRetryThatAClosedLaneParked(t *testing.T) {
@@ -181,9 +181,37 @@ func TestHistory_FindsTheRetryThatAClosedLaneParked(t *testing.T) {
 		record("orders", 0), record("%RETRY%g_gray", 1), record("%RETRY%other", 1),
 		record(message.TopicParked, 1, park.PropertyTopic, "%RETRY%g", lane.PropertyLeft, lane.FormatSource("g_gray", "%RETRY%g_gray", 0, 0)),
 	}
-	assert.Equal(t, historyOf(records).parkedByLane("g_gray"), &records[3])
-	assert.Equal(t, historyOf(records).parkedByLane("other"), nil)
-	assert.Equal(t, historyOf(append(records, record("%RETRY%g", 1))).parkedByLane("g_gray"), nil, "after a redrive")
+	assert.Equal(t, historyOf(records).replay("g_gray").parking.Message, &records[3])
+	assert.Equal(t, historyOf(records).replay("other").parking.Message, nil)
+	assert.Equal(t, historyOf(append(records, record("%RETRY%g", 1))).replay("g_gray").parking.Message, nil, "after a redrive")
+}
+
+func TestReplay_KeepsTheGroupsApart(t *testing.T) {
+	t.Parallel()
+	waiting := func(group string) admin.Message {
+		return record(message.TopicSchedule, 1, message.PropertyRealTopic, message.PrefixRetry+group)
+	}
+	for rule, other := range map[string]admin.Message{
+		"another group's retry waits":     waiting("other"),
+		"another group's retry is parked": record(message.TopicParked, 1, park.PropertyTopic, "%RETRY%other"),
+		"another group's retry is moved":  record(message.TopicTimer, 1, message.PropertyRealTopic, "%RETRY%other", message.PropertyJob, "to:5:a"),
+		"another group's retry is cancelled": record(message.TopicTimer, 1,
+			message.PropertyRealTopic, "%RETRY%other", message.PropertySupersedes, "1:2:2:0"),
+		"the ID is sent again with a delay": record(message.TopicTimer, 0, message.PropertyRealTopic, "orders"),
+	} {
+		t.Run("a retry still waits when "+rule, func(t *testing.T) {
+			records := []admin.Message{record("orders", 0), waiting("g"), other}
+			assert.Equal(t, historyOf(records).replay("g").wait, wait{waiting: &records[1]})
+		})
+	}
+	t.Run("only a later retry of the base is the redrive of what a lane parked", func(t *testing.T) {
+		records := []admin.Message{
+			record("orders", 0), record("%RETRY%g", 1), record("%RETRY%g_gray", 1),
+			record(message.TopicParked, 1, park.PropertyTopic, "%RETRY%g", lane.PropertyLeft, lane.FormatSource("g_gray", "%RETRY%g_gray", 0, 0)),
+			record(message.TopicParked, 2, park.PropertyTopic, "%RETRY%other"),
+		}
+		assert.Equal(t, historyOf(records).replay("g_gray").parking.Message, &records[3])
+	})
 }
 
 func TestHistory_TakesAMoveForNoCancel(t *testing.T) {

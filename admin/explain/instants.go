@@ -33,10 +33,11 @@ const graceMs = 2000
 const (
 	serviceBehind = ": the broker's delay service is behind, or the topic is temporarily rejecting it"
 	diskBehind    = ": the broker's disk cannot read due messages fast enough"
+	mayBeGone     = "; whether it is still pending is unknown, because the broker does not report it"
 )
 
-// waitsUntil describes a waiting record and returns its due time.
-func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs int64) {
+// waitsUntil describes a waiting record and returns its due time. It adds cause if the record is overdue although delivery is enabled.
+func waitsUntil(m *admin.Message, d *delays, nowMs int64, cause string) (says string, dueMs int64) {
 	if m.Properties[message.PropertyTimerPaused] != "" {
 		return "paused until you run wheelmq timers named resume", 0
 	}
@@ -54,7 +55,7 @@ func waitsUntil(m *admin.Message, d *delays, nowMs int64) (says string, dueMs in
 		}
 		says += fmt.Sprintf("due %s, %s", instant(due), until(due, nowMs))
 		if overdue && off == "" {
-			says += serviceBehind
+			says += cause
 		}
 	}
 	if off != "" {

@@ -20,7 +20,7 @@ func TestInLane_TellsTheBaseWhetherItMayStillGetTheMessage(t *testing.T) {
 		x.h.lanes = laneFacts{claims: []lane.Claim{claim}, known: true}
 		var base admin.Group
 		base.Name = "G"
-		g, _ := x.inLane(&base)
+		g, _ := x.inLane(x.h.replay("G"), &base)
 		assert.True(t, g.State == OtherLane && strings.HasSuffix(g.Says, end), g)
 	}
 }
@@ -31,7 +31,7 @@ func TestInLane_LeavesTheBaseItsOwnRetry(t *testing.T) {
 	x.h.lanes = laneFacts{claims: []lane.Claim{{Base: "G"}}, known: true}
 	var base admin.Group
 	base.Name = "G"
-	g, kept := x.inLane(&base)
+	g, kept := x.inLane(x.h.replay("G"), &base)
 	assert.False(t, kept, g)
 }
 
@@ -41,11 +41,12 @@ func TestHandOver_ConcernsOnlyItsBaseOnceTheOriginalIsGone(t *testing.T) {
 		record("%RETRY%failing", 1),
 		record("T", 1, message.PropertyLane, "gray", message.PropertyFor, "base"),
 	}
-	assert.True(t, historyOf(records).reaches("other"), "with the original")
+	h := historyOf(records)
+	assert.True(t, h.reaches(h.replay("other")), "with the original")
 
 	x := explainer{h: historyOf(records[1:])}
 	for group, want := range map[string]bool{"base": true, "failing": true, "other": false} {
-		assert.Equal(t, x.h.reaches(group), want, group)
+		assert.Equal(t, x.h.reaches(x.h.replay(group)), want, group)
 	}
 	// The explainer has no client, so a request to the broker would fail the test.
 	lanes, err := x.findLanes(t.Context())

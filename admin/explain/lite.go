@@ -33,16 +33,16 @@ func inLightQueue(m *admin.Message, name string) *admin.Message {
 
 // asReadBy returns the delivered message in the light queue from which a group consumes it, or else in its topic. A light queue
 // has its own offsets, so those of the topic say nothing about such a group.
-func (x *explainer) asReadBy(ctx context.Context, group string, details *admin.Group) (*admin.Message, error) {
+func (x *explainer) asReadBy(ctx context.Context, own *view, details *admin.Group) (*admin.Message, error) {
 	v := x.h.visible
 	// If the group's retry was parked, its offset has passed a message that it did not consume. The topic then shows the cause.
-	if subscriptionTo(details, v.Topic) != nil || (x.h.failed[group] && x.h.parked != nil) {
+	if subscriptionTo(details, v.Topic) != nil || (own.failed && x.h.parked != nil) {
 		return v, nil
 	}
 	// The resent copy of a lane's hand-over enters no light queue. Readers of the original's queues stay with their retries.
 	var retry *admin.Message
 	if v.Properties[lightname.PropertyNames] == "" {
-		retry = x.h.earlier[group]
+		retry = own.earlier
 	}
 	dispatched := cmp.Or(retry, v)
 	for name := range strings.SplitSeq(dispatched.Properties[lightname.PropertyNames], ",") {
@@ -54,7 +54,7 @@ func (x *explainer) asReadBy(ctx context.Context, group string, details *admin.G
 			return cmp.Or(retry, m), nil
 		}
 		// The subscriptions of an offline group may be unknown, but its offsets are stored.
-		if passed, err := x.c.Passed(ctx, x.brokers[m.Broker], group, m); passed || err != nil {
+		if passed, err := x.c.Passed(ctx, x.brokers[m.Broker], own.group, m); passed || err != nil {
 			return cmp.Or(retry, m), err
 		}
 	}

@@ -61,6 +61,6 @@ func TestGroupSteps(t *testing.T) {
 		" retries=4000":                     {Group: "failed", State: Dead, AtMs: 5000},
 		" retries=2000 queue=10 consume=30": {Group: "failed", State: Consumed, receivedMs: 3010, AtMs: 3040},
 	} {
-		assert.Equal(t, stages(x.groupSteps(&g)), want, g)
+		assert.Equal(t, stages(x.groupSteps(&g, h.replay(g.Group).retry)), want, g)
 	}
 }

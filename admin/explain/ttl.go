@@ -26,6 +26,7 @@ func overFor(g Group, e remoting.Expiry) Group {
 func (x *explainer) withExpiry(g Group, e remoting.Expiry) Group {
 	switch {
 	case g.State == Consumed && e.Forgotten && g.AtMs == 0:
+		g.inferred, g.retries = false, 0
 		g.Says = "has consumed it, or skipped it after its time to live ended at " + instant(e.AtMs) + ": the broker cannot tell which"
 	case (g.State == Stored || g.State == Retried) && e.AtMs != 0 && !e.Over:
 		g.Says += fmt.Sprintf("; it expires %s, %s", instant(e.AtMs), until(e.AtMs, x.now))
@@ -43,13 +44,13 @@ func expiredLetter(m *admin.Message) string {
 }
 
 // endOfRetry returns when the waiting retry of a group expires, or 0. It lives as long as the original.
-func (x *explainer) endOfRetry(ctx context.Context, group string) (ms int64, err error) {
+func (x *explainer) endOfRetry(ctx context.Context, v *view) (ms int64, err error) {
 	original := x.h.visible
-	fromMs, err := strconv.ParseInt(x.h.waiting.Properties[ttl.PropertyFrom], 10, 64)
+	fromMs, err := strconv.ParseInt(v.waiting.Properties[ttl.PropertyFrom], 10, 64)
 	if err != nil || original == nil {
 		return 0, nil
 	}
-	f, _, _, err := x.c.Flight(ctx, x.brokers[original.Broker], group, original)
+	f, _, _, err := x.c.Flight(ctx, x.brokers[original.Broker], v.group, original)
 	if err != nil || f.Replaced || f.Expiry.AtMs == 0 {
 		return 0, err
 	}

@@ -34,7 +34,7 @@ func whyCommand() *cobra.Command {
 		bar := asked(cmd)
 		e, err := explain.Explain(ctx, c, explain.Options{ID: args[0], Topic: topic, ToMs: toMs, Clock: clock.Real{}, Show: bar.show})
 		bar.end()
-		return printAnswer(cmd, &e, err, func(out *table) { out.explanation(e.Readable()) })
+		return printAnswer(cmd, &e, err, func(out *table) { out.explanation(e.ForPeople()) })
 	})
 	return cmd
 }

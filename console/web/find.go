@@ -243,7 +243,7 @@ func (f *results) findStory(r *request) error {
 	if err != nil {
 		f.Gaps = append(f.Gaps, r.T("The key's history is incomplete: %s", r.Server(err.Error())))
 	}
-	whole, caveat := explain.Explanation{Story: f.Story}.Readable()
+	whole, caveat := explain.Explanation{Story: f.Story}.ForPeople()
 	f.Story, f.Caveat = whole.Story, caveat
 	f.EarlierMs = earlierMs
 	if earlierMs == 0 && len(f.Pending.Pending) > 0 && !slices.ContainsFunc(f.Story, func(e explain.Explanation) bool { return e.State != explain.Timer }) {

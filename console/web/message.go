@@ -65,7 +65,7 @@ func loadMessage(r *request) (any, error) {
 	} else if d.Why, err = explain.RecordsInGroups(r.ctx, r.admin, records, r.NowMs, onPage); err != nil {
 		return nil, err
 	}
-	d.Why, d.Caveat = d.Why.Readable()
+	d.Why, d.Caveat = d.Why.ForPeople()
 	named := cmp.Or(r.Get("record"), m.OffsetMsgID)
 	d.Pending, err = findPending(r, m.MsgID, r.instant("due"), func(p control.Pending) bool { return p.OffsetMsgID == named })
 	if d.Pending == nil && err == nil { // the message may have been moved, or wait for a retry
