@@ -59,6 +59,29 @@ func TestBacklog_NamesTheBottleneck(t *testing.T) {
 	}
 }
 
+func TestBacklog_WaitsForATrendAfterAReset(t *testing.T) {
+	t.Parallel()
+	l := openHistoryLab(t)
+	l.setQueues("T", 1, 1)
+	l.finishQuickJob("G")
+	l.join("G", client.ConsumePassively, client.Clustering, "*", "T")
+	for range 100 {
+		l.sendTo("T", 0, "x")
+	}
+	l.commitIn("G", "T", 0, 100)
+	l.passMinutes(5)
+	l.commitIn("G", "T", 0, 0)
+	l.wantFirstFinding("")
+	for minute := range int64(3) {
+		for range 10 {
+			l.sendTo("T", 0, "x")
+		}
+		l.commitIn("G", "T", 0, minute+1)
+		l.passMinutes(1)
+	}
+	l.wantFirstFinding("falls-behind")
+}
+
 func TestClientFindings_AProducerForEachMessage(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

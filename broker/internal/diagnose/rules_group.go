@@ -39,6 +39,13 @@ func (g *groupSample) atFirstJobs() bool {
 	return g.jobs.untried(limitsOf(g.config)) && !slices.ContainsFunc(g.stalls, func(q stall) bool { return q.afterSkip || q.skipped })
 }
 
+// justGivenOldMessages reports whether the lag has jumped so recently that its trend says nothing about the members' speed. After an
+// offset reset, or when hidden queues return, the messages are older than the lag.
+func (g *groupSample) justGivenOldMessages() bool {
+	span := history.BehindMs + g.reading.PatienceMs // SinceMs lies one span before the jump, and a trend covers up to two
+	return g.reading.OldestMs < g.standing.SinceMs && g.nowMs-g.standing.SinceMs < 3*span
+}
+
 var groupRules = []func(*groupSample) []finding.Finding{missingCommits, firstJobs, blockedQueues, pauses, lagging}
 
 func (g *groupSample) findings() (list []finding.Finding) {
@@ -111,6 +118,8 @@ func lagging(g *groupSample) []finding.Finding {
 		f = finding.FallsBehind.Found(
 			fmt.Sprintf("consumer group %s is behind, and its queue locks are moving between members, which pauses ordered consumption", group),
 			"after a deploy, check again in two minutes; otherwise look for members that keep restarting or compete for the same queues")
+	case g.justGivenOldMessages():
+		return nil
 	default:
 		overlap := g.overlapAdvice()
 		if cause, found := explainBacklog(g.backlog(), overlap); found {

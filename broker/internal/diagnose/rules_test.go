@@ -59,6 +59,17 @@ func TestGroupRules(t *testing.T) {
 		"is offline":                     {change: func(g *groupSample) { g.standing.Connected, g.standing.QuietMs = false, 1 }, says: "warning no-consumer"},
 		"is throttled":                   {change: func(g *groupSample) { g.throttled = true }, says: "note limited"},
 		"has long jobs and no trend yet": {change: func(g *groupSample) { g.standing.Growth, g.reading.PatienceMs = nil, 6*minuteMs }},
+		"has just been given old messages": {
+			change: func(g *groupSample) { g.reading.OldestMs, g.standing.SinceMs = minuteMs, 98*minuteMs },
+		},
+		"was given old messages two minutes ago": {
+			change: func(g *groupSample) { g.reading.OldestMs, g.standing.SinceMs = minuteMs, 97*minuteMs },
+			says:   "warning falls-behind",
+		},
+		"has just fallen behind": {
+			change: func(g *groupSample) { g.reading.OldestMs, g.standing.SinceMs = 99*minuteMs, 99*minuteMs },
+			says:   "warning falls-behind",
+		},
 		"its members hold all of the lag": {
 			change: func(g *groupSample) { g.jobs.holdAll = true },
 			says:   "shows who owns each queue; if its jobs can take this long",
