@@ -24,6 +24,10 @@ type topicRow struct {
 	LiteTopics        int64                `json:",omitempty"`
 	Dedup             *remoting.TopicDedup `json:",omitempty"`
 
+	Restriction string `json:",omitempty"` // the title of a permission other than reading and writing
+	MixedPerms  bool   `json:"-"`          // the broker groups have different permissions
+	Unreadable  int64  `json:",omitempty"` // the number of write queues beyond the read queues
+
 	// RetentionMs is the range over the broker groups. It is empty for an older release, which does not report Bytes either.
 	RetentionMs  []int64 `json:",omitempty"`
 	OwnRetention bool    `json:",omitempty"` // reserve.time is in force
@@ -34,6 +38,9 @@ type topicRow struct {
 // add adds the part of another broker group.
 func (sum *topicRow) add(row topicRow) {
 	sum.Queues += row.Queues
+	sum.Unreadable += row.Unreadable
+	sum.MixedPerms = sum.MixedPerms || sum.Restriction != row.Restriction
+	sum.Restriction = cmp.Or(sum.Restriction, row.Restriction)
 	sum.Messages += row.Messages
 	sum.Pending += row.Pending
 	sum.Rate += row.Rate
@@ -63,6 +70,10 @@ var readTopics = operations.Define("console-topics", func(_ context.Context, t o
 			Name: t.TopicName, Type: t.Attributes["message.type"], Queues: t.ReadQueueNums, Pending: pending[t.TopicName],
 			Messages: b.Stored(t.TopicName), Rate: b.TopicRate(t.TopicName), Dedup: b.TopicDedup(t),
 			LiteTopics: int64(b.Store().LightCount(lightname.PrefixOf(t.TopicName))),
+			Unreadable: int64(max(0, t.WriteQueueNums-t.ReadQueueNums)),
+		}
+		if perm := admin.PermText(t.Perm); perm != "rw" {
+			row.Restriction = permTitles[perm]
 		}
 		rule, _ := b.Store().RuleOf(t.TopicName)
 		row.RetentionMs, row.OwnRetention = []int64{cmp.Or(rule.ReserveMs, b.Config().FileReservedTime*locale.Hour)}, rule.ReserveMs > 0
