@@ -40,7 +40,9 @@ func connectionsOf(_ context.Context, t operations.Target, _ operations.None) (r
 	producers := t.Broker.Producers()
 	for _, group := range slices.Sorted(maps.Keys(producers)) {
 		for _, m := range producers[group] {
-			of(m).Produces = append(of(m).Produces, group)
+			if c := of(m); !client.IsInnerProducer(group) { // the client is listed either way
+				c.Produces = append(c.Produces, group)
+			}
 		}
 	}
 	for _, group := range t.Broker.Groups() {
