@@ -18,7 +18,8 @@ import (
 //	%v is any text, which is translated in turn;
 //	{one|many} is either form.
 //
-// The translation takes these parts as %s in their order, or as %[2]s.
+// The translation takes these parts as %s in their order, or as %[2]s. It repeats a command unchanged, and no ASCII word may
+// follow directly, because that is how Advice knows where the command ends.
 //
 //go:embed zh_server.txt
 var serverLines string
@@ -114,7 +115,8 @@ type reading struct {
 type reader struct {
 	Locale
 	known map[string]reading
-	steps int // that are left: a text may hold what users wrote, with any number of separators
+	steps int  // that are left: a text may hold what users wrote, with any number of separators
+	html  bool // the readings are escaped, and have their commands as code
 }
 
 func (l Locale) newReader() *reader {
@@ -128,13 +130,17 @@ func (r *reader) read(text string) reading {
 	}
 	r.steps -= 20 + len(text)/8 // trying all patterns costs about that many steps of a match
 	best := r.readTime(text)
+	if r.Language != Chinese {
+		best.text = text
+	}
+	best.text = r.escape(best.text)
 	for i := range patterns() {
 		p := &patterns()[i]
 		if !p.mayMatch(text) {
 			continue
 		}
 		if parts, letters, ok := r.match(p, 0, text[len(p.literals[0]):]); ok && p.letters+letters > best.letters {
-			best = reading{fmt.Sprintf(p.translation, parts...), p.letters + letters}
+			best = reading{fmt.Sprintf(r.format(p), parts...), p.letters + letters}
 		}
 	}
 	r.known[text] = best
@@ -191,11 +197,11 @@ func (r *reader) match(p *pattern, i int, rest string) (parts []any, letters int
 		if !found {
 			continue
 		}
-		part := reading{text: rest[:end]}
+		part := reading{text: r.escape(rest[:end])}
 		if p.verbs[i] == 'v' {
-			part = r.read(part.text)
+			part = r.read(rest[:end])
 		}
-		if p.isConjunction() && part.letters == 0 && countLetters(part.text) > 0 {
+		if p.isConjunction() && part.letters == 0 && countLetters(rest[:end]) > 0 {
 			continue
 		}
 		if !ok || part.letters+laterLetters > letters {

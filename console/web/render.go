@@ -34,6 +34,7 @@ var renderers = sync.Pool{New: func() any {
 		"page":     func() *request { return x.request },
 		"t":        func(text any, args ...any) string { return x.T(fmt.Sprint(text), args...) },
 		"server":   func(text string) string { return x.Server(text) },
+		"advice":   func(text string) template.HTML { return x.Advice(text) },
 		"runbook":  func(url string) string { return runbookIn(x.Language, url) },
 		"time":     func(ms int64) string { return x.Format(ms, time.DateTime) },
 		"exact":    func(ms int64) string { return x.Format(ms, time.DateTime+".000") },
