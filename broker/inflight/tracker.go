@@ -122,7 +122,7 @@ func (t *Tracker) Given(at Place, conn uint64, from, next, messages int64) {
 	p.next, c.next = max(p.next, next), max(c.next, next)
 }
 
-// GivenLast follows Given with the offset of the reply's last message. The group has left out the messages after it.
+// GivenLast records the offset of a reply's last message. Call it before Given, or Consumed could count the new messages in between.
 func (t *Tracker) GivenLast(at Place, offset int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -94,8 +94,8 @@ func (r *pullPoll) trackRequestOnTestServer() {
 
 func (r *pullPoll) trackDeliveryOnTestServer() {
 	if r.p.opts.InFlight != nil {
-		r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
 		r.p.opts.InFlight.GivenLast(r.place(), r.got.last)
+		r.p.opts.InFlight.Given(r.place(), r.connID, r.offset, r.got.next, int64(r.got.msgs))
 	}
 }
 

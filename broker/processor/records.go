@@ -267,7 +267,9 @@ func (p *poll) takeRun(w *want, units []store.Unit, probe *store.Probe) int {
 	p.reply.Parts, n, held = p.store.AppendRecords(p.reply.Parts, units[:n])
 	b.slices = append(b.slices, held)
 	got.next += int64(n)
-	got.last = got.next - 1
+	if n > 0 {
+		got.last = got.next - 1
+	}
 	got.msgs += int32(n)
 	for _, u := range units[:n] {
 		got.bytes += int64(u.Size)

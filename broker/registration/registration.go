@@ -434,7 +434,7 @@ func (l *link) send(body []byte) error {
 	}
 	if _, taken := reply.Ext.Get(handover.PublishedField); published != "" && !taken && !l.warned {
 		l.warned = true
-		l.s.opts.Log.WithField("nameServer", l.addr).Warn("this name server ignores publishedAddress; upgrade it, or set advertise instead")
+		l.s.opts.Log.WithField("nameServer", l.addr).Warn("this name server ignores publishedAddress; upgrade it, or replace publishedAddress with advertise")
 	}
 	l.restores = reply.Version >= clientversion.Java5
 	if master, told := reply.Ext.Get("masterAddr"); told && l.s.opts.OnMaster != nil {
