@@ -50,6 +50,9 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Metrics     prometheus.Registerer // may be nil
 	Health      *health.Registry      // may be nil
+	// Admits, if set, returns why the store rejects sends. That explains a service that gives no reason: its deliveries wait
+	// for the same replicas, which a restart would not bring back.
+	Admits func() error
 }
 
 // Watchdog monitors delivery services.
@@ -139,9 +142,14 @@ func (w *Watchdog) Cause(name string) string {
 }
 
 // poll samples one service. A sample may block indefinitely.
-func (one *watch) poll(context.Context) {
+func (w *Watchdog) poll(one *watch) {
 	var l sample
 	l.messages, l.lateMs, l.why = one.Service.Overdue()
+	if l.lateMs > w.opts.ThresholdMs && l.why == "" && w.opts.Admits != nil {
+		if err := w.opts.Admits(); err != nil {
+			l.why = err.Error()
+		}
+	}
 	l.signs = one.Service.Signs()
 	one.last.Store(&l)
 	one.asking.Store(false)
@@ -153,7 +161,7 @@ func (w *Watchdog) run(ctx context.Context) {
 		for _, one := range w.watches {
 			w.judge(one, now)
 			if !one.asking.Swap(true) {
-				w.polling.Go(one.poll)
+				w.polling.Go(func(context.Context) { w.poll(one) })
 			}
 		}
 		if tasks.Wait(ctx, w.opts.WireClock, now+periodMs, nil) {

@@ -1,7 +1,9 @@
 package watchdog_test
 
 import (
+	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -64,6 +66,7 @@ type lab struct {
 	log     *test.Hook
 	held    bool // the service does not answer
 	closed  bool // by the test
+	tooFew  atomic.Bool
 }
 
 func open(t *testing.T) *lab {
@@ -71,6 +74,12 @@ func open(t *testing.T) *lab {
 	l := &lab{T: t, wire: clock.NewVirtual(startMs), service: &service{}, health: health.NewRegistry(), metrics: prometheus.NewRegistry(), log: hook}
 	dog := require.Value(watchdog.New(watchdog.Options{
 		WireClock: l.wire, ThresholdMs: 2000, Services: []watchdog.Watched{{Name: "schedule", Service: l.service}}, Log: log, Metrics: l.metrics, Health: l.health,
+		Admits: func() error {
+			if l.tooFew.Load() {
+				return errors.New("1 in sync, minInSyncReplicas is 2")
+			}
+			return nil
+		},
 	}))(t)
 	l.dog = dog
 	dog.Start()
@@ -178,6 +187,16 @@ func TestWaits(t *testing.T) {
 	l.pass(90_000, nil)
 	assert.Equal(t, l.part().State, health.Down, "it does not try any more")
 	assert.False(t, l.part().Restart)
+}
+
+func TestWaitsForReplicas_AsksForNoRestart(t *testing.T) {
+	t.Parallel()
+	l := open(t)
+	l.tooFew.Store(true)
+	l.service.set(1, 3000, "")
+	l.pass(90_000, nil)
+	assert.False(t, l.part().Restart)
+	assert.Contains(t, l.part().Reason, "minInSyncReplicas is 2")
 }
 
 // A deadlocked service is down.
