@@ -41,9 +41,12 @@ var lostMajorities = []fault{
 		}
 		r.awaitRejection(group.Without(r.Brokers, r.slave))
 		r.hold()
-		brokers := group.Without(r.Brokers, r.slave)
-		r.kill(brokers...)
-		r.wipeAll(brokers)
+		for _, b := range group.Without(r.Brokers, r.slave) { // one at a time, because each may take a controller with it
+			r.kill(b)
+			r.wipe(b)
+			b.Start()
+			r.AwaitMember(b)
+		}
 	}},
 }
 

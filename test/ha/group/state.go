@@ -137,6 +137,18 @@ func (g *Group) InSync() (master *Node, err error) {
 	return g.Brokers[i], err
 }
 
+// AwaitMember waits until one broker is in the in-sync set.
+func (g *Group) AwaitMember(b *Node) {
+	g.tb.Helper()
+	g.Await(b.Name+" in the in-sync set", func() error {
+		state, err := g.syncState()
+		if err == nil && state.id(b) == 0 {
+			err = fmt.Errorf("the controllers say %+v", state)
+		}
+		return err
+	})
+}
+
 // AwaitInSync waits until InSync succeeds.
 func (g *Group) AwaitInSync() (master *Node) {
 	g.tb.Helper()
