@@ -12,7 +12,7 @@ func (b *Broker) assembleWatchdog() (err error) {
 	}
 	b.watchdog, err = watchdog.New(watchdog.Options{
 		WireClock: o.WireClock, ThresholdMs: o.Config.DelayOverdueThreshold, Services: watched,
-		Log: o.Log.WithField("part", "watchdog"), Metrics: o.Metrics, Health: o.Health, Admits: b.store.Admits,
+		Log: o.Log.WithField("part", "watchdog"), Metrics: o.Metrics, Health: o.Health, AwaitedRecord: b.store.AwaitedRecord,
 	})
 	b.add(service{name: "watchdog", start: b.watchdog.Start, close: b.watchdog.Close})
 	return err

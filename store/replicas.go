@@ -141,6 +141,22 @@ func (s *Store) Admits() error {
 	return err
 }
 
+// AwaitedRecord returns the end of the oldest unpublished record if that waits for the replicas, or 0.
+func (s *Store) AwaitedRecord() (end int64) {
+	s.mu.Lock()
+	if waiting := s.waiting(); len(waiting) > 0 {
+		end = waiting[0].end()
+	}
+	s.mu.Unlock()
+	if end == 0 {
+		return 0
+	}
+	if c := s.confirm(end); c.lagging || c.held >= end {
+		return 0
+	}
+	return end
+}
+
 // announce tells the replicas that there is more to copy.
 func (s *Store) announce() (awaited bool) {
 	r := s.replicas.Load()

@@ -70,6 +70,9 @@ func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {
 	l.want(client, store.FlushSlaveTimeout)
 	_, err := l.Record(0, 0)
 	assert.True(t, err != nil && len(own) == 0, "an unconfirmed record is readable or answered")
+	assert.Equal(t, l.AwaitedRecord(), first)
+	l.acked.Store(first) // the commit loop has not heard of it
+	assert.True(t, l.AwaitedRecord() != first, "a record that the replicas hold")
 	l.acknowledge(l.LogEnd() - 1)
 	l.want(own, store.PutOK)
 	verify(t, l.Store, 1)

@@ -50,9 +50,8 @@ type Options struct {
 	Log         logrus.FieldLogger
 	Metrics     prometheus.Registerer // may be nil
 	Health      *health.Registry      // may be nil
-	// Admits, if set, returns why the store rejects sends. That explains a service that gives no reason: its deliveries wait
-	// for the same replicas, which a restart would not bring back.
-	Admits func() error
+	// AwaitedRecord, if set, is store.Store.AwaitedRecord. Deliveries wait behind that record, and a restart brings no slave back.
+	AwaitedRecord func() int64
 }
 
 // Watchdog monitors delivery services.
@@ -81,6 +80,7 @@ type sample struct {
 	messages, lateMs int64
 	why              string
 	signs            int64
+	awaited          int64
 }
 
 // verdict is the assessment of a sample.
@@ -145,9 +145,10 @@ func (w *Watchdog) Cause(name string) string {
 func (w *Watchdog) poll(one *watch) {
 	var l sample
 	l.messages, l.lateMs, l.why = one.Service.Overdue()
-	if l.lateMs > w.opts.ThresholdMs && l.why == "" && w.opts.Admits != nil {
-		if err := w.opts.Admits(); err != nil {
-			l.why = err.Error()
+	if l.lateMs > w.opts.ThresholdMs && l.why == "" && w.opts.AwaitedRecord != nil {
+		// A busy master always has such a record, but not the same one in two polls.
+		if l.awaited = w.opts.AwaitedRecord(); l.awaited != 0 && l.awaited == one.last.Load().awaited {
+			l.why = "deliveries are waiting for slaves; see wheelmq cluster"
 		}
 	}
 	l.signs = one.Service.Signs()
@@ -183,7 +184,8 @@ func (w *Watchdog) judge(one *watch, now int64) {
 	v := verdict{sample: *one.last.Load()}
 	v.late = v.lateMs > w.opts.ThresholdMs
 	// A blocked poll counts as no progress.
-	if v.signs != one.signs || (!v.late && !one.asking.Load()) {
+	causeEnded := v.why == "" && one.verdict.Load().why != "" // the service gets its full time to resume
+	if v.signs != one.signs || (!v.late && !one.asking.Load()) || causeEnded {
 		one.signs, one.progressAt = v.signs, now
 	}
 	limit := int64(hangsMs)

@@ -1,7 +1,6 @@
 package watchdog_test
 
 import (
-	"errors"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -66,7 +65,8 @@ type lab struct {
 	log     *test.Hook
 	held    bool // the service does not answer
 	closed  bool // by the test
-	tooFew  atomic.Bool
+
+	awaited, confirms atomic.Int64 // the record that waits for slaves, and how far that advances in a poll
 }
 
 func open(t *testing.T) *lab {
@@ -74,12 +74,7 @@ func open(t *testing.T) *lab {
 	l := &lab{T: t, wire: clock.NewVirtual(startMs), service: &service{}, health: health.NewRegistry(), metrics: prometheus.NewRegistry(), log: hook}
 	dog := require.Value(watchdog.New(watchdog.Options{
 		WireClock: l.wire, ThresholdMs: 2000, Services: []watchdog.Watched{{Name: "schedule", Service: l.service}}, Log: log, Metrics: l.metrics, Health: l.health,
-		Admits: func() error {
-			if l.tooFew.Load() {
-				return errors.New("1 in sync, minInSyncReplicas is 2")
-			}
-			return nil
-		},
+		AwaitedRecord: func() int64 { return l.awaited.Add(l.confirms.Load()) },
 	}))(t)
 	l.dog = dog
 	dog.Start()
@@ -192,11 +187,17 @@ func TestWaits(t *testing.T) {
 func TestWaitsForReplicas_AsksForNoRestart(t *testing.T) {
 	t.Parallel()
 	l := open(t)
-	l.tooFew.Store(true)
+	l.awaited.Store(100)
 	l.service.set(1, 3000, "")
 	l.pass(90_000, nil)
 	assert.False(t, l.part().Restart)
-	assert.Contains(t, l.part().Reason, "minInSyncReplicas is 2")
+	assert.Contains(t, l.part().Reason, "waiting for slaves")
+
+	l.confirms.Store(100)
+	l.pass(10_000, nil)
+	assert.False(t, l.part().Restart, "just after the slaves have returned")
+	l.pass(60_000, nil)
+	assert.True(t, l.part().Restart, "a service that hangs on a busy master")
 }
 
 // A deadlocked service is down.

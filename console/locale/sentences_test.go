@@ -26,7 +26,7 @@ var shown = []string{
 	"internal/model/finding", "internal/model/lane:Warning", "internal/model/lane:WaitingText", "internal/base/notice:kinds",
 	"internal/text/instant", "internal/text/duration",
 	"internal/app/operations/cluster.go", "internal/app/operations/view.go", "internal/app/operations/outsiders.go",
-	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue",
+	"broker/replica/report.go", "broker/timer:problem", "broker/timer:Overdue", "broker/schedule:Overdue", "broker/watchdog:poll",
 	"broker/pop:damaged", "broker/due:whyOrphaned", "store/space.go", "internal/disk/declared:Files", "broker/internal/state/inventory:Reasons",
 	"admin:ErrAbsent", "control:ErrDown", "broker/internal/cluster/peers/call.go", "broker/internal/cluster/peers:exchange", "broker/internal/cluster/homes/survey.go",
 	"broker/filter/sql", "broker/filter/compile.go", "broker/topic/system.go", "broker/topic/ttl.go",
