@@ -12,6 +12,9 @@ import (
 const (
 	// silenceMs is how long a master that sends heartbeats may miss them.
 	silenceMs = 5_000
+	// abandonedMs adds the time for an election. A healthy name server must not disconnect its clients during an ordinary failover,
+	// because a Java client may then choose the name server beside the silent master, and lose a route refresh.
+	abandonedMs = silenceMs + 4_000
 	// registrationRoundMs is the time within which every running broker registers. RocketMQ's take 30 s.
 	registrationRoundMs = 35_000
 )
@@ -144,8 +147,11 @@ func (t *Table) countBrokers(nowMs int64, cutOff remoting.BrokerIdentity) broker
 		h.brokers += len(ids)
 		switch master := ids[0]; {
 		case master == nil:
-		case master.beatMs != 0 && master.beatMs+silenceMs <= nowMs:
+		case master.beatMs != 0 && master.beatMs+abandonedMs <= nowMs:
 			h.silent++
+		case master.beatMs != 0 && master.beatMs+silenceMs <= nowMs:
+			h.heard++ // its successor may still register
+			h.nextSilenceMs = min(h.nextSilenceMs, master.beatMs+abandonedMs)
 		default:
 			h.heard++
 			// The broker in this process has a connection too if namesrvAddr lists this server.

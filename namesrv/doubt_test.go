@@ -55,14 +55,23 @@ func (p *peer) wantClosed() {
 	require.ErrorIs(p.t, err, io.EOF)
 }
 
+func TestRoute_DuringAnElection_ClientsStay(t *testing.T) {
+	f := startParallel(t, "", nil)
+	f.join(brokerA)
+	client := f.wantRoute()
+	f.advance(silenceMs + 2_000)
+	f.ns.reviewDoubt()
+	client.must(remoting.GetRouteInfoByTopic, []string{"topic", "T"}, nil)
+}
+
 func TestRoute_AllMastersSilent_ClientsAreSentAway(t *testing.T) {
 	f := startParallel(t, "", nil)
 	a, b := f.join(brokerA), f.join(masterB)
 	client := f.wantRoute()
 
-	f.advance(silenceMs - 1)
+	f.advance(abandonedMs - 1)
 	masterB.beat(b)
-	f.advance(silenceMs - 1)
+	f.advance(abandonedMs - 1)
 	f.ns.reviewDoubt()
 	f.wantRoute() // one silent group is that group's trouble
 
