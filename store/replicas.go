@@ -141,15 +141,16 @@ func (s *Store) Admits() error {
 	return err
 }
 
-// AwaitedRecord returns the end of the oldest unpublished record if that waits for the replicas, or 0.
+// AwaitedRecord returns the end of the oldest unpublished record if that waits for the replicas or the fence, or 0.
 func (s *Store) AwaitedRecord() (end int64) {
 	s.mu.Lock()
 	if waiting := s.waiting(); len(waiting) > 0 {
 		end = waiting[0].end()
 	}
+	fenced := s.awaited() != nil && s.fenced() != nil
 	s.mu.Unlock()
-	if end == 0 {
-		return 0
+	if end == 0 || fenced {
+		return end
 	}
 	if c := s.confirm(end); c.lagging || c.held >= end {
 		return 0

@@ -83,6 +83,17 @@ func TestReplicate_ClientsTimeOutAndOwnRecordsWait(t *testing.T) {
 	assert.Equal(t, len(client), 0, "the client was answered twice")
 }
 
+func TestAwaitedRecord_BehindAFence(t *testing.T) {
+	t.Parallel()
+	l := newLeader(t)
+	l.Replicate(l, 3000)
+	l.put(0, true)
+	l.SetFence(func() error { return errors.New("no lease") })
+	l.acknowledge(l.LogEnd())
+	assert.Equal(t, l.AwaitedRecord(), l.LogEnd())
+	l.Abandon()
+}
+
 func TestReplicate_FenceIsAskedAgainBeforeTheAnswer(t *testing.T) {
 	t.Parallel()
 	l := newLeader(t)

@@ -71,6 +71,7 @@ type watch struct {
 	// The fields below, except verdict, belong to the watchdog's goroutine.
 	signs      int64
 	progressAt int64 // when the service last made progress or had nothing overdue; wire clock, ms
+	noCauseAt  int64 // of the last sample without a reason
 	verdict    atomic.Pointer[verdict]
 	loggedAt   int64
 }
@@ -184,7 +185,11 @@ func (w *Watchdog) judge(one *watch, now int64) {
 	v := verdict{sample: *one.last.Load()}
 	v.late = v.lateMs > w.opts.ThresholdMs
 	// A blocked poll counts as no progress.
-	causeEnded := v.why == "" && one.verdict.Load().why != "" // the service gets its full time to resume
+	// After a lasting cause, the service gets its full time to resume. One that comes and goes must not hide a hang.
+	causeEnded := v.why == "" && one.verdict.Load().why != "" && now-one.noCauseAt >= waitsMs
+	if v.why == "" {
+		one.noCauseAt = now
+	}
 	if v.signs != one.signs || (!v.late && !one.asking.Load()) || causeEnded {
 		one.signs, one.progressAt = v.signs, now
 	}

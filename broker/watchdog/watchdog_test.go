@@ -200,6 +200,18 @@ func TestWaitsForReplicas_AsksForNoRestart(t *testing.T) {
 	assert.True(t, l.part().Restart, "a service that hangs on a busy master")
 }
 
+func TestHangs_DespiteBriefCauses(t *testing.T) {
+	t.Parallel()
+	l := open(t)
+	for range 4 {
+		l.service.set(1, 3000, "the disk is slow")
+		l.pass(2000, nil)
+		l.service.set(1, 3000, "")
+		l.pass(18_000, nil)
+	}
+	assert.True(t, l.part().Restart)
+}
+
 // A deadlocked service is down.
 func TestNoAnswer(t *testing.T) {
 	t.Parallel()
