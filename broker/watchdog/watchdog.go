@@ -148,7 +148,8 @@ func (w *Watchdog) poll(one *watch) {
 	l.messages, l.lateMs, l.why = one.Service.Overdue()
 	if l.lateMs > w.opts.ThresholdMs && l.why == "" && w.opts.AwaitedRecord != nil {
 		// A busy master always has such a record, but not the same one in two polls.
-		if l.awaited = w.opts.AwaitedRecord(); l.awaited != 0 && l.awaited == one.last.Load().awaited {
+		l.awaited = w.opts.AwaitedRecord()
+		if l.awaited != 0 && l.awaited == one.last.Load().awaited {
 			l.why = "deliveries are waiting for slaves; see wheelmq cluster"
 		}
 	}
