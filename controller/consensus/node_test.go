@@ -171,7 +171,9 @@ func TestEmptiedNode_DoesNotVote(t *testing.T) {
 
 	emptied.stop()
 	emptied.options.Peers = emptied.options.Peers[1:]
+	survivor.stop() // or its next call could use the connection to the former process
 	emptied.start(t)
+	survivor.start(t)
 	err = survivor.transport.call(emptied.options.Self, callTimeout, envelope{Vote: vote, Voters: 2}, new(raft.RequestVoteResponse))
 	assert.NoError(t, err, "in a group of two")
 }
