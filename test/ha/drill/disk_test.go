@@ -137,6 +137,10 @@ func TestDiskFull_SlavesStayFull(t *testing.T) {
 		master, slaves := d.roles()
 		d.fill(disks, "1M", slaves...)
 		d.awaitOutput("wheelmq cluster", fmt.Sprintf("(?s)(replication to this slave is suspended.*){%d}", len(slaves)))
+		// A full slave stays connected, and copies the master's tables, until it rejects a record.
+		for _, s := range slaves {
+			d.awaitOutput("wheelmq cluster", s.IP+`:10911 +slave +\d+ +\w+ +\d+ +[1-9]`)
+		}
 
 		page := diskFull(t, "Slaves stay full")
 		if d.secured {
