@@ -131,7 +131,11 @@ func (x *explainer) group(ctx context.Context, v *view) (Group, error) {
 	if v.dead != nil {
 		return x.gaveUp(name, v.dead), nil
 	}
-	if v.waiting != nil {
+	superseded, err := x.retryIsSuperseded(ctx, v)
+	if err != nil {
+		return Group{}, err
+	}
+	if v.waiting != nil && !superseded {
 		return x.pendingRetry(ctx, v)
 	}
 	if m := v.parking.Message; m != nil { // the lane's offset has passed the retry, as if it were consumed
@@ -167,6 +171,15 @@ func (x *explainer) detailsOf(name string) (admin.Group, error) {
 		return details, nil
 	}
 	return details, err
+}
+
+// retryIsSuperseded reports whether a group's pending retry will be parked, but the group gets a resent copy instead.
+func (x *explainer) retryIsSuperseded(ctx context.Context, v *view) (bool, error) {
+	if v.waiting == nil || !v.resent {
+		return false, nil
+	}
+	reason, err := x.c.WhyOrphaned(ctx, x.brokers[v.waiting.Broker], x.h.topic, v.waiting)
+	return reason != "", err
 }
 
 // pendingRetry explains a retry that is not due yet.

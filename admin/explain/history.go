@@ -225,6 +225,7 @@ type view struct {
 	wait    // for its next retry
 	group   string
 	failed  bool           // a retry waits or has waited
+	resent  bool           // to its topic, since the group's last failure
 	dead    *admin.Message // in its dead letters
 	retry   *admin.Message // in its retry topic
 	handed  *admin.Message // the copy that a closed lane has handed to it
@@ -256,7 +257,7 @@ func (v *view) take(e event) {
 	}
 	switch m := e.Message; {
 	case e.kind == resent: // every group starts again with this copy, but only one has got its dead letter back
-		*v = view{wait: v.wait, group: v.group, failed: v.failed, dead: v.dead, earlier: cmp.Or(v.retry, v.earlier)}
+		*v = view{wait: v.wait, group: v.group, failed: v.failed, resent: true, dead: v.dead, earlier: cmp.Or(v.retry, v.earlier)}
 		_, source, _ := strings.Cut(m.Properties[message.PropertyJob], ":")
 		if v.dead != nil && strconv.FormatInt(v.dead.CommitLogOffset, 10) == source {
 			v.dead = nil
@@ -268,6 +269,7 @@ func (v *view) take(e event) {
 		}
 	case own && e.kind == delayed:
 		v.failed = true
+		v.resent = v.resent && m.Properties[message.PropertyJob] != "" // a job only moves the retry of an earlier failure
 	case own && e.kind == retried:
 		v.retry = m
 		v.dead, v.handedOver = nil, nil // a dead letter may be resent, even to a lane that has reopened

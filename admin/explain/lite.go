@@ -36,7 +36,8 @@ func inLightQueue(m *admin.Message, name string) *admin.Message {
 func (x *explainer) asReadBy(ctx context.Context, own *view, details *admin.Group) (*admin.Message, error) {
 	v := x.h.visible
 	// If the group's retry was parked, its offset has passed a message that it did not consume. The topic then shows the cause.
-	if subscriptionTo(details.Subscriptions, v.Topic) != nil || (own.failed && x.h.parked != nil) {
+	retryParked := own.failed && !own.resent && x.h.parked != nil
+	if subscriptionTo(details.Subscriptions, v.Topic) != nil || retryParked {
 		return v, nil
 	}
 	// The resent copy of a lane's hand-over enters no light queue. Readers of the original's queues stay with their retries.

@@ -2,10 +2,12 @@ package main
 
 import (
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/wheelmq/wheelmq/admin"
+	"github.com/wheelmq/wheelmq/admin/explain"
 	"github.com/wheelmq/wheelmq/control"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 )
@@ -42,4 +44,32 @@ func TestEveryView_MarksWhatWaitsForADeletedTopic(t *testing.T) {
 	paused := printed[control.PendingPage](l, "timers find young").Pending[0]
 	assert.Len(t, printed[control.PendingPage](l, "timers list --topic orders --from +1s --key "+paused.MsgID).Pending, 1)
 	assert.Contains(t, l.visit(a, "GET /console/message?id="+paused.MsgID, http.StatusOK), `"big">Paused`)
+}
+
+func TestWhy_FollowsAResentCopyInsteadOfARetryThatIsParked(t *testing.T) {
+	t.Parallel()
+	l, a := newLabOfOne(t)
+	l.topicOn("broker-a", "orders", "-q 1")
+	sent := printed[admin.Sent](l, "send orders x -p INNER_MULTI_DISPATCH=%LMQ%news")
+	for _, group := range []string{"billing", "news", "audit"} {
+		l.expect(0, "", "groups create "+group)
+	}
+	failMessage(t, a, "billing", sent.OffsetMsgID, 18)
+	failMessage(t, a, "news", sent.OffsetMsgID, 17)
+	failMessage(t, a, "audit", sent.OffsetMsgID, -1)
+	l.expect(0, "", "topics delete orders --yes")
+	l.topicOn("broker-a", "orders", "-q 1")
+	l.expect(0, "it will be parked", "why "+sent.MsgID)
+
+	l.expect(0, "", "dlq resend audit --all --to-topic --yes")
+	stateIn := func(group string) explain.State {
+		groups := printed[explain.Explanation](l, "why "+sent.MsgID).Groups
+		return groups[slices.IndexFunc(groups, func(g explain.Group) bool { return g.Group == group })].State
+	}
+	assert.Equal(t, stateIn("billing"), explain.Stored)
+
+	commit(t, a, "news", "%LMQ%news", 2)
+	l.expect(0, "", "timers fire --all --yes")
+	l.await("parked list", "orders")
+	assert.Equal(t, stateIn("news"), explain.Consumed, "a reader of the light queue")
 }
