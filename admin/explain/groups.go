@@ -173,10 +173,13 @@ func (x *explainer) detailsOf(name string) (admin.Group, error) {
 	return details, err
 }
 
-// retryIsSuperseded reports whether a group's pending retry will be parked, but the group gets a resent copy instead.
+// retryIsSuperseded reports whether a group's retry was cancelled or will be parked, but the group gets a resent copy instead.
 func (x *explainer) retryIsSuperseded(ctx context.Context, v *view) (bool, error) {
 	if v.waiting == nil || !v.resent {
 		return false, nil
+	}
+	if v.isRemoved() {
+		return true, nil
 	}
 	reason, err := x.c.WhyOrphaned(ctx, x.brokers[v.waiting.Broker], x.h.topic, v.waiting)
 	return reason != "", err
@@ -185,7 +188,7 @@ func (x *explainer) retryIsSuperseded(ctx context.Context, v *view) (bool, error
 // pendingRetry explains a retry that is not due yet.
 func (x *explainer) pendingRetry(ctx context.Context, v *view) (Group, error) {
 	name, w := v.group, v.waiting
-	if v.verdict == ended && v.remover() != nil {
+	if v.isRemoved() {
 		says := fmt.Sprintf("%s and will not retry: the retry was cancelled at %s %s",
 			whyAgain(w.ReconsumeTimes), instant(v.remover().StoreMs), byWhom(v.remover()))
 		return Group{Group: name, State: Cancelled, Says: says}, nil

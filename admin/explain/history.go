@@ -219,6 +219,9 @@ func (w *wait) remover() *admin.Message {
 	return w.ending
 }
 
+// isRemoved reports whether the broker has confirmed that the remover took effect.
+func (w *wait) isRemoved() bool { return w.verdict == ended && w.remover() != nil }
+
 // A view is the history as one consumer group has it. The group is at the first that it has of dead, waiting, retry and handed,
 // and otherwise at the record in the topic.
 type view struct {
@@ -269,7 +272,7 @@ func (v *view) take(e event) {
 		}
 	case own && e.kind == delayed:
 		v.failed = true
-		v.resent = v.resent && m.Properties[message.PropertyJob] != "" // a job only moves the retry of an earlier failure
+		v.resent = v.resent && !isSend(m) // an operator only moves the retry of an earlier failure
 	case own && e.kind == retried:
 		v.retry = m
 		v.dead, v.handedOver = nil, nil // a dead letter may be resent, even to a lane that has reopened

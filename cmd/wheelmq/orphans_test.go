@@ -68,6 +68,12 @@ func TestWhy_FollowsAResentCopyInsteadOfARetryThatIsParked(t *testing.T) {
 	}
 	assert.Equal(t, stateIn("billing"), explain.Stored)
 
+	retry := printed[control.PendingPage](l, "timers list").Pending[1] // the later one is billing's
+	l.expect(0, "", "timers reschedule "+retry.ID+" --in 3h")
+	assert.Equal(t, stateIn("billing"), explain.Stored, "after its retry was moved")
+	l.expect(0, "", "timers cancel "+printed[control.PendingPage](l, "timers list").Pending[1].ID)
+	assert.Equal(t, stateIn("billing"), explain.Stored, "after its retry was cancelled")
+
 	commit(t, a, "news", "%LMQ%news", 2)
 	l.expect(0, "", "timers fire --all --yes")
 	l.await("parked list", "orders")
