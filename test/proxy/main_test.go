@@ -6,6 +6,7 @@ import (
 	"maps"
 	"os"
 	"slices"
+	"strings"
 	"sync"
 	"testing"
 
@@ -136,6 +137,9 @@ func (l *lab) program(t *testing.T, client clients.Client) *program {
 	t.Cleanup(func() { <-running })
 	p := &program{client: client, events: make(map[string][]clients.Message)}
 	options := clients.Options{Endpoint: l.endpoint, CertFile: l.certFile, Home: peer.HomeDir(t), OnEvent: p.record}
+	if client.Language == clients.Node && l.certFile != "" { // Node.js rejects an IP address as the TLS server name
+		options.Endpoint = strings.Replace(l.endpoint, peer.Loopback, "localhost", 1)
+	}
 	p.Process = require.Value(client.Start(t.Context(), options))(t)
 	t.Cleanup(func() {
 		if t.Failed() && p.Printed() != "" {

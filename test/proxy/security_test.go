@@ -20,7 +20,7 @@ var unauthorized = regexp.MustCompile(`(?i)\b40100\b|unauthorized|Exception: fai
 func TestCredentials(t *testing.T) {
 	t.Parallel()
 	ca := testcert.NewCA(t)
-	cert := ca.Issue(t, peer.Loopback)
+	cert := ca.Issue(t, peer.Loopback, "localhost")
 	l := builtIn.start(t, map[string]string{
 		"authenticationEnabled": "true", "authorizationEnabled": "true",
 		"initAuthenticationUser": `{"username":"alice","password":"wonderland"}`,

@@ -34,13 +34,14 @@ func NewCA(tb testing.TB) *Pair {
 	})
 }
 
-// Issue signs a server and client certificate for a host name or an IP address.
-func (ca *Pair) Issue(tb testing.TB, name string) *Pair {
+// Issue signs a server and client certificate for a host name or an IP address, and for further host names.
+func (ca *Pair) Issue(tb testing.TB, name string, aliases ...string) *Pair {
 	tb.Helper()
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, DNSNames: []string{name}}
 	if ip := net.ParseIP(name); ip != nil {
 		template.DNSNames, template.IPAddresses = nil, []net.IP{ip}
 	}
+	template.DNSNames = append(template.DNSNames, aliases...)
 	return create(tb, ca, template)
 }
 
