@@ -6,7 +6,8 @@
   <artifactId>frameworks</artifactId>
   <version>1</version>
   <properties>
-    <maven.compiler.release>25</maven.compiler.release>
+    <!-- The Spring of the Cloud Stream binder cannot read the class files of Java 25. -->
+    <maven.compiler.release>21</maven.compiler.release>
     <!-- The suite overrides this, and also sets application and artifact.version. -->
     <buildDirectory>${project.basedir}/target</buildDirectory>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
