@@ -266,8 +266,9 @@ func TestCreation_FailsSendsUntilTheirTopicIsSaved(t *testing.T) {
 func TestCreation_DoesNotHoldSendsForAFlagOfASavedTopic(t *testing.T) {
 	l := startLoopLab(t)
 	l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Known")
-	l.pauseWrites("topics.json")
 	topics := l.Control().Broker().Topics()
+	await.Until(t, "the end of the write, which follows the response", func() bool { return topics.Unsaved("Known") == nil })
+	l.pauseWrites("topics.json")
 	topics.MarkOrdered(map[string]string{"Known": "broker-a:4"})
 	require.True(t, topics.Unsaved("Known") == nil)
 	assert.Equal(t, l.run(l.ports[0], remoting.SendMessage, sample{body: "x"}, "Known").Code, remoting.Success)
