@@ -73,6 +73,9 @@ func (m *Member) Demote(ctx context.Context, change Change) (Status, error) {
 func (m *Member) become(ctx context.Context, role Role, force bool, change func(context.Context) error) (Status, error) {
 	v := m.view()
 	if v.role == role {
+		if role == Master && v.isOutranked() {
+			return m.Status(), errReopening // its next step makes it a slave, so the caller must repeat the promotion
+		}
 		return m.Status(), nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, changeTimeout)

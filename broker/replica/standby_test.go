@@ -112,3 +112,11 @@ func TestDescribeSites_ASlaveThatLastSawItsMasterAtTheOtherSiteIsAStandby(t *tes
 		assert.Equal(t, s.Standby, want, "with a learner that had the ID %d", learnerID)
 	}
 }
+
+func TestPromote_IsToBeRepeatedWhileAnOutrankedMasterStepsDown(t *testing.T) {
+	m := Lone(config.Default())
+	m.update(func(v *view) { v.role, v.outranked = Master, Superior{Generation: 1} })
+	_, err := m.Promote(t.Context(), Change{})
+	_, notYet := errors.AsType[notYetError](err)
+	assert.True(t, notYet, "got %v", err)
+}
