@@ -127,16 +127,8 @@ func (w *world) agrees(b *debt, g explain.Group) bool {
 		return (w.expired(b) && (b.unfinished() || b.repeats)) || (b.state == waiting && w.expiredAt(b, b.returns)) || (b.gone && b.state == done)
 	case g.State == explain.Retried && (b.retry || b.tries > 0):
 		return b.unfinished() || b.repeats
-	case g.State == explain.OtherLane && b.state == ready && w.isUnknownLane(b):
-		return true
 	case g.State == explain.OtherLane:
 		return b.handed && (w.expired(b) || (w.blocked(b) && strings.Contains(g.Says, "still handing over")))
 	}
 	return state(g.State) == b.state && (b.state != ready || !w.expired(b))
-}
-
-// isUnknownLane reports whether a message belongs to an open lane that, like its base, has not yet read the topic on the message's
-// broker. That broker names no lane for the message until one of them does.
-func (w *world) isUnknownLane(b *debt) bool {
-	return b.group.open && !w.hasBegun(b.group, b.place) && !w.hasBegun(b.group.base, b.place)
 }
