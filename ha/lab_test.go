@@ -192,6 +192,8 @@ func (n *node) fill(records int) *node {
 // expire deletes the log files before the last.
 func (n *node) expire() {
 	require.NoError(n.t, n.store.Flush())
+	// The last request below can still be waiting on return, and must not find the next files expired.
+	defer n.store.SetRetention(n.store.Retention())
 	keep := store.DefaultRetention()
 	keep.ReservedMs, keep.Keep = 0, true
 	n.store.SetRetention(keep)
