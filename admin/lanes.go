@@ -71,14 +71,15 @@ func (c *Client) KnownLanes(ctx context.Context, group string, count bool) ([]La
 	return lanes, unless(err, remoting.NoPermission)
 }
 
-// Claims returns the lanes that were open for a message when it entered its topic. known is false for a user who may
-// not ask.
+// Claims returns the lanes that were open for a message when it entered its topic, including those that are not known to read
+// that topic. known is false for a user who may not ask.
 func (c *Client) Claims(ctx context.Context, b Broker, m *Message) (claims []lane.Claim, known bool, err error) {
 	name := lane.Trim(m.Properties[message.PropertyLane])
 	if name == "" || m.Properties[message.PropertyFor] != "" { // a closed lane's copy for its base enters no other lane
 		return nil, true, nil
 	}
-	answer, err := c.askLanes(ctx, b, lane.Query{Message: &lane.Message{Topic: m.Topic, Lane: name, LogOffset: m.CommitLogOffset}})
+	asked := lane.Message{Topic: m.Topic, Lane: name, LogOffset: m.CommitLogOffset, Unlisted: true}
+	answer, err := c.askLanes(ctx, b, lane.Query{Message: &asked})
 	if hasCode(err, remoting.NoPermission) {
 		return nil, false, nil
 	}

@@ -31,7 +31,7 @@ func (x *explainer) inTopic(ctx context.Context) error {
 	if x.e.Timing, err = x.timing(ctx); err != nil {
 		return err
 	}
-	lanes, err := x.findLanes(ctx)
+	lanes, err := x.findLanes(ctx, names)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/internal/model/lane"
@@ -17,14 +18,31 @@ type laneFacts struct {
 }
 
 // findLanes asks whose the message is, and returns the groups of the lanes that claim it.
-func (x *explainer) findLanes(ctx context.Context) (groups []string, err error) {
+func (x *explainer) findLanes(ctx context.Context, readers []string) (groups []string, err error) {
 	v := x.h.visible
-	x.h.lanes.claims, x.h.lanes.known, err = x.c.Claims(ctx, x.brokers[v.Broker], v)
-	for _, claim := range x.h.lanes.claims {
-		groups = append(groups, claim.Group)
-	}
-	return groups, err
+	claims, known, err := x.c.Claims(ctx, x.brokers[v.Broker], v)
+	x.h.lanes.known = known
+	return x.h.lanes.keep(claims, readers), err
 }
+
+// keep notes the claims that concern the readers of the message's topic, and returns the groups of the lanes that have the message.
+// A lane's name is usually shared by the lanes of many services, most of which never read this topic. A broker that has just
+// joined the cluster cannot tell those from the others, but the readers on all brokers can.
+func (f *laneFacts) keep(claims []lane.Claim, readers []string) (groups []string) {
+	for _, claim := range claims {
+		if claim.Unlisted && !slices.Contains(readers, claim.Group) && !slices.Contains(readers, claim.Base) {
+			continue
+		}
+		f.claims = append(f.claims, claim)
+		if !isLapsed(claim) {
+			groups = append(groups, claim.Group)
+		}
+	}
+	return groups
+}
+
+// isLapsed reports whether a lane has closed without ever having had the message.
+func isLapsed(claim lane.Claim) bool { return claim.Unlisted && claim.Closed }
 
 // inLane returns the state of a message that a lane keeps from a group. ok is false if the message is the group's.
 func (x *explainer) inLane(own *view, details *admin.Group) (g Group, ok bool) {
@@ -40,6 +58,11 @@ func (x *explainer) inLane(own *view, details *admin.Group) (g Group, ok bool) {
 	name := lane.Trim(v.Properties[message.PropertyLane])
 	for _, claim := range x.h.lanes.claims {
 		switch {
+		case isLapsed(claim):
+			if claim.Group == details.Name && declared.Base != "" && own.retry == nil {
+				g.Says = fmt.Sprintf("was closed before it read the topic on %s, and leaves the message to %s", v.Broker, claim.Base)
+				return g, true
+			}
 		case claim.Group == details.Name, claim.Base == details.Name && cmp.Or(own.retry, own.handed) != nil:
 			return g, false
 		case claim.Base == details.Name:

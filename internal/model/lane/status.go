@@ -41,6 +41,9 @@ type Claim struct {
 	// Closed is set if that opening has ended. Settled then means that the base has all that the lane left in queues.
 	Closed  bool `json:"closed,omitempty"`
 	Settled bool `json:"settled,omitempty"`
+	// Unlisted is set if this broker knows of no read of the message's topic by the lane or its base during that opening. An
+	// open lane gets the message as soon as one of them reads the topic. A closed one has left it to the base.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
 // A Query selects lanes. It is the body of remoting.GetLanes.
@@ -58,6 +61,8 @@ type Message struct {
 	Topic     string `json:"topic"`
 	Lane      string `json:"lane"`
 	LogOffset int64  `json:"logOffset"`
+	// Unlisted asks for the claims with that flag too. Commands of earlier releases would take them for ordinary ones.
+	Unlisted bool `json:"unlisted,omitempty"`
 }
 
 // An Answer is the reply to a Query.

@@ -603,6 +603,16 @@ func TestTopics_AreAwaitedAndClaimedUntilTheyAreListed(t *testing.T) {
 		r.Offsets.Commit([]byte("L"), []byte("W"), 0, 0)
 		require.DeepEqual(t, s.claimsOn(marked(r, "U", "m")), []lane.Claim{{Group: "L", Base: "G"}})
 	})
+	unknown := lane.Message{Topic: "Y", Lane: "x", LogOffset: marked(r, "Y", "m").CommitLogOffset, Unlisted: true}
+	r.Step("a topic that neither group has read here is claimed only on request", func(t *testing.T) {
+		require.Len(t, s.claimsOn(marked(r, "Y", "m")), 0)
+		require.DeepEqual(t, s.List(lane.Query{Message: &unknown}).Claims, []lane.Claim{{Group: "L", Base: "G", Unlisted: true}})
+	})
+	r.Step("a topic to which lanes do not apply is never claimed", func(t *testing.T) {
+		system := unknown
+		system.Topic = message.TopicSchedule
+		require.Len(t, s.List(lane.Query{Message: &system}).Claims, 0)
+	})
 	r.Step("a pass lists the awaited topics and those with offsets", func(t *testing.T) {
 		require.NoError(t, s.work())
 		require.EqualSlices(t, slices.Sorted(slices.Values(s.OpenTopics("L"))), []string{"T", "U", "V", "W"})

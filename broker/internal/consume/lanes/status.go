@@ -44,9 +44,10 @@ func (s *Service) claims(r *row, m *lane.Message) (claims []lane.Claim) {
 		if !within {
 			continue
 		}
-		if r.covers(sp, m.Topic) || (!closed && slices.Contains(s.topicsToList(r), m.Topic)) {
+		listed := r.covers(sp, m.Topic) || (!closed && slices.Contains(s.topicsToList(r), m.Topic))
+		if listed || (m.Unlisted && divided(m.Topic)) {
 			name, _, _ := strings.Cut(r.Group, archiveMark)
-			claims = append(claims, lane.Claim{Group: name, Base: sp.Base, Closed: closed, Settled: sp.Settled})
+			claims = append(claims, lane.Claim{Group: name, Base: sp.Base, Closed: closed, Settled: sp.Settled, Unlisted: !listed})
 		}
 	}
 	return claims
