@@ -92,6 +92,15 @@ func TestStandby_OfAGroupWithAGeneration(t *testing.T) {
 	}
 }
 
+func TestPromoteStandby_AsksAnOutrankedMasterAgain(t *testing.T) {
+	c := New(Options{})
+	defer c.Close()
+	master := replica.Status{Learner: true, Role: replica.Master, Generation: 1, Outranked: replica.Superior{Generation: 2}}
+	change := c.promoteStandby(t.Context(), &ReplicaGroup{Replicas: []*Replica{{Status: master}}}, true)
+	assert.False(t, change.Already)
+	assert.Error(t, change.err, "the request, for which the test gives no address")
+}
+
 func TestAssess_TwoLeadersMatterWithinAGroup(t *testing.T) {
 	for problems, configured := range [][]string{{"x:1"}, {"x:1", "y:1"}} {
 		master := &Replica{Status: replica.Status{Role: replica.Master}, routed: true, controllers: configured}

@@ -101,7 +101,8 @@ func (c *Client) promoteStandby(ctx context.Context, g *ReplicaGroup, force bool
 	if r == nil {
 		return nil
 	}
-	change := &GroupChange{Status: r.Status, Already: r.Role == replica.Master, err: r.err}
+	stepsDown := r.Outranked.Generation > r.Generation
+	change := &GroupChange{Status: r.Status, Already: r.Role == replica.Master && !stepsDown, err: r.err}
 	if !change.Already && r.err == nil {
 		if !force {
 			change.knows = c.groupsBeside(ctx, r)
