@@ -93,9 +93,9 @@ func (d *model) expiredAt(b *debt, at int64) bool {
 	return (b.has("ttl") && age >= messageTTL) || (d.setup.has("message.ttl") && age >= topicTTL)
 }
 
-// hidden reports whether a shrink has taken the debt's queue away.
+// hidden reports whether a shrink has taken the debt's queue away. A hand-over's copy is in the queue that remains.
 func (d *model) hidden(b *debt) bool {
-	return b.place.queue >= d.queues && !b.retry && !b.group.has("lite", "light")
+	return b.place.queue >= d.queues && !b.retry && !b.requeued && !b.group.has("lite", "light")
 }
 
 // returnDebts ends invisible times and the delays of retries, and hands over what closed lanes have left.
