@@ -536,6 +536,32 @@ func TestRelease_FreesTheTopicsWhileRetriesStillWait(t *testing.T) {
 	})
 }
 
+// A former lane keeps its offsets, so only its row remembers that the base has got a retry.
+func TestRelease_KeepsItsRowWhileAHandedOverRetryIsStored(t *testing.T) {
+	release := func(t *testing.T, deleted ...string) (*rig.Rig, *Service, *decide.Record) {
+		r, s := newLane(t)
+		retry := putRetry(r, "m", "WMQ_LANE=x RETRY_TOPIC=T")
+		s.edit(r, "L", "-lane.of", "-lane.name")
+		require.NoError(t, s.work())
+		require.EqualSlices(t, r.Bodies("T"), []string{"m"})
+		for _, name := range deleted {
+			require.NoError(t, r.Store.DeleteTopic(name))
+		}
+		r.Advance(renewMs)
+		require.NoError(t, s.work())
+		return r, s, retry
+	}
+	t.Run("a later opening does not repeat the retry", func(t *testing.T) {
+		r, s, retry := release(t, "T")
+		s.edit(r, "L", "+lane.of=G", "+lane.name=x")
+		assert.Equal(t, s.Decider("L", "%RETRY%L").Decide(retry), decide.LeaveOut)
+	})
+	t.Run("the row goes with the retry", func(t *testing.T) {
+		_, s, _ := release(t, "T", "%RETRY%L")
+		assert.Equal(t, s.rowOf("L"), nil)
+	})
+}
+
 func TestHandOver_CoversEachLaneAndTopicAfterARestart(t *testing.T) {
 	rig.EachRefusal(t, func(r *rig.Rig) {
 		r.Topic("U")

@@ -193,9 +193,10 @@ func (s *Service) archive(ctx context.Context, g *group) error {
 func (s *Service) renew(ctx context.Context, g *group) error {
 	old := g.row.Load()
 	r := old.clone()
-	// Keep the last span, which says where the retries of the next span begin.
+	// Keep the last span, which says where the retries of the next span begin. A former lane may open again, and would
+	// otherwise get the stored retries that its base has got.
 	for len(r.Spans) > 0 && r.Spans[0].Done && !s.stored(r, &r.Spans[0]) {
-		if len(r.Spans) == 1 && r.Released == 0 {
+		if len(r.Spans) == 1 && (r.Released == 0 || s.hasRetriesBelow(r, r.last().RetriesTo)) {
 			break
 		}
 		r.Spans = r.Spans[1:]
@@ -213,10 +214,25 @@ func (s *Service) renew(ctx context.Context, g *group) error {
 func (s *Service) stored(r *row, sp *span) bool {
 	for name := range r.Topics {
 		for _, q := range s.opts.Store.Queues(name) {
-			if u, ok := q.Unit(q.Min()); ok && r.covers(sp, name) && u.CommitLogOffset < max(sp.To, sp.CopiesTo) {
+			if r.covers(sp, name) && beginsBelow(q, max(sp.To, sp.CopiesTo)) {
 				return true
 			}
 		}
 	}
 	return false
+}
+
+// hasRetriesBelow reports whether a retry topic of a row's group still has a record from before a log offset.
+func (s *Service) hasRetriesBelow(r *row, end int64) bool {
+	for _, name := range s.retryTopics(r) {
+		if slices.ContainsFunc(s.opts.Store.Queues(name), func(q *store.ConsumeQueue) bool { return beginsBelow(q, end) }) {
+			return true
+		}
+	}
+	return false
+}
+
+func beginsBelow(q *store.ConsumeQueue, end int64) bool {
+	u, ok := q.Unit(q.Min())
+	return ok && u.CommitLogOffset < end
 }
