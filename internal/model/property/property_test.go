@@ -38,7 +38,7 @@ var lost = map[property.Copy]string{
 	property.PopRetry:        stay + "RETRY_TOPIC ORIGIN_GROUP WMQ_READ_FROM",
 	property.MoveRetry:       pending + "RETRY_TOPIC ORIGIN_GROUP DELAY __WMQ_SRC __WMQ_JOB",
 	property.Resend:          history,
-	property.Redrive:         parked + named + "__WMQ_JOB WMQ_TTL_FROM WMQ_TTL_EXPIRED",
+	property.Redrive:         parked + named + "__WMQ_JOB WMQ_TTL_FROM WMQ_TTL_EXPIRED WMQ_SPREAD",
 	property.HandOver:        place + "INNER_MULTI_DISPATCH INNER_MULTI_QUEUE_OFFSET",
 	property.Transfer:        pending + stay,
 	property.TransferLetter:  "__WMQ_JOB __WMQ_SRC PARK_CARRIED",
