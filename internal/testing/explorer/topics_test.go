@@ -84,6 +84,8 @@ func resize(w *world) {
 	// The model does not know the queue of a retry that a lane has handed over.
 	unplaced := func(b *debt) bool { return b.handed && b.unfinished() && b.place.broker == "" }
 	need(w.queues == 1 || !slices.ContainsFunc(w.debts, unplaced))
+	// The server chooses the queue of a copy only once the lane's ordered consumer has let go, and the model does so at the close.
+	need(!slices.ContainsFunc(w.debts, func(b *debt) bool { return b.handed && b.state == ready && w.blocked(b) }))
 	late := w.lateStarters()
 	for _, b := range w.debts {
 		received := func(other *debt) bool {
