@@ -27,7 +27,8 @@ func coldLevelLab(t *testing.T) *lab {
 		l.append("Cold", 3, fmt.Sprint(i))
 		l.append("Plain", 0, strings.Repeat("x", 60_000))
 	}
-	l.settle() // the loop reads the first record when it arrives, which would bring it back into memory
+	l.settle()
+	l.await("the prefault", func() bool { return l.cache.Prefaulted(store.CommitLogDir, l.store.LogEnd()) })
 	require.NoError(t, l.store.Flush())
 	l.cache.Evict(store.CommitLogDir, l.store.LogEnd())
 	l.cache.TakeCounts()
@@ -44,7 +45,7 @@ func TestPrefetch_ReadsASparseLevelBeforeItIsDue(t *testing.T) {
 		return total.Reads >= coldMessages
 	})
 	assert.Equal(t, l.count("Cold"), 0)
-	l.awaitAt(startMs+dayMs, "Cold", coldMessages)
+	l.awaitAt(dayMs, "Cold", coldMessages)
 	assert.AtMost(t, total.Bytes+l.cache.TakeCounts().Bytes, coldMessages*2*4096)
 }
 
@@ -64,10 +65,13 @@ func TestPrefetch_ALevelThatWaitsForTheDiskDelaysNoOther(t *testing.T) {
 	l.cache.Stall(store.CommitLogDir)
 	l.clock.Set(startMs + dayMs)
 	l.send("Cached", 1)
-	l.awaitAt(startMs+dayMs+5000, "Cached", 1)
+	l.awaitAt(dayMs+5000, "Cached", 1)
+	// The copy is readable before level 1 has confirmed it, and before level 3 has had its turn.
+	l.await("only level 3 to be overdue, because of the disk", func() bool {
+		messages, _, why := l.service.Overdue()
+		return messages == coldMessages && why == "level 3: "+priority.SlowDisk
+	})
 	assert.Equal(t, l.count("Cold"), 0)
-	_, _, why := l.service.Overdue()
-	assert.Equal(t, why, "level 3: "+priority.SlowDisk)
 	assert.Contains(t, l.health.Report().Parts["schedule"].Reason, priority.SlowDisk)
 
 	l.cache.Stall("")

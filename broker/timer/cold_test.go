@@ -50,7 +50,12 @@ func (l *lab) scatter(timers int) (dues []int64) {
 		l.plain(10 << 10)
 	}
 	l.settle()
+	l.awaitPrefault()
 	return dues
+}
+
+func (l *lab) awaitPrefault() {
+	l.await("the prefault", func() bool { return l.cache == nil || l.cache.Prefaulted(store.CommitLogDir, l.store.LogEnd()) })
 }
 
 // plain appends plain messages.
@@ -66,6 +71,7 @@ func (l *lab) age() {
 	end := l.store.LogEnd()
 	l.plain(int(l.cacheBytes / 2))
 	l.await("the stager", func() bool { return l.service.StagedTo() >= end-(11<<10) })
+	l.awaitPrefault()
 	l.dropCaches()
 }
 

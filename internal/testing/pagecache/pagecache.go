@@ -5,6 +5,7 @@ package pagecache
 import (
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -42,8 +43,9 @@ const (
 )
 
 type file struct {
-	name  string
-	pages []pageState
+	name       string
+	pages      []pageState
+	prefaulted int // the end of the last range that the writer has prefaulted
 }
 
 // New returns an FS in front of disk.
@@ -62,7 +64,7 @@ func (f *FS) Open(name string, size int) (region.Region, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if pages := (len(r.Bytes()) + pageSize - 1) / pageSize; f.files[name] == nil || len(f.files[name].pages) != pages {
-		f.files[name] = &file{name, make([]pageState, pages)}
+		f.files[name] = &file{name: name, pages: make([]pageState, pages)}
 	}
 	return &cachedRegion{r, f, f.files[name]}, nil
 }
@@ -76,6 +78,20 @@ func (f *FS) Evict(prefix string, bytes int64) {
 			f.files[name].pages[i], bytes = evicted, bytes-pageSize
 		}
 	}
+}
+
+// Prefaulted reports whether the writer of the log in dir has prefaulted up to a log offset. A test waits for that before it evicts
+// the log: the writer fetches each range before it prefaults it, and a goroutine that does so late brings evicted records back.
+func (f *FS) Prefaulted(dir string, offset int64) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for name, file := range f.files {
+		start, err := strconv.ParseInt(strings.TrimPrefix(name, dir+"/"), 10, 64)
+		if err == nil && file.prefaulted > 0 && start+int64(file.prefaulted) >= offset {
+			return true
+		}
+	}
+	return false
 }
 
 // Stall keeps the reads of the files whose names begin with prefix from completing, until it is called with "".
@@ -131,6 +147,14 @@ func (r *cachedRegion) Fetch(from, to int) {
 	r.fs.mu.Lock()
 	defer r.fs.mu.Unlock()
 	r.request(from, to)
+}
+
+// Prefault implements region.Region.
+func (r *cachedRegion) Prefault(from, to int) {
+	r.Region.Prefault(from, to)
+	r.fs.mu.Lock()
+	defer r.fs.mu.Unlock()
+	r.file.prefaulted = to
 }
 
 // Resident implements region.Cache.
