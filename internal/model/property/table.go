@@ -48,7 +48,7 @@ var Table = []Row{
 	{"WMQ_REPEAT_MISSED", Client, asksToWait, afterRequest, "how missed runs are handled"},
 	{"WMQ_DEDUP_KEY", Client, 0, 0, "the [deduplication](../build/duplicates.md) key, scoped to the topic"},
 	{"WMQ_LANE", Client, Steers | Identifies, 0, "the message's [lane](../build/lanes.md)"},
-	// Admission replaces it, so only a parked commit still has it. An import or a forward would be rejected for it.
+	// Admission replaces it, but a parked commit still has it. After a redrive, an import or a forward would be rejected for it.
 	{"WMQ_SPREAD", Client, asksToWait, Redrive, "the [jitter](../build/pace.md#spread-a-peak) window for due times"},
 	{"WMQ_TTL", Client, Steers | Identifies, 0, "the [time to live](../build/expiry.md)"},
 
