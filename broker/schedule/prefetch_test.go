@@ -69,10 +69,10 @@ func TestPrefetch_ALevelThatWaitsForTheDiskDelaysNoOther(t *testing.T) {
 	// The copy is readable before level 1 has confirmed it, and before level 3 has had its turn.
 	l.await("only level 3 to be overdue, because of the disk", func() bool {
 		messages, _, why := l.service.Overdue()
-		return messages == coldMessages && why == "level 3: "+priority.SlowDisk
+		return messages == coldMessages && why == "level 3: "+priority.SlowDisk &&
+			strings.Contains(l.health.Report().Parts["schedule"].Reason, priority.SlowDisk)
 	})
 	assert.Equal(t, l.count("Cold"), 0)
-	assert.Contains(t, l.health.Report().Parts["schedule"].Reason, priority.SlowDisk)
 
 	l.cache.Stall("")
 	require.Value(l.service.Settle(await.Deadline(t)))(t)
