@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/wheelmq/wheelmq/broker/park"
+	"github.com/wheelmq/wheelmq/clock"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
 	"github.com/wheelmq/wheelmq/internal/testing/headers"
@@ -288,4 +289,27 @@ func TestDeletedTopic_LateSendBackReachesNoSuccessor(t *testing.T) {
 	l.sendBack("G", 0)
 	l.advance(time.Minute)
 	l.same(l.pullRetries("G"), "new")
+}
+
+func TestDeletedTopic_ReleasesThePullsThatWaitBeyondItsBeginning(t *testing.T) {
+	l := parallelLab(t)
+	l.wireClock = clock.NewVirtual(0) // no pull times out
+	l.openUntilTheEnd()
+	l.setQueues("Anew", 2, 2)
+	l.send("Anew", 0, "old", 0)
+	m := l.passively("G", "Anew")
+	hold := func(queueID int32, offset int64) <-chan *remoting.Command {
+		reply, waiting := make(chan *remoting.Command, 1), l.gauge("wheelmq_longpoll_waiters", nil)
+		m.wg.Go(func() { reply <- m.pull("Anew", queueID, offset, offset) })
+		await.Until(t, "a held pull", func() bool { return l.gauge("wheelmq_longpoll_waiters", nil) > waiting })
+		return reply
+	}
+	beyond, atZero := hold(0, 1), hold(1, 0)
+
+	l.removeTopic("Anew")
+	assert.Equal(t, await.Receive(t, "the response beyond the beginning", beyond).Code, remoting.TopicNotExist)
+	l.setQueues("Anew", 2, 2)
+	assert.Equal(t, m.pull("Anew", 0, 1, 1).Code, remoting.PullOffsetMoved)
+	l.send("Anew", 1, "new", 0)
+	assert.EqualSlices(t, bodiesIn(t, await.Receive(t, "the response at the beginning", atZero)), []string{"new"})
 }

@@ -152,10 +152,11 @@ func (t *Table) followReset(r *row, queueID int32) bool {
 	return true
 }
 
-// resetDeleted redirects the members of a group to offset 0 of a deleted topic, in case it is created again.
-func (t *Table) resetDeleted(old *row) {
+// resetDeleted redirects the members of a group to offset 0 of a deleted topic, in case it is created again. It returns
+// the queues that it has reset.
+func (t *Table) resetDeleted(old *row) (queueIDs []int32) {
 	if t.opts.Differences != nil && !t.opts.Differences.On(difference.RecreatedTopicAnew) {
-		return
+		return nil
 	}
 	r := t.row([]byte(old.group), []byte(old.topic))
 	old.mu.Lock()
@@ -166,8 +167,10 @@ func (t *Table) resetDeleted(old *row) {
 		if p := r.queue(queueID); was.pulled > 0 && p.reset == notReset {
 			p.reset = resetPending
 			t.resets.Add(1)
+			queueIDs = append(queueIDs, queueID)
 		}
 	}
+	return queueIDs
 }
 
 // Clone replaces a group's offsets in a topic with those of another group, if that has any (request code 314).

@@ -324,9 +324,13 @@ func TestResetAsInRocketMQ(t *testing.T) {
 func TestATopicThatIsCreatedAgain(t *testing.T) {
 	t.Parallel()
 	wire := clock.NewVirtual(0)
+	var woken []string
 	table := require.Value(offset.New(offset.Options{
 		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
 		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
+		WakePulls: func(group, topic string, queueID int32) {
+			woken = append(woken, group+topic+strconv.Itoa(int(queueID)))
+		},
 	}))(t)
 	for _, group := range []string{"g", "offline"} {
 		table.Commit(b(group), b("T"), 0, 10)
@@ -334,6 +338,7 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 		table.Pulled(b(group), b("T"), 1, 0)
 	}
 	table.DeleteTopic("T")
+	assert.EqualSlices(t, woken, []string{"gT0"})
 	assert.Equal(t, len(table.Groups("T")), 0)
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 10), offset.Ignored, "the old offset is inherited")
 	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "the old offset is inherited")
