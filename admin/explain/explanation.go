@@ -101,6 +101,7 @@ type Group struct {
 
 	receivedMs int64 // when a consumer took it; 0 if unknown
 	untracked  bool  // its consumers keep their own offsets
+	replaced   bool  // the queue in which it had the message was deleted
 	blocked    bool  // the message blocks its queue, or lies behind one that does
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/wheelmq/wheelmq/admin"
 	"github.com/wheelmq/wheelmq/broker/attribute"
 	"github.com/wheelmq/wheelmq/broker/filter"
+	"github.com/wheelmq/wheelmq/broker/park"
 	"github.com/wheelmq/wheelmq/internal/model/expected"
 	"github.com/wheelmq/wheelmq/internal/model/finding"
 	"github.com/wheelmq/wheelmq/internal/model/property"
@@ -65,7 +66,7 @@ func (x *explainer) addGroups(ctx context.Context, readers []string) error {
 			return err
 		}
 		if x.e.Timing != nil {
-			g.Steps = x.groupSteps(&g, v.retry)
+			g.Steps = x.groupSteps(&g, v)
 		}
 		g.Says = g.sentence(true)
 		x.e.Groups = append(x.e.Groups, g)
@@ -146,22 +147,34 @@ func (x *explainer) group(ctx context.Context, v *view) (Group, error) {
 	if err != nil {
 		return Group{}, err
 	}
-	if details.Lite != nil && details.Lite.Parent == x.h.topic && x.h.visible != nil {
-		return x.liteState(ctx, &details)
+	g, err := x.byProgress(ctx, v, &details)
+	// A retry is parked because its topic or its group was deleted. Only a new group that finds the message has another way to it.
+	if m := v.parkedRetry; m != nil && (g.replaced || details.Name == "") {
+		says := fmt.Sprintf("%s, and its retry was parked at %s: %s; 'wheelmq parked' lists it unless it was dropped",
+			whyAgain(m.ReconsumeTimes), instant(m.StoreMs), m.Properties[park.PropertyReason])
+		return Group{Group: name, State: Parked, AtMs: m.StoreMs, Says: says}, err
 	}
-	if g, ok := x.inLane(v, &details); ok {
+	return g, err
+}
+
+// byProgress returns the state of a message that a group has to read from a queue, or has read.
+func (x *explainer) byProgress(ctx context.Context, v *view, details *admin.Group) (Group, error) {
+	if details.Lite != nil && details.Lite.Parent == x.h.topic && x.h.visible != nil {
+		return x.liteState(ctx, details)
+	}
+	if g, ok := x.inLane(v, details); ok {
 		return g, nil
 	}
 	if m := cmp.Or(v.retry, v.handed); m != nil {
-		g, err := x.groupState(ctx, v, &details, m)
+		g, err := x.groupState(ctx, v, details, m)
 		g.handed = m == v.handed
 		return g, err
 	}
-	m, err := x.asReadBy(ctx, v, &details)
+	m, err := x.asReadBy(ctx, v, details)
 	if err != nil {
 		return Group{}, err
 	}
-	return x.groupState(ctx, v, &details, m)
+	return x.groupState(ctx, v, details, m)
 }
 
 // detailsOf returns nothing for a group that has only offsets left.
@@ -238,9 +251,9 @@ func (x *explainer) groupState(ctx context.Context, v *view, details *admin.Grou
 	if err != nil {
 		return g, err
 	}
-	if f.Replaced {
-		g.State, g.Says = Expired, "can no longer receive it: its topic was deleted, "+
-			"and the consumer group's offsets belong to a new topic with that name"
+	if g.replaced = f.Replaced; g.replaced {
+		g.State, g.Says = Expired, "may have consumed it, but can no longer receive it: its topic was deleted, "+
+			"along with the consumer group's offsets"
 		return g, nil
 	}
 	lag, err := x.c.TopicLag(ctx, x.brokers[m.Broker], name, m.Topic)

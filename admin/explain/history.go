@@ -234,6 +234,8 @@ type view struct {
 	handed  *admin.Message // the copy that a closed lane has handed to it
 	earlier *admin.Message // its last retry before the message was resent to its topic
 
+	parkedRetry *admin.Message // until it is redriven, or the group gets another retry
+
 	// What the group did with the message when it was a closing lane.
 	handedOver *admin.Message
 	parking    event // in place of its retry, until that is redriven to the base
@@ -252,6 +254,9 @@ func (v *view) take(e event) {
 	own, asLane := e.group == v.group, e.lane == v.group
 	if own && e.kind == parked && v.endsWith(e) {
 		v.retry = nil // the group's offset has passed its previous retry, as if that were consumed
+		v.parkedRetry = e.Message
+	} else if own && (e.kind == retried || e.kind == delayed) {
+		v.parkedRetry = nil
 	}
 	// Groups fail independently and count their retries alike, so what happens to one group's retry must not end another's
 	// wait. Any retry may, because it is matched by its topic.

@@ -99,7 +99,8 @@ func (x *explainer) liteState(ctx context.Context, details *admin.Group) (Group,
 	}
 	switch {
 	case f.Replaced:
-		g.State, g.Says = Expired, "can no longer receive it: its lite topic has expired or was deleted, along with the consumer group's offset"
+		g.State, g.Says = Expired, "may have consumed it, but can no longer receive it: its lite topic has expired or was deleted, "+
+			"along with the consumer group's offset"
 	case follows && !inFlight && isOver(f.Expiry, f.Acked || row.Committed > m.QueueOffset):
 		return overFor(g, f.Expiry), nil
 	case follows && row.Committed > m.QueueOffset:

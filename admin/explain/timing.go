@@ -133,15 +133,17 @@ func (w *stopwatch) delay(dueMs, bootMs int64, next *admin.Message) {
 }
 
 // groupSteps accounts for the time from the delivery until a group finished with the message, or until now.
-func (x *explainer) groupSteps(g *Group, retry *admin.Message) []Step {
+func (x *explainer) groupSteps(g *Group, v *view) []Step {
 	const retries = "in its queue, in failed attempts and in retry delays"
 	w := stopwatch{atMs: x.e.Timing.DeliveredMs, endMs: max(x.now, g.AtMs)}
 	if g.State == Dead {
 		w.lap(g.AtMs, "retries", retries)
 	} else if g.State == Retried {
 		w.lap(x.now, "retries", retries+" so far")
-	} else if retry != nil {
-		w.lap(retry.StoreMs, "retries", retries)
+	} else if v.retry != nil {
+		w.lap(v.retry.StoreMs, "retries", retries)
+	} else if v.resent {
+		w.lap(x.h.visible.StoreMs, "resend", "until it was resent to its topic")
 	}
 	w.lap(g.receivedMs, "queue", "in its queue until a consumer received it")
 	switch {

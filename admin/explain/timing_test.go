@@ -61,6 +61,13 @@ func TestGroupSteps(t *testing.T) {
 		" retries=4000":                     {Group: "failed", State: Dead, AtMs: 5000},
 		" retries=2000 queue=10 consume=30": {Group: "failed", State: Consumed, receivedMs: 3010, AtMs: 3040},
 	} {
-		assert.Equal(t, stages(x.groupSteps(&g, h.replay(g.Group).retry)), want, g)
+		assert.Equal(t, stages(x.groupSteps(&g, h.replay(g.Group))), want, g)
 	}
+}
+
+func TestGroupSteps_AResentCopyHasWaitedOnlySinceItsResend(t *testing.T) {
+	t.Parallel()
+	h := historyOf([]admin.Message{storedAt(1000, "T"), storedAt(2000, "%DLQ%g"), storedAt(7000, "T", message.PropertyJob, "1:0")})
+	x := explainer{now: 9000, h: h, e: Explanation{Timing: timingOf(h.path, nil, 0)}}
+	assert.Equal(t, stages(x.groupSteps(&Group{State: Stored}, h.replay("g"))), " resend=6000 queue=2000")
 }

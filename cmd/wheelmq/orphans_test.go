@@ -79,3 +79,40 @@ func TestWhy_FollowsAResentCopyInsteadOfARetryThatIsParked(t *testing.T) {
 	l.await("parked list", "orders")
 	assert.Equal(t, stateIn("news"), explain.Consumed, "a reader of the light queue")
 }
+
+func TestWhy_FollowsAParkedRetryUntilItIsRedriven(t *testing.T) {
+	t.Parallel()
+	for _, deleted := range []string{"topics delete orders --yes", "groups delete billing --yes"} {
+		t.Run(deleted, func(t *testing.T) {
+			t.Parallel()
+			l, a := newLabOfOne(t)
+			l.topicOn("broker-a", "orders", "-q 1")
+			sent := printed[admin.Sent](l, "send orders x")
+			l.expect(0, "", "groups create billing")
+			failMessage(t, a, "billing", sent.OffsetMsgID, 18)
+			l.expect(0, "", deleted)
+			l.topicOn("broker-a", "orders", "-q 1")
+			l.expect(0, "", "timers fire --all --yes")
+			l.await("parked list", "%RETRY%billing")
+			l.expect(0, "parked: consumer group billing failed to consume it once, and its retry was parked at", "why "+sent.MsgID)
+
+			l.expect(0, "", "groups create billing")
+			l.topicOn("broker-a", "%RETRY%billing", "-q 1") // as a member's heartbeat does
+			l.expect(0, "", "parked redrive --all --yes")
+			l.await("why "+sent.MsgID, "retried: ")
+		})
+	}
+}
+
+func TestWhy_DoesNotClaimThatAGroupMissedAMessageOfADeletedTopic(t *testing.T) {
+	t.Parallel()
+	l, a := newLabOfOne(t)
+	l.topicOn("broker-a", "orders", "-q 1")
+	l.expect(0, "", "groups create billing")
+	old := printed[admin.Sent](l, "send orders x")
+	commit(t, a, "billing", "orders", 1)
+	l.expect(0, "", "topics delete orders --yes")
+	l.topicOn("broker-a", "orders", "-q 1")
+	commit(t, a, "billing", "orders", 0)
+	l.expect(0, "expired: consumer group billing may have consumed it, but can no longer receive it", "why "+old.MsgID)
+}
