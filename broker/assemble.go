@@ -131,7 +131,6 @@ func (b *Broker) assembleOffsets() (err error) {
 		LogEnd: b.store.MaxCommitLogOffset, Differences: o.Differences, Metrics: o.Metrics, Health: o.Health,
 		Queues: func(name string) int32 { return lag.Meter{Configs: b.topics}.ReadQueues(name) },
 		Light:  b.lightOffsets, IsTopic: func(name []byte) bool { return b.topics.Get(name) != nil },
-		WakePulls: func(group, topic string, queueID int32) { b.polls.Nudge(topic, queueID, group) },
 	})
 	b.add(service{
 		name: "offsets", start: b.offsets.Start, close: b.offsets.Close, save: b.offsets.SaveAll, topics: b.offsets, progress: b.offsets,
@@ -190,6 +189,7 @@ func (b *Broker) assemblePolls() (err error) {
 		MaxPops: int(o.Config.MaxPopPollingSize), MaxPopsPerQueue: int(o.Config.PopPollingSize),
 	})
 	b.topics.OnChange(b.wakePops)
+	b.topics.OnChange(b.wakeRedirected)
 	b.add(service{
 		name: "polls", start: b.polls.Start, close: b.polls.Close, arrived: b.polls.Arrived,
 		follow: func(_, c *config.Config) { b.polls.LimitPops(int(c.MaxPopPollingSize), int(c.PopPollingSize)) },

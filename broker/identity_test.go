@@ -291,7 +291,7 @@ func TestDeletedTopic_LateSendBackReachesNoSuccessor(t *testing.T) {
 	l.same(l.pullRetries("G"), "new")
 }
 
-func TestDeletedTopic_ReleasesThePullsThatWaitBeyondItsBeginning(t *testing.T) {
+func TestRecreatedTopic_RedirectsThePullsThatWaitBeyondItsBeginning(t *testing.T) {
 	l := parallelLab(t)
 	l.wireClock = clock.NewVirtual(0) // no pull times out
 	l.openUntilTheEnd()
@@ -307,9 +307,8 @@ func TestDeletedTopic_ReleasesThePullsThatWaitBeyondItsBeginning(t *testing.T) {
 	beyond, atZero := hold(0, 1), hold(1, 0)
 
 	l.removeTopic("Anew")
-	assert.Equal(t, await.Receive(t, "the response beyond the beginning", beyond).Code, remoting.TopicNotExist)
 	l.setQueues("Anew", 2, 2)
-	assert.Equal(t, m.pull("Anew", 0, 1, 1).Code, remoting.PullOffsetMoved)
+	assert.Equal(t, await.Receive(t, "the response beyond the beginning", beyond).Code, remoting.PullOffsetMoved)
 	l.send("Anew", 1, "new", 0)
 	assert.EqualSlices(t, bodiesIn(t, await.Receive(t, "the response at the beginning", atZero)), []string{"new"})
 }

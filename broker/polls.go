@@ -11,3 +11,20 @@ func (b *Broker) wakePops(changed []*topic.Config, _ []string) {
 		b.polls.WakeTopic(config.TopicName)
 	}
 }
+
+// wakeRedirected resumes the pulls that have been held since before their topic was recreated. They wait for their old offsets,
+// so the new topic's first messages would not wake them. At the deletion they could only get an error, after which clients pause.
+func (b *Broker) wakeRedirected(changed []*topic.Config, _ []string) {
+	if !b.offsets.Resetting() {
+		return
+	}
+	for _, config := range changed {
+		for queueID := range config.ReadQueueNums {
+			for _, held := range b.polls.Held(config.TopicName, queueID) {
+				if b.offsets.ResetPending(held.Group, config.TopicName, queueID) {
+					b.polls.Nudge(config.TopicName, queueID, held.Group)
+				}
+			}
+		}
+	}
+}

@@ -152,11 +152,10 @@ func (t *Table) followReset(r *row, queueID int32) bool {
 	return true
 }
 
-// resetDeleted redirects the members of a group to offset 0 of a deleted topic, in case it is created again. It returns
-// the queues that it has reset.
-func (t *Table) resetDeleted(old *row) (queueIDs []int32) {
+// resetDeleted redirects the members of a group to offset 0 of a deleted topic, in case it is created again.
+func (t *Table) resetDeleted(old *row) {
 	if t.opts.Differences != nil && !t.opts.Differences.On(difference.RecreatedTopicAnew) {
-		return nil
+		return
 	}
 	r := t.row([]byte(old.group), []byte(old.topic))
 	old.mu.Lock()
@@ -164,13 +163,15 @@ func (t *Table) resetDeleted(old *row) (queueIDs []int32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for queueID, was := range old.queues {
-		if p := r.queue(queueID); was.pulled > 0 && p.reset == notReset {
-			p.reset = resetPending
+		state := was.lastReset // a client may still be at its offset in an even earlier topic, or on its way from there
+		if was.pulled > 0 {
+			state = resetPending
+		}
+		if p := r.queue(queueID); state != notReset && p.reset == notReset {
+			p.reset = state
 			t.resets.Add(1)
-			queueIDs = append(queueIDs, queueID)
 		}
 	}
-	return queueIDs
 }
 
 // Clone replaces a group's offsets in a topic with those of another group, if that has any (request code 314).

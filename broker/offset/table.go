@@ -48,8 +48,6 @@ type Options struct {
 	Before func() error
 	// Online, if not nil, reports whether a group has members that subscribe to a topic.
 	Online func(group, topic string) bool
-	// WakePulls, if not nil, resumes a group's held pulls of a queue whose topic was deleted under them.
-	WakePulls func(group, topic string, queueID int32)
 	// Own names the broker's internal group, whose offsets only CommitOwn sets. It may be empty.
 	Own string
 	// LogEnd, if not nil, returns the end of the log. The offsets of Own are dropped if they rely on more.
@@ -133,7 +131,8 @@ type progress struct {
 	takeovers uint32         // see PullCounts
 	filter    *filter.Filter // see SetFilter
 	reset     resetState
-	local     bool // on a replica: a client committed here
+	lastReset resetState // the value of reset when the row was removed
+	local     bool       // on a replica: a client committed here
 }
 
 // Commit sets a group's offset (request code 15), even backwards. A negative offset stores nothing.
@@ -336,15 +335,8 @@ func (t *Table) Topics(group string) []string {
 // DeleteTopic removes all offsets in a topic. Online clients are redirected to 0 if it is created again.
 func (t *Table) DeleteTopic(topic string) {
 	for _, old := range t.delete(&t.byTopic, topic) {
-		if t.opts.Online == nil || !t.opts.Online(old.group, topic) {
-			continue
-		}
-		// A held pull waits for its old offset, so no message of a new topic would wake it. One at offset 0 stays: it does
-		// get those messages, and an error would make its client pause.
-		for _, queueID := range t.resetDeleted(old) {
-			if t.opts.WakePulls != nil {
-				t.opts.WakePulls(old.group, topic, queueID)
-			}
+		if t.opts.Online != nil && t.opts.Online(old.group, topic) {
+			t.resetDeleted(old)
 		}
 	}
 }
@@ -498,6 +490,7 @@ func (t *Table) remove(r *row) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.queues {
+		p.lastReset = p.reset
 		t.forgetReset(p)
 	}
 	r.removed = true

@@ -320,17 +320,42 @@ func TestResetAsInRocketMQ(t *testing.T) {
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 5), offset.Stored, "a commit after the pull")
 }
 
+func TestASecondDeletion_KeepsTheRedirectOfTheFirst(t *testing.T) {
+	t.Parallel()
+	for _, redirected := range []bool{false, true} {
+		wire := clock.NewVirtual(0)
+		table := require.Value(offset.New(offset.Options{
+			WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
+			Online: func(_, _ string) bool { return true },
+		}))(t)
+		redirect := func() {
+			to, ok := table.TakeReset("g", "T", 0, 10)
+			assert.True(t, ok && to == 0, "the client stays at its offset in the first topic")
+			table.Pulled(b("g"), b("T"), 0, to)
+		}
+		table.Pulled(b("g"), b("T"), 0, 10)
+		table.DeleteTopic("T")
+		if redirected {
+			redirect()
+		}
+		table.DeleteTopic("T")
+		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 10), offset.Ignored, "a commit of the old offset")
+		if !redirected {
+			redirect()
+		}
+		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the commit that triggers a rebalance")
+		table.TakeReset("g", "T", 0, 0)
+		assert.False(t, table.Resetting())
+	}
+}
+
 // Offsets of a deleted topic do not apply to a new topic of the same name.
 func TestATopicThatIsCreatedAgain(t *testing.T) {
 	t.Parallel()
 	wire := clock.NewVirtual(0)
-	var woken []string
 	table := require.Value(offset.New(offset.Options{
 		WireClock: wire, Clock: wire, Log: testlog.Quiet(), Config: persist.At(t.TempDir()),
 		Online: func(group, topic string) bool { return group == "g" && topic == "T" },
-		WakePulls: func(group, topic string, queueID int32) {
-			woken = append(woken, group+topic+strconv.Itoa(int(queueID)))
-		},
 	}))(t)
 	for _, group := range []string{"g", "offline"} {
 		table.Commit(b(group), b("T"), 0, 10)
@@ -338,7 +363,6 @@ func TestATopicThatIsCreatedAgain(t *testing.T) {
 		table.Pulled(b(group), b("T"), 1, 0)
 	}
 	table.DeleteTopic("T")
-	assert.EqualSlices(t, woken, []string{"gT0"})
 	assert.Equal(t, len(table.Groups("T")), 0)
 	assert.Equal(t, table.Commit(b("g"), b("T"), 0, 10), offset.Ignored, "the old offset is inherited")
 	assert.Equal(t, table.Query(b("g"), b("T"), 0), offset.None, "the old offset is inherited")
