@@ -82,7 +82,7 @@ func TestWhy_FollowsAResentCopyInsteadOfARetryThatIsParked(t *testing.T) {
 
 func TestWhy_FollowsAParkedRetryUntilItIsRedriven(t *testing.T) {
 	t.Parallel()
-	for _, deleted := range []string{"topics delete orders --yes", "groups delete billing --yes"} {
+	for _, deleted := range []string{"topics delete orders", "groups delete billing", "topics delete %RETRY%billing"} {
 		t.Run(deleted, func(t *testing.T) {
 			t.Parallel()
 			l, a := newLabOfOne(t)
@@ -90,7 +90,8 @@ func TestWhy_FollowsAParkedRetryUntilItIsRedriven(t *testing.T) {
 			sent := printed[admin.Sent](l, "send orders x")
 			l.expect(0, "", "groups create billing")
 			failMessage(t, a, "billing", sent.OffsetMsgID, 18)
-			l.expect(0, "", deleted)
+			commit(t, a, "billing", "orders", 1)
+			l.expect(0, "", deleted+" --yes")
 			l.topicOn("broker-a", "orders", "-q 1")
 			l.expect(0, "", "timers fire --all --yes")
 			l.await("parked list", "%RETRY%billing")
