@@ -170,6 +170,9 @@ func (t *Table) resetDeleted(old *row) {
 		if p := r.queue(queueID); state != notReset && p.reset == notReset {
 			p.reset = state
 			t.resets.Add(1)
+			if state != resetPending {
+				t.lowerStart(p, 0) // as the redirected pull did in the old row
+			}
 		}
 	}
 }

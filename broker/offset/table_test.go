@@ -332,6 +332,7 @@ func TestASecondDeletion_KeepsTheRedirectOfTheFirst(t *testing.T) {
 			to, ok := table.TakeReset("g", "T", 0, 10)
 			assert.True(t, ok && to == 0, "the client stays at its offset in the first topic")
 			table.Pulled(b("g"), b("T"), 0, to)
+			table.RecordStart(b("g"), b("T"), 0, to)
 		}
 		table.Pulled(b("g"), b("T"), 0, 10)
 		table.DeleteTopic("T")
@@ -344,6 +345,7 @@ func TestASecondDeletion_KeepsTheRedirectOfTheFirst(t *testing.T) {
 			redirect()
 		}
 		assert.Equal(t, table.Commit(b("g"), b("T"), 0, 0), offset.Adopted, "the commit that triggers a rebalance")
+		assert.Equal(t, table.QueryStart(b("g"), b("T"), 0), 0, "where the client resumes after the rebalance")
 		table.TakeReset("g", "T", 0, 0)
 		assert.False(t, table.Resetting())
 	}
