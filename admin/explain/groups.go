@@ -252,7 +252,8 @@ func (x *explainer) groupState(ctx context.Context, v *view, details *admin.Grou
 	if err != nil {
 		return g, err
 	}
-	if g.replaced = f.Replaced; g.replaced {
+	if f.Replaced {
+		g.replaced = true
 		g.State, g.Says = Expired, "may have consumed it, but can no longer receive it: its topic was deleted, "+
 			"along with the consumer group's offsets"
 		return g, nil
