@@ -98,6 +98,7 @@ func TestStart_SaysWhatIsWrong(t *testing.T) {
 	dir := t.TempDir()
 	i := start(t, dir)
 	defer func() { assert.NoError(t, i.Close(context.Background())) }()
+	i.send("hello") // until then the log's first file, which is created in the background, may be missing
 	log := testlog.Quiet()
 	for want, change := range map[string]func(*config.Config){
 		"in use":            func(c *config.Config) { c.StorePathRootDir = dir },
