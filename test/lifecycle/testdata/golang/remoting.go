@@ -33,9 +33,22 @@ func produceRemoting(server, name string) error {
 			m.WithDelayTimeLevel(fiveSecondLevel)
 		}
 		// Even the mode async is synchronous here: this client panics when a SendAsync times out.
-		return stored(p.SendSync(context.Background(), m))
+		return sendSync(p, m)
 	})
 	return errors.Join(err, p.Shutdown())
+}
+
+// sendSync repeats a send once if it fell into the client's update of a route. The client publishes a route's queues before it
+// stores their brokers' addresses, so a concurrent send can choose a queue whose broker it does not know yet. A route that really
+// lacks the address stays until the next refresh, and fails the second attempt too.
+func sendSync(p rocketmq.Producer, m *primitive.Message) error {
+	err := stored(p.SendSync(context.Background(), m))
+	// The error for a topic without a route begins with "the".
+	if err == nil || err.Error() != "topic="+m.Topic+" route info not found" {
+		return err
+	}
+	time.Sleep(time.Second)
+	return stored(p.SendSync(context.Background(), m))
 }
 
 func stored(r *primitive.SendResult, err error) error {
