@@ -136,12 +136,14 @@ func TestCold_CancelsAndReschedulesAreReadSequentially(t *testing.T) {
 
 // Linux may evict a page seconds after it was read.
 func TestCold_FetchedRecordsSurviveAnEviction(t *testing.T) {
-	l := coldLab(t, 24<<20)
+	// There is no stager, because it could read the evicted records before the prefetcher looks, which then leaves them in the cache.
+	l := coldLab(t, 0)
 	for i := range 200 {
 		l.send("T", fmt.Sprintf("%06d", i), delay(coldFromMs))
 		l.plain(40 << 10)
 	}
 	l.settle()
+	l.awaitPrefault()
 	l.dropCaches()
 	l.settleAt(startMs + coldFromMs - 1)
 	l.await("the prefetcher", l.service.PrefetchDone)
