@@ -11,7 +11,7 @@ import (
 // BenchmarkInline measures one request through socket, loop, null handler and back, with
 // 32 requests in one write. The client side allocates nothing.
 func BenchmarkInline(b *testing.B) {
-	s := start(b, Options{NumEventLoop: 1}, testRoutes(nil, nil))
+	s := start(b, Options{NumEventLoop: 1}, testRoutes(nil))
 	c := dial(b, s)
 	_ = c.SetDeadline(time.Time{})
 	const batch = 32

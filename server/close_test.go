@@ -98,7 +98,7 @@ func TestClose_WaitsForASlowDeferredReplyUpToTheAnswerLimit(t *testing.T) {
 func TestClose_AnswersWhatARunningHandlerDefers(t *testing.T) {
 	t.Parallel()
 	running, resume := make(chan struct{}), make(chan struct{})
-	routes := append(testRoutes(nil, nil), remoting.Route{Code: 1, Handler: func(ex *remoting.Exchange) error {
+	routes := append(testRoutes(nil), remoting.Route{Code: 1, Handler: func(ex *remoting.Exchange) error {
 		close(running)
 		<-resume
 		time.AfterFunc(20*time.Millisecond, ex.Defer().Send)
@@ -138,7 +138,7 @@ func TestClose_ResetsNoClient(t *testing.T) {
 
 func TestClose_WaitsForNoSilentClient(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{IdleTimeout: time.Hour, longerDrain: time.Hour}, testRoutes(nil, nil))
+	s := start(t, Options{IdleTimeout: time.Hour, longerDrain: time.Hour}, testRoutes(nil))
 	dial(t, s).call(codeEcho)
 	s.tick.Add(recentTicks + 1)
 	require.NoError(t, await.Receive(t, "the stop", beginClose(t, s)))
@@ -186,7 +186,7 @@ func TestServer_IsFreedAfterClose(t *testing.T) {
 
 func usedServer(t *testing.T) weak.Pointer[Server] {
 	t.Helper()
-	router := remoting.NewRouter(testRoutes(nil, nil), remoting.RouterOptions{Log: testlog.Quiet()})
+	router := remoting.NewRouter(testRoutes(nil), remoting.RouterOptions{Log: testlog.Quiet()})
 	s := require.Value(New(Options{Addr: freeport.Addr(t), Router: router, Log: testlog.Quiet()}))(t)
 	require.NoError(t, s.Start())
 	c := dial(t, s)

@@ -28,7 +28,7 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 			var sent, released atomic.Int64
 			var closed atomic.Bool
 			s := start(t, Options{MaxOutbound: 1 << 20, OnClose: func(remoting.Conn) { closed.Store(true) }},
-				testRoutes(nil, func() { released.Add(1) }))
+				testRoutes(func() { released.Add(1) }))
 			c := dial(t, s)
 			frame := request(code, 1, 0, make([]byte, 256<<10))
 			for {
@@ -45,7 +45,7 @@ func TestServe_ClientDoesNotRead_ClosedAtBound(t *testing.T) {
 
 func TestConnections_FramesNeverMix(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{NumEventLoop: 2}, testRoutes(nil, nil))
+	s := start(t, Options{NumEventLoop: 2}, testRoutes(nil))
 	const conns, frames = 50, 100
 	var wg sync.WaitGroup
 	for n := range conns {
@@ -120,7 +120,7 @@ func TestConnection_EndsOnce_OnCloseTold(t *testing.T) {
 
 func TestConnection_Idle_Closed(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{IdleTimeout: 80 * time.Millisecond}, testRoutes(nil, nil))
+	s := start(t, Options{IdleTimeout: 80 * time.Millisecond}, testRoutes(nil))
 	c := dial(t, s)
 	// Who is kept waiting for that long is idle before its request or its answer is through.
 	if _, err := c.Write(request(codeEcho, 1, 0, nil)); err == nil {

@@ -34,7 +34,6 @@ const (
 	codeEcho    = 900 // inline: answers its body
 	codeParts   = 901 // inline: answers its body in two parts
 	codeWorker  = 902 // pull class: answers its body in two parts
-	codeBlock   = 903 // admin class: waits
 	codePanic   = 904
 	codeDefer   = 905
 	codeDiscard = 906 // inline: answers nothing but a code
@@ -46,7 +45,7 @@ var deadline = await.Patience
 
 // testRoutes are handlers that echo. Bodies of inline requests die with the callback, so
 // parts are copies.
-func testRoutes(block chan struct{}, released func()) []remoting.Route {
+func testRoutes(released func()) []remoting.Route {
 	parts := func(ex *remoting.Exchange) error {
 		body := append([]byte(nil), ex.Req.Body...)
 		half := len(body) / 2
@@ -61,10 +60,6 @@ func testRoutes(block chan struct{}, released func()) []remoting.Route {
 		}},
 		{Code: codeParts, Handler: parts},
 		{Code: codeWorker, Class: remoting.Query, Handler: parts},
-		{Code: codeBlock, Class: remoting.Admin, Handler: func(*remoting.Exchange) error {
-			<-block
-			return nil
-		}},
 		{Code: codePanic, Handler: func(*remoting.Exchange) error { panic("handler") }},
 		{Code: codeDefer, Handler: func(ex *remoting.Exchange) error {
 			p := ex.Defer()
@@ -81,7 +76,7 @@ func testRoutes(block chan struct{}, released func()) []remoting.Route {
 // passing returns the test routes and one that passes something of each request to the test.
 func passing[T any](code int32, what func(*remoting.Exchange) T) ([]remoting.Route, <-chan T) {
 	passed := make(chan T, 1)
-	return append(testRoutes(nil, nil), remoting.Route{Code: code, Handler: func(ex *remoting.Exchange) error {
+	return append(testRoutes(nil), remoting.Route{Code: code, Handler: func(ex *remoting.Exchange) error {
 		passed <- what(ex)
 		return nil
 	}}), passed

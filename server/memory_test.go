@@ -41,7 +41,7 @@ func TestOversizedRequest_IsAnsweredAndTheConnectionStays(t *testing.T) {
 		manyFields.Bytes(strconv.Itoa(i), []byte("v"))
 	}
 	list := func(n int) []byte { return []byte(`{"mqSet":[` + strings.Repeat("{},", n) + `{}]}`) }
-	c := dial(t, start(t, Options{Memory: smallBudget()}, testRoutes(nil, nil)))
+	c := dial(t, start(t, Options{Memory: smallBudget()}, testRoutes(nil)))
 	for _, tc := range []struct {
 		frame []byte
 		code  int32
@@ -64,7 +64,7 @@ func TestFrames_CutAnywhere_AreServedOrRefusedInOrder(t *testing.T) {
 	t.Parallel()
 	const maxFrame, frames = 200_000, 300
 	rnd := rand.New(rand.NewPCG(31, 1))
-	c := dial(t, start(t, Options{MaxFrame: maxFrame}, testRoutes(nil, nil)))
+	c := dial(t, start(t, Options{MaxFrame: maxFrame}, testRoutes(nil)))
 	var bodies [][]byte
 	var stream []byte
 	for i := range int32(frames) {
@@ -88,7 +88,7 @@ func TestFrames_CutAnywhere_AreServedOrRefusedInOrder(t *testing.T) {
 func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 	t.Parallel()
 	budget := smallBudget()
-	s := start(t, Options{Memory: budget}, testRoutes(nil, nil))
+	s := start(t, Options{Memory: budget}, testRoutes(nil))
 	frame, cut := request(codeDiscard, 7, 0, make([]byte, 15<<20)), 1<<20
 	var hoarders []*client
 	for range 5 {

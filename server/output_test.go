@@ -24,7 +24,7 @@ func connected(t *testing.T, routes []remoting.Route) (*client, *conn) {
 }
 
 func TestWriteNow_FullSocket_RestComesFirst(t *testing.T) {
-	c, conn := connected(t, testRoutes(nil, nil))
+	c, conn := connected(t, testRoutes(nil))
 	body := bytes.Repeat([]byte("0123456"), 2<<20)
 	frame := request(codeEcho, 1, 0, body)
 	require.True(t, conn.WriteNow([][]byte{frame[:100], frame[100:]}), "an idle connection refused the frame")
@@ -40,7 +40,7 @@ func TestWriteNow_FullSocket_RestComesFirst(t *testing.T) {
 
 func TestWriteNow_BesideTheLoop_FramesNeverMix(t *testing.T) {
 	const writers, each = 3, 100
-	c, conn := connected(t, testRoutes(nil, nil))
+	c, conn := connected(t, testRoutes(nil))
 	bodyOf := func(n int32) []byte { return bytes.Repeat([]byte{byte(n)}, 1<<(n%19)) }
 	var running sync.WaitGroup
 	defer running.Wait()

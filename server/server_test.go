@@ -18,7 +18,7 @@ import (
 
 func TestServe_OneByteAtATime_Answers(t *testing.T) {
 	t.Parallel()
-	c := dial(t, start(t, Options{}, testRoutes(nil, nil)))
+	c := dial(t, start(t, Options{}, testRoutes(nil)))
 	frame := request(codeEcho, -7, 0, []byte("hello"))
 	for i := range frame {
 		c.send(frame[i : i+1])
@@ -29,7 +29,7 @@ func TestServe_OneByteAtATime_Answers(t *testing.T) {
 
 func TestServe_ManyFramesInOneWrite_AnswersAllInOrder(t *testing.T) {
 	t.Parallel()
-	c := dial(t, start(t, Options{}, testRoutes(nil, nil)))
+	c := dial(t, start(t, Options{}, testRoutes(nil)))
 	var all []byte
 	const n = 2000
 	// Some parts are too large to be copied.
@@ -54,7 +54,7 @@ func TestServe_LargeFrames_Echoed(t *testing.T) {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			t.Parallel()
 			var released atomic.Int32
-			c := dial(t, start(t, Options{}, testRoutes(nil, func() { released.Add(1) })))
+			c := dial(t, start(t, Options{}, testRoutes(func() { released.Add(1) })))
 			body := bytes.Repeat([]byte("0123456789abcdef"), 12<<20/16)
 			go c.send(request(code, 1, 0, body))
 			got := c.mustReceive()
@@ -69,7 +69,7 @@ func TestServe_LargeFrames_Echoed(t *testing.T) {
 func TestServe_Oneway_NoReplyAndPartsReleased(t *testing.T) {
 	t.Parallel()
 	var released atomic.Int32
-	c := dial(t, start(t, Options{}, testRoutes(nil, func() { released.Add(1) })))
+	c := dial(t, start(t, Options{}, testRoutes(func() { released.Add(1) })))
 	for _, code := range []int32{codeEcho, codeParts, codeWorker, codePanic, 12345} {
 		c.send(request(code, code, remoting.FlagOneway, []byte("x")))
 	}
@@ -79,7 +79,7 @@ func TestServe_Oneway_NoReplyAndPartsReleased(t *testing.T) {
 
 func TestServe_Answers(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{}, testRoutes(nil, nil))
+	s := start(t, Options{}, testRoutes(nil))
 	for name, tc := range map[string]struct {
 		code, want int32
 		remark     string
@@ -95,7 +95,7 @@ func TestServe_Answers(t *testing.T) {
 
 func TestServe_NotTheProtocol_ClosesWithoutAnswer(t *testing.T) {
 	t.Parallel()
-	s := start(t, Options{}, testRoutes(nil, nil))
+	s := start(t, Options{}, testRoutes(nil))
 	for name, sent := range map[string][]byte{
 		"length over 16 MiB":       append([]byte{1, 0, 0, 1, 0, 0, 0, 100}, make([]byte, 100)...),
 		"length negative":          {0xff, 0xff, 0xff, 0xff, 0, 0, 0, 1},
@@ -121,28 +121,37 @@ func TestServe_NotTheProtocol_ClosesWithoutAnswer(t *testing.T) {
 
 func TestServe_PoolFull_AnswersBusy(t *testing.T) {
 	t.Parallel()
-	block := make(chan struct{})
+	const code = 1
+	const admitted, sent = 2, 5 // one runs and one waits
+	started, block := make(chan struct{}, sent), make(chan struct{})
 	var opts Options
 	opts.Pools[remoting.Admin] = Pool{Workers: 1, Queue: 1}
-	c := dial(t, start(t, opts, testRoutes(block, nil)))
-	const n = 5
-	for i := range int32(n) {
-		c.send(request(codeBlock, i, 0, nil))
+	c := dial(t, start(t, opts, []remoting.Route{{Code: code, Class: remoting.Admin, Handler: func(*remoting.Exchange) error {
+		started <- struct{}{}
+		<-block
+		return nil
+	}}}))
+	c.send(request(code, 0, 0, nil))
+	// Until the worker takes the first request, that request fills the queue.
+	<-started
+	for i := int32(1); i < sent; i++ {
+		c.send(request(code, i, 0, nil))
 	}
-	// One runs, one waits, and the rest is refused; which ones depends on the worker.
-	for range n - 2 {
+	for i := int32(admitted); i < sent; i++ {
 		got := c.mustReceive()
-		require.True(t, got.Code == remoting.SystemBusy && got.Remark == busyRemark, "got %d %q, want SYSTEM_BUSY", got.Code, got.Remark)
+		assert.True(t, got.Opaque == i && got.Code == remoting.SystemBusy && got.Remark == busyRemark, "got %+v, want SYSTEM_BUSY for request %d", got, i)
 	}
 	close(block)
-	// The first may have been taken off the queue late: then a third was admitted no more.
-	require.Equal(t, c.mustReceive().Code, remoting.Success, "after the worker was free")
+	for i := range int32(admitted) {
+		got := c.mustReceive()
+		assert.True(t, got.Opaque == i && got.Code == remoting.Success, "got %+v, want SUCCESS for request %d", got, i)
+	}
 }
 
 func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	s := start(t, Options{Metrics: registry, Name: "a"}, testRoutes(nil, nil))
+	s := start(t, Options{Metrics: registry, Name: "a"}, testRoutes(nil))
 	c := dial(t, s)
 	c.send(append(request(codeEcho, 1, 0, nil), request(codeEcho, 2, 0, nil)...))
 	c.mustReceive()
@@ -158,7 +167,7 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 
 func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
 	log, lines := test.NewNullLogger()
-	s := start(t, Options{Log: log}, testRoutes(nil, nil))
+	s := start(t, Options{Log: log}, testRoutes(nil))
 	old := dial(t, s)
 	old.mustEcho(nil)
 	s.mu.Lock()

@@ -18,7 +18,7 @@ import (
 // The test is not parallel, because it takes all descriptors from the process for a moment.
 func TestListener_KeepsItsClientsWhenDescriptorsRunOut(t *testing.T) {
 	log, lines := test.NewNullLogger()
-	s := start(t, Options{Log: log}, testRoutes(nil, nil))
+	s := start(t, Options{Log: log}, testRoutes(nil))
 	old := dial(t, s)
 	old.mustEcho(nil)
 
