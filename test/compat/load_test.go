@@ -71,29 +71,26 @@ func sendAtRate(t *testing.T, l *lab, messages []*loadMessage, rate int, sleeper
 	const workers = 16
 	p := l.producer(t)
 	start := time.Now()
-	// The client fails a send that runs while another one stores the topic's first route, so the first send runs alone.
-	routed := make(chan struct{})
-	await.Together(workers, func(w int) {
-		if w > 0 {
-			<-routed
+	send := func(i int) {
+		m := messages[i]
+		time.Sleep(time.Until(start.Add(time.Duration(i) * time.Second / time.Duration(rate))))
+		m.begin = time.Now()
+		result, err := p.SendSync(t.Context(), primitive.NewMessage(l.topic, strconv.AppendInt(nil, int64(i), 10)).WithDelayTimeLevel(m.level))
+		m.ack = time.Now()
+		if err != nil || result.Status != primitive.SendOK {
+			t.Errorf("message %d: %v, %v", i, result, err)
+			return
 		}
-		for i := w; i < len(messages); i += workers {
-			m := messages[i]
-			time.Sleep(time.Until(start.Add(time.Duration(i) * time.Second / time.Duration(rate))))
-			m.begin = time.Now()
-			result, err := p.SendSync(t.Context(), primitive.NewMessage(l.topic, strconv.AppendInt(nil, int64(i), 10)).WithDelayTimeLevel(m.level))
-			m.ack = time.Now()
-			if i == 0 {
-				close(routed)
-			}
-			if err != nil || result.Status != primitive.SendOK {
-				t.Errorf("message %d: %v, %v", i, result, err)
-				continue
-			}
-			sleepers.Go(func() {
-				time.Sleep(time.Until(m.due()))
-				m.sleeperWasOff = time.Since(m.due())
-			})
+		sleepers.Go(func() {
+			time.Sleep(time.Until(m.due()))
+			m.sleeperWasOff = time.Since(m.due())
+		})
+	}
+	// The client fails a send that runs while another one stores the topic's first route, so the first send runs alone.
+	send(0)
+	await.Together(workers, func(w int) {
+		for i := 1 + w; i < len(messages); i += workers {
+			send(i)
 		}
 	})
 }
