@@ -133,7 +133,7 @@ func TestServe_PoolFull_AnswersBusy(t *testing.T) {
 	}}}))
 	c.send(request(code, 0, 0, nil))
 	// Until the worker takes the first request, that request fills the queue.
-	<-started
+	await.Receive(t, "the first request to run", started)
 	for i := int32(1); i < sent; i++ {
 		c.send(request(code, i, 0, nil))
 	}
