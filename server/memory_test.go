@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/wheelmq/wheelmq/internal/base/memory"
 	"github.com/wheelmq/wheelmq/internal/testing/assert"
 	"github.com/wheelmq/wheelmq/internal/testing/await"
@@ -18,6 +20,21 @@ import (
 
 // smallBudget has 64 MiB. Without a limit it ignores the heap, which other tests fill.
 func smallBudget() *memory.Budget { return memory.New(memory.Limit{}, testlog.Quiet()) }
+
+// charged returns the bytes that the budget has charged for unfinished requests.
+func charged(t *testing.T, budget *memory.Budget) int64 {
+	t.Helper()
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(budget.Collectors()...)
+	for _, family := range require.Value(registry.Gather())(t) {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == "wheelmq_memory_used_bytes" && m.GetLabel()[0].GetValue() == string(memory.Reading) {
+				return int64(m.GetGauge().GetValue())
+			}
+		}
+	}
+	return 0
+}
 
 func (c *client) mustRefuse(opaque, code int32, words string) {
 	c.t.Helper()
@@ -91,11 +108,12 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 	s := start(t, Options{Memory: budget}, testRoutes(nil))
 	frame, cut := request(codeDiscard, 7, 0, make([]byte, 15<<20)), 1<<20
 	var hoarders []*client
-	for range 5 {
+	// Four buffers of 16 MiB fill the budget exactly. With a fifth, two frames could both be rejected and leave it with room.
+	for range 4 {
 		hoarders = append(hoarders, dial(t, s))
 		hoarders[len(hoarders)-1].send(frame[:cut])
 	}
-	await.Until(t, "a full budget", budget.Tight)
+	await.Until(t, "a full budget", func() bool { return charged(t, budget) == budget.Size() })
 	dial(t, s).mustEcho(make([]byte, 1<<20))
 	refused := 0
 	for _, c := range hoarders {
