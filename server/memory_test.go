@@ -126,6 +126,21 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 	assert.True(t, refused != 0 && refused != len(hoarders), "%d of %d unfinished requests were refused", refused, len(hoarders))
 }
 
+func TestFrame_WithoutRoom_IsRejectedAndTheConnectionStays(t *testing.T) {
+	t.Parallel()
+	budget := smallBudget()
+	c := dial(t, start(t, Options{Memory: budget}, testRoutes(nil)))
+	// A request that is being served cannot be dropped to make room.
+	served := budget.Holding(memory.Decoding, c.LocalAddr(), nil)
+	require.True(t, served.Add(int(budget.Size())-1<<20), "the empty budget has no room")
+	body := make([]byte, 2<<20)
+	c.send(request(codeEcho, 7, 0, body))
+	c.mustRefuse(7, remoting.SystemBusy, "memory budget")
+	c.mustEcho([]byte("still served"))
+	served.Close()
+	c.mustEcho(body)
+}
+
 func TestStalledReader_IsServedOnlyAsItReads(t *testing.T) {
 	t.Parallel()
 	const requests = 40 // together beyond the budget and MaxOutbound
