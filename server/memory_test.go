@@ -21,21 +21,6 @@ import (
 // smallBudget has 64 MiB. Without a limit it ignores the heap, which other tests fill.
 func smallBudget() *memory.Budget { return memory.New(memory.Limit{}, testlog.Quiet()) }
 
-// charged returns the bytes that the budget has charged for unfinished requests.
-func charged(t *testing.T, budget *memory.Budget) int64 {
-	t.Helper()
-	registry := prometheus.NewRegistry()
-	registry.MustRegister(budget.Collectors()...)
-	for _, family := range require.Value(registry.Gather())(t) {
-		for _, m := range family.GetMetric() {
-			if family.GetName() == "wheelmq_memory_used_bytes" && m.GetLabel()[0].GetValue() == string(memory.Reading) {
-				return int64(m.GetGauge().GetValue())
-			}
-		}
-	}
-	return 0
-}
-
 func (c *client) mustRefuse(opaque, code int32, words string) {
 	c.t.Helper()
 	if got := c.mustReceive(); got.Opaque != opaque || got.Code != code || !strings.Contains(got.Remark, words) {
@@ -113,7 +98,11 @@ func TestUnfinishedFrames_MakeRoomForASmallerRequest(t *testing.T) {
 		hoarders = append(hoarders, dial(t, s))
 		hoarders[len(hoarders)-1].send(frame[:cut])
 	}
-	await.Until(t, "a full budget", func() bool { return charged(t, budget) == budget.Size() })
+	registry := prometheus.NewRegistry()
+	registry.MustRegister(budget.Collectors()...)
+	await.Until(t, "a full budget", func() bool {
+		return metric(t, registry, "wheelmq_memory_used_bytes", string(memory.Reading)) == float64(budget.Size())
+	})
 	dial(t, s).mustEcho(make([]byte, 1<<20))
 	refused := 0
 	for _, c := range hoarders {

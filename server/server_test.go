@@ -148,6 +148,20 @@ func TestServe_PoolFull_AnswersBusy(t *testing.T) {
 	}
 }
 
+// metric returns the value of a gauge or counter. If it has several series, label is the value of its first label.
+func metric(t *testing.T, registry *prometheus.Registry, name, label string) float64 {
+	t.Helper()
+	for _, family := range require.Value(registry.Gather())(t) {
+		for _, m := range family.GetMetric() {
+			if family.GetName() == name && (label == "" || m.GetLabel()[0].GetValue() == label) {
+				return m.GetGauge().GetValue() + m.GetCounter().GetValue()
+			}
+		}
+	}
+	t.Fatalf("there is no metric %s with the label %q", name, label)
+	return 0
+}
+
 func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
@@ -156,13 +170,8 @@ func TestMetrics_CountConnectionsAndFrames(t *testing.T) {
 	c.send(append(request(codeEcho, 1, 0, nil), request(codeEcho, 2, 0, nil)...))
 	c.mustReceive()
 	c.mustReceive()
-	families := require.Value(registry.Gather())(t)
-	got := map[string]float64{}
-	for _, f := range families {
-		m := f.GetMetric()[0]
-		got[f.GetName()] = m.GetGauge().GetValue() + m.GetCounter().GetValue()
-	}
-	require.True(t, got["wheelmq_connections"] == 1 && got["wheelmq_frames_total"] == 2, got)
+	assert.Equal(t, metric(t, registry, "wheelmq_connections", ""), 1, "connections")
+	assert.Equal(t, metric(t, registry, "wheelmq_frames_total", ""), 2, "frames")
 }
 
 func TestListener_ThatHasFailedIsOpenedAgain(t *testing.T) {
